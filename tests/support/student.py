@@ -79,10 +79,11 @@ class Student:
                     self.answers(self.page.evaluate(f"DATA['lesson-{number}'][{place}].answer"))
                 if "rule" in step.keys:
                     self.sees(step.text("rule").partition("!")[2] + "(", "pre >> nth=0")
-                    self.makes("Try")
+                if "model" in step.keys:
+                    self.press("button[name=Try] >> nth=0")
                     self.sees("TLC finds a run")
                 elif "action" in step.keys:
-                    self.sees(step.text("action").partition("!")[2] + "(", "pre >> nth=0")
+                    self.sees(step.text("action").partition("!")[2] + "(", ".action pre >> nth=0")
                     self.sees("def", "pre .keyword >> nth=1")
                 if "lab" in step.keys and labs:
                     self.takes_the_lab(lesson)

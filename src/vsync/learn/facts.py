@@ -17,7 +17,7 @@ from vsync.traces.writer import encoded, header_fields
 
 FACTS: Final = (
     "who delivers MESSAGE", "who lacks MESSAGE", "who runs", "who is in view NUMBER", "delivered by PROCESS",
-    "first at PROCESS", "given to PROCESS", "causes of MESSAGE", "concurrent with MESSAGE", "violated",
+    "first at PROCESS", "given to PROCESS", "causes of MESSAGE", "concurrent with MESSAGE", "violated", "written",
 )  # fmt: skip
 
 
@@ -74,6 +74,8 @@ def answer_to(fact: str, run: LessonRun) -> set[str]:
             return causes[message]
         case ["concurrent", "with", message] if message in causes:
             return {other for other in causes if message not in causes[other]} - causes[message] - {message}
+        case ["written"]:
+            return {*run.disk.written}
         case ["violated"]:
             return {*violated_in(run)}
     raise InputError(f"{fact!r} is not a fact about this run: choose from {'; '.join(FACTS)}")

@@ -24,10 +24,11 @@ LESSONS: Final = Path(__file__).parent / "lessons"
 KEYS: Final = (
     "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
     "right", "seed", "action", "exercise", "win", "lose", "show", "value", "goal", "controls", "rule", "line", "model",
-    "try",
+    "try", "predict",
 )  # fmt: skip
 CONTROLS: Final = ("undo", "hold", "step", "fork", "compare")
 """What a lab can offer beside its moves. Without the key `controls`, it has all."""
+ARROW: Final = " => "
 FENCE: Final = "```"
 NEEDS: Final = {
     "ask": ("fact", "choices", "why"), "lab": ("protocol", "right"), "then": ("ask",), "fact": ("ask",),
@@ -61,6 +62,15 @@ class Section:
             for item in value.split(",")
             if item.strip()
         ]
+
+    def pairs(self, key: str) -> Iterator[tuple[str, str, str]]:
+        """Each line of a key: its file and line, and the two sides of its last arrow."""
+        for place, value in self.keys.get(key, ()):
+            left, arrow, right = value.rpartition(ARROW)
+            with errors_at(place):
+                if not arrow:
+                    raise InputError(f"the arrow is missing: write `> {key}: ...{ARROW}...`")
+            yield place, left, right
 
     def at(self, key: str) -> contextlib.AbstractContextManager[None]:
         """Lets an error name the line of this key."""
@@ -109,6 +119,11 @@ class Lesson:
         overtakes = any("overtake" in step.items("allow") for step in self.steps)
         return Setting(sites=self.head.number("sites", 3, range(2, 6)), allows=KINDS[:1] if overtakes else KINDS[1:])
 
+    def setting_of(self, step: Section) -> Setting:
+        """That setting, with as many sites as the step has which begins the run of this one."""
+        starts = [self.head, *(each for each in self.steps[: self.steps.index(step) + 1] if "protocol" in each.keys)]
+        return attrs.evolve(self.setting, sites=starts[-1].number("sites", self.setting.sites, range(2, 6)))
+
     def pictured(self, setting: Setting, step: Section) -> Setting:
         """The setting with what the picture of a step shows. Each key holds until a later step has it."""
         sections = [self.head, *self.steps[: self.steps.index(step) + 1]][::-1]
@@ -144,8 +159,9 @@ class Lesson:
         with step.at("protocol"):
             protocol(step.text("protocol"))
         one_order = step.text("lab") in ("StrongTotalOrder", "ReliableTotalOrder")
-        setting = attrs.evolve(self.setting, allows=step.items("allow"), sends=step.items("send"), one_order=one_order)
-        setting = attrs.evolve(setting, sites=step.number("sites", setting.sites, range(2, 6)))
+        setting = attrs.evolve(
+            self.setting_of(step), allows=step.items("allow"), sends=step.items("send"), one_order=one_order
+        )
         setting = attrs.evolve(setting, given=step.items("do"))
         return Lab(
             setting, step.text("protocol"), step.text("lab"), step.items("do"), step.number("seed", 0, range(10**9))

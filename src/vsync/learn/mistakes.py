@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any, Final
 
-from vsync.effects import TakeState
+from vsync.effects import ForProcess, InstallView, TakeState
 from vsync.errors import InputError
 from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
 from vsync.learn.mutants.planting import MUTANTS, Patch, Planting
@@ -19,11 +19,12 @@ from vsync.protocols.abcast import AbcastMachine, numbered
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine
+from vsync.protocols.groups import changes
 from vsync.protocols.site_views import agreement
 from vsync.sim import moves
 from vsync.sim.application import Blocks
 from vsync.sim.processes import Processes
-from vsync.types import Address, MessageId
+from vsync.types import Address, Group, MessageId, View
 
 RIGHT: Final = "right"
 IN_PLAIN_WORDS: Final = {
@@ -140,6 +141,29 @@ def believes_every_time_out(plant: Planting) -> None:
     plant.setattr(agreement, "majority", lambda part, whole: True)
 
 
+def skips_an_outdated_view(plant: Planting) -> None:
+    """If a process asks to join during a view change, the members on its computer skip the view, except on A's."""
+    make, report_view, skipping = LessonWorld.make, changes.report_view, set[Address]()
+
+    def making(self: LessonWorld, move: moves.Move, **named: Any) -> Any:
+        site = move.process.at if isinstance(move, moves.JoinGroup) else None
+        if site and site != min(self.sites) and self.sites[site].multicasts.closing:
+            skipping.add(site)
+        return make(self, move, **named)
+
+    def reporting(self: Any, group: Group, old: View, left: Any) -> Any:
+        skipped = {member for member in old.members if member.at in skipping}
+        skipping.discard(self.who)
+        return [
+            each
+            for each in report_view(self, group, old, left)
+            if not (isinstance(each, ForProcess) and isinstance(each.effect, InstallView) and each.process in skipped)
+        ]
+
+    plant.setattr(LessonWorld, "make", making)
+    plant.setattr(changes, "report_view", reporting)
+
+
 def installs_at_once(plant: Planting) -> None:
     """The new view is installed as soon as it is agreed, before the flush."""
     plant.setattr(FlushMachine, "has_readies", lambda self, k: True)
@@ -175,6 +199,7 @@ _OWN = (
     asks_one_member,
     takes_half_for_a_majority,
     believes_every_time_out,
+    skips_an_outdated_view,
     installs_at_once,
     takes_the_state_too_early,
 )

@@ -13,22 +13,18 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.check.checker import check_file
-from vsync.check.explain import explanations
-from vsync.engines.findings import described_steps, write_counterexample
+from vsync.engines.findings import described_steps
 from vsync.engines.models import Model, ModelResult, load_models, select
 from vsync.engines.pruned import definitions_in
 from vsync.engines.tlc import Verdict, run_tlc
+from vsync.engines.values import read_state
 from vsync.errors import EngineTimeout
+from vsync.learn.counterexamples import pictured
 from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
 from vsync.locate import module_folders, spec_directory
-from vsync.show.layout import laid_out
-from vsync.show.svg import drawn
-from vsync.traces.record import record_of
 
 SECONDS_MAX: Final = 60
-WIDTH: Final = 384
 _REPLACEMENT: Final = re.compile(r"\w+\s*<-\s*(\w+)")
 
 
@@ -52,7 +48,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
             return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
         if tlc.verdict is Verdict.HOLDS:
             sentence = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
-            return {"verdict": "holds", "sentence": sentence}
+            return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config.read_text(encoding='utf-8'))}"}
         if not (tlc.violated and tlc.counterexample):
             problem = _in_the_editor(tlc.message.replace(directory, ""), changed, text.rstrip())
             return {"verdict": "not judged", "sentence": f"TLC cannot use this: {problem}"}
@@ -60,7 +56,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
         steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
         sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}."
         found = {"verdict": "violated", "sentence": sentence, "violated": tlc.violated, "steps": steps}
-        return found | _pictured(write_counterexample(result, folder, library=library)[1:])
+        return found | pictured([read_state(state.text) for state in tlc.counterexample], tlc.violated, folder)
 
 
 def recording_of(lesson: Lesson) -> bytes | None:
@@ -92,12 +88,8 @@ def _without_its_bug(model: Model) -> str:
     )
 
 
-def _pictured(traces: tuple[Path, ...]) -> dict[str, Any]:
-    if not traces:
-        return {}
-    record = record_of(traces[0])[1]
-    found = explanations(record, check_file(traces[0]))[:1]
-    diagram = laid_out(
-        record, record.events, marked=[event.line for each in found for event in each.events], width=WIDTH
-    )
-    return {"picture": drawn(diagram, record, "TLC's counterexample"), "violations": [*map(attrs.asdict, found)]}
+def _limits(config: str) -> str:
+    """Return a sentence on what a model checks, and on the bounds of its runs."""
+    checked = " and ".join(re.findall(r"^(?:INVARIANTS?|PROPERTY|PROPERTIES)\s+(\w+)", config, re.MULTILINE))
+    bounds = ", ".join(f"{name} = {n}" for name, n in re.findall(r"\b(Max(?:Multicasts|Crashes))\s*=\s*(\d+)", config))
+    return f"The model checks {checked or 'a few properties'}{f', with {bounds}' if bounds else ''}."

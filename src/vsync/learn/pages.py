@@ -21,6 +21,7 @@ import attrs
 from vsync.actions import ACTIONS
 from vsync.engines.pruned import definitions_in
 from vsync.errors import InputError
+from vsync.learn.cluster import cluster
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of
@@ -53,7 +54,7 @@ def files_of(lessons: Sequence[Lesson], backend: dict[str, Any]) -> dict[str, Ca
         "course": lambda: course,
         "actions": _actions,
         "free": _free_play,
-        "cluster": _front,
+        "cluster": cluster,
     }
     data |= {f"lesson-{number}": partial(steps_of, each) for number, each in enumerate(lessons, start=1)}
     files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in (*sorted(PAGE.iterdir()), PLAYER)}
@@ -92,8 +93,9 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
             step["goal"] = _html(section.text("goal") or f"Make the checker report that {step['lab']} is violated.")
             step["controls"] = section.items("controls") or CONTROLS
             step["hints"] = [_html(hint) for _, hint in section.keys.get("hint", ())]
+        step["predictions"] = [(case, _html(result)) for _, case, result in section.pairs("predict")]
         if "rule" in section.keys:
-            step["rule"] = _rule(Rule.of(section), lesson) | {"why": _html(section.text("why"))}
+            step["rule"] = _rule(Rule.of(section), lesson)
         for key, known in (("action", ACTIONS), ("exercise", EXERCISES)):
             with section.at(key):
                 if (value := section.text(key)) and value not in known:
@@ -142,7 +144,7 @@ def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Located, Loca
                 protocol(name)
         before = moves + section.located("do")
         moves = before + section.located("then")
-        setting = lesson.lab.setting if "lab" in section.keys else lesson.setting
+        setting = lesson.lab.setting if "lab" in section.keys else lesson.setting_of(section)
         yield section, lesson.pictured(setting, section), name, before, moves
 
 
@@ -157,22 +159,7 @@ def _rule(rule: Rule, lesson: Lesson) -> dict[str, Any]:
         each for each in recorded_in(lesson.folder) if each["model"] == rule.model and each["text"] in rule.texts
     ]
     lines = [(line, _html(why)) for line, why in rule.lines]
-    return attrs.asdict(rule) | {"lines": lines, "recorded": recorded}
-
-
-def _front() -> dict[str, Any]:
-    """For the front page: a cluster at work, and how it continues if one of its members crashes during a multicast."""
-
-    def frame(moves: str) -> dict[str, Any]:
-        setting = Setting(shows=(), value=("stock 9", "sale -1", "return +1", "order -2"))
-        return written_run(setting, RIGHT, [("", move) for move in moves.split(", ")])[1]
-
-    work = "A multicasts sale, settle, C multicasts return, settle"
-    crashes = {
-        who: frame(f"{work}, {who} multicasts order, arrive {who}>{one}, crash {who}, lose {who}>{other}, settle")
-        for who, one, other in ("ABC", "BCA", "CAB")
-    }
-    return {"running": frame(work), "crashes": crashes}
+    return attrs.asdict(rule) | {"lines": lines, "recorded": recorded, "whys": [*map(_html, rule.whys)]}
 
 
 def _editor() -> dict[str, Callable[[], bytes]]:

@@ -96,7 +96,8 @@ def mechanism_of(run: LessonRun) -> Mechanism:
         stamp = reading(clocks.stamps[packet.label], senders[packet.label]) if packet.label in senders else ""
         return attrs.evolve(packet, label=f"{packet.label} {stamp}".strip())
 
-    steps = [step if _is_shown(step, shows) else None for step in _links_together(run.narrator.mechanism.steps)]
+    steps = _links_together(run.narrator.mechanism.steps)
+    steps = [step if step in run.delayed or _is_shown(step, shows) else None for step in steps]
     steps = [stamped(step) if isinstance(step, Packet) else step for step in steps]
     for index, note, missing in _missing_causes(run, steps) if {"vectors", "numbers"} & {*shows} else ():
         stamp, sender = clocks.stamps[note.held_back], senders[note.held_back]

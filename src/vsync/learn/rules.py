@@ -15,19 +15,19 @@ import attrs
 
 from vsync.engines.pruned import definitions_in
 from vsync.errors import InputError
-from vsync.learn.lesson import Section, errors_at
+from vsync.learn.lesson import ARROW, Section, errors_at
 from vsync.locate import spec_directory
 
 RECORDED: Final = "recorded.json"
 FORMAT: Final = {"format": "vsync-recorded-checks", "version": 1}
-ARROW: Final = " => "
 
 
 @attrs.frozen(kw_only=True)
 class Rule:
     """A definition, such as `Flush!Confirm`; the model that checks it; its lines with their explanations; and changes.
 
-    Each change is the text that it replaces, its replacement, and the whole definition that results.
+    Each change is the text that it replaces, its replacement, and the whole definition that results. `whys` has what
+    the lesson says about the result of each.
     """
 
     name: str
@@ -35,6 +35,7 @@ class Rule:
     text: str
     lines: list[tuple[str, str]]
     changes: list[tuple[str, str, str]]
+    whys: list[str]
 
     @classmethod
     def of(cls, step: Section) -> Rule:
@@ -50,6 +51,7 @@ class Rule:
                 (line, " ".join(why for part, why in explained.items() if part in line)) for line in text.splitlines()
             ],
             changes=[(old, new, text.replace(old, new, 1)) for old, new in _pairs(step, "try", text)],
+            whys=[why for _, why in step.keys.get("why", ())],
         )
 
     @property
@@ -93,10 +95,9 @@ def recorded_in(folder: Path) -> list[dict[str, Any]]:
 
 def _pairs(step: Section, key: str, text: str) -> list[tuple[str, str]]:
     pairs = []
-    for place, value in step.keys.get(key, ()):
-        part, arrow, rest = value.rpartition(ARROW)
+    for place, part, rest in step.pairs(key):
         with errors_at(place):
-            if not arrow or part not in text:
+            if part not in text:
                 raise InputError(f"write `> {key}: PART{ARROW}...`, with a part of this definition:\n{text}")
         pairs.append((part, rest))
     return pairs

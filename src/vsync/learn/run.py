@@ -19,8 +19,10 @@ import attrs
 from vsync.check.live import LiveChecker
 from vsync.check.properties import Violation
 from vsync.errors import InputError, RemoteProtocolError
+from vsync.learn.disk import Disk
 from vsync.learn.world import GROUP, LessonWorld, name_of
 from vsync.messages import Refusal
+from vsync.show.mechanism import Packet
 from vsync.sim import moves
 from vsync.sim.narrator import Narrator
 from vsync.sim.network import Channel
@@ -75,6 +77,8 @@ class LessonRun:
         self.world.after_move = self.narrator.move_ended if self.narrator else None
         self.named = {name_of(site): site for site in self.world.sites}
         self.held: set[Channel] = set()
+        self.delayed: set[Packet] = set()  # those that have waited on a held link
+        self.disk = Disk()
         self.made: list[str] = []
         self.is_livelocked = False  # whether the last move was to settle, and gave up
         self.events: list[Line] = []
@@ -127,6 +131,8 @@ class LessonRun:
         match move.split():
             case [who, verb, text] if f"* {verb} *" in self.setting.sends:
                 return who in self._staying() and text not in self._sent
+            case [who, "writes", _]:
+                return who in self.members()
         is_given = (*self.made, move) == self.setting.given[: len(self.made) + 1]
         return move in self.offers(KINDS if is_given else ())
 
@@ -144,6 +150,9 @@ class LessonRun:
                 )
                 if self.narrator and text not in self._texts.values():
                     self.narrator.note(who, f"{text} must wait", "no sending in a flush")
+            case [who, "writes", text]:
+                token = max(e["view"]["id"] for e in self.events if e["event"] == "install" and e["process"] == who)
+                self.disk.write(who, text, token, self.narrator)
             case [who, "suspects" | "trusts" as verb, other]:
                 kind = moves.Suspect if verb == "suspects" else moves.Trust
                 self.world.make(kind(site=self.named[who], suspected=self.named[other]))
@@ -158,6 +167,8 @@ class LessonRun:
                     self.world.make(moves.Fire(owner=owner, timer=timer))
             case _:
                 self._settle()
+        if self.narrator:
+            self.delayed |= {packet for channel, packet in self.narrator.in_flight() if channel in self.held}
 
     def finish(self) -> None:
         """Release all links, and let everything arrive."""

@@ -48,6 +48,7 @@ def test_the_simulation_passes_and_finds_the_planted_bug(folder):
     def run():
         return subprocess.run([sys.executable, "-B", "test_shop.py"], cwd=folder, capture_output=True, text=True)
 
-    assert run().returncode == 0
+    passed = run()
+    assert (passed.returncode, passed.stderr, passed.stdout.count("\n")) == (0, "", 3)
     (folder / "shop.py").write_text((folder / "shop.py").read_text().replace("int(chunks[0])", "1000"))
     assert "ReplicasDiffer" in run().stderr

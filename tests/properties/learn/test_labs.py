@@ -1,6 +1,6 @@
 """Each lab can be won against its mutant, and not against the right protocol."""
 
-from itertools import combinations, permutations
+from itertools import combinations, permutations, product
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -56,6 +56,12 @@ def test_no_lab_is_won_by_sending_and_letting_it_run(lesson):
     for sends in permutations(send.replace("* multicasts *", "A multicasts m1") for send in lesson.lab.setting.sends):
         assert not wins(lesson, [*sends, "settle"])
         assert not wins(lesson, [move for send in sends for move in (send, "settle")])
+
+
+def test_the_lab_on_views_is_not_won_by_two_joins_and_letting_it_run():
+    for one, other in product(("join A", "join B"), repeat=2):
+        assert not wins(ALL[6], [one, other, "settle"])
+        assert not wins(ALL[6], [one, "settle", other, "settle"])
 
 
 @pytest.mark.slow

@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.lessons import ALL, LABS
-from support.student import UNREADABLE, serving, student_at
+from support.student import CUT_OFF, UNREADABLE, serving, student_at
 from vsync.learn.server import Server
 from vsync.locate import traces_directory
 
@@ -59,6 +59,25 @@ def test_a_move_is_animated_unless_the_reader_prefers_stills():
         page.emulate_media(reduced_motion="reduce")
         student.makes("Crash B")
         assert page.evaluate(SHOWN)["time"] is None
+
+
+def test_the_front_page_is_one_run_and_what_moves_stays_in_sight():
+    def is_in_sight(selector):
+        box, pane = page.locator(selector).last.bounding_box(), page.locator(".picture").bounding_box()
+        return max(0, pane["y"]) < box["y"] < min(800, pane["y"] + pane["height"])
+
+    with serving(Server(ALL)) as server, student_at(server.address) as student:
+        page = student.page
+        for count, who in enumerate("AB", start=1):
+            student.makes(f"Crash {who}")
+            assert page.locator(".event .crash").count() == count
+            assert is_in_sight(".event .crash")
+
+        student.goes_to("9.8", "Terms")
+        page.get_by_role("slider").press("ArrowLeft")
+        assert is_in_sight(".curtain")
+        page.set_viewport_size({"width": 400, "height": 800})
+        page.wait_for_function(f"!({CUT_OFF})().length")
 
 
 def test_the_page_of_a_trace_plays_it(vsync, tmp_path):

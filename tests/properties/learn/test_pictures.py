@@ -25,15 +25,17 @@ def words_in(frame):
 
 @pytest.mark.parametrize(("lesson", "step", "present", "absent"), [
     (4, -1, ["stamp [1,1,0]", "holds back answer needs [1,0,0] waits for question", "clock [1,1,0]"], []),
-    (5, -1, ["propose 2 for add", "add gets max(1,2)=2", "holds back double final 2 waits for add",
+    (5, 4, ["propose 2 for add", "add gets max(1,2)=2", "holds back double final 2 waits for add",
              "deliver add number 2 tie: A before B account 110"], []),
+    (5, -1, ["add gets max(1,2,3)=3", "final 3 waits for double", "deliver double number 2"], ["tie"]),
     (5, 5, ["abcast add"], ["uniform"]),
     (8, -1, ["update: lost", "Vote", "flushes for view 2 stops sending", "Flush 2: update", "has every Flush",
              "view 2 B, C has every Ready stock 4"], []),
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
     (10, 3, ["starts again"], ["Flush"]),
     (10, -1, ["asks to join", "State", "state {old}"], ["Close"]),
-    (13, 2, ["slow link to B, C, D", "is excluded, so it stops", "write (+2 more)"], []),
+    (13, 3, ["slow link to B, C", "Commit", "is excluded, so it stops", "update (+2 more)"], []),
+    (13, -1, ["x, token 1", "y, token 2", "accepts x", "accepts y highest 2", "refuses z 1 < 2"], []),
 ])  # fmt: skip
 def test_a_picture_shows_the_mechanism_and_nothing_that_distracts(lesson, step, present, absent):
     shown = steps(lesson)[step]
@@ -60,10 +62,16 @@ def test_a_multicast_that_has_to_wait_says_so():
 
 
 def test_coordinators_that_outbid_each_other_are_stopped_early():
-    duel = lab_after(13, ["A suspects C", "A suspects D", "C suspects A", "C suspects B", "settle"])
+    def after(*moves):
+        request = {"do": "play", "setting": {"sites": 4}, "protocol": "takes_half_for_a_majority", "moves": moves}
+        return json.loads(answer(json.dumps(request)))
+
+    suspicions = ["A suspects C", "A suspects D", "C suspects A", "C suspects B", "settle"]
+    partition = [f"hold {link}" for p in "AB" for q in "CD" for link in (f"{p}>{q}", f"{q}>{p}")]
+    duel = after(*suspicions)
     assert duel["is_livelocked"]
     assert duel["rows"] < 100
-    assert not lab_after(13, solution_of(ALL[12]))["is_livelocked"]
+    assert not after(*partition, *suspicions)["is_livelocked"]
 
 
 def test_a_state_in_flight_is_drawn_to_the_joiner_and_travels_on_the_link_of_its_site():
@@ -76,7 +84,6 @@ def test_a_state_in_flight_is_drawn_to_the_joiner_and_travels_on_the_link_of_its
     assert [(each["to"], each["link"]) for each in states] == [("B2", "A>B")]
 
 
-def test_the_disk_that_fences_does_what_its_comments_say(capsys):
-    (block,) = (block for step in steps(13) for block in step["code"])
-    exec(block["text"], {})
-    assert capsys.readouterr().out.split() == [line.split()[-1] for line in block["text"].splitlines() if "#" in line]
+@pytest.mark.parametrize("lesson", [9, 11])
+def test_ticking_nothing_does_not_answer_every_question(lesson):
+    assert any(step.get("answer") for step in steps(lesson))

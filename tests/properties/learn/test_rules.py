@@ -15,7 +15,7 @@ RULES = {
     lesson.folder.name: (Rule.of(step), {each["text"]: each["result"] for each in recorded_in(lesson.folder)})
     for lesson in ALL
     for step in lesson.steps
-    if "rule" in step.keys
+    if "model" in step.keys
 }
 
 
@@ -24,7 +24,8 @@ def test_each_rule_is_explained_and_its_checks_are_recorded(name):
     """If a definition has changed, run `vsync learn --lessons src/vsync/learn/lessons --record`."""
     rule, recorded = RULES[name]
     assert [*recorded] == rule.texts
-    assert [result["verdict"] for result in recorded.values()] == ["holds", "violated"]
+    more = ["violated", "holds", "holds", "violated"] if name == "05-total" else []  # each conjunct in turn
+    assert [result["verdict"] for result in recorded.values()] == ["holds", "violated", *more]
     assert sum(bool(why) for _, why in rule.lines) > len(rule.lines) // 2
 
 
@@ -32,8 +33,18 @@ def test_each_rule_is_explained_and_its_checks_are_recorded(name):
 def test_each_suggested_counterexample_is_explained(lesson):
     """The checker explains one that violates a guarantee of the service; for any other, the lesson has to."""
     rule, recorded = RULES[lesson.folder.name]
-    step = next(step for step in lesson.steps if "rule" in step.keys)
-    assert recorded[rule.texts[1]].get("violations") or step.text("why")
+    for place, text in enumerate(rule.texts[1:]):
+        assert recorded[text].get("violations") or rule.whys[place]
+
+
+@pytest.mark.parametrize(("name", "words"), [
+    ("05-total", ["propose 2 for p1-1", "number 4", 'class="ring"']),
+    ("08-flush", ["Flush 2: p1-1 from p1 to p3: in flight"]),
+    ("09-crashes", ["says Ready 2", "Ready 2 from p3 to p1: arrived"]),
+])  # fmt: skip
+def test_a_counterexample_is_drawn_with_its_mechanism(name, words):
+    rule, recorded = RULES[name]
+    assert [each for each in words if each not in recorded[rule.texts[1]]["picture"]] == []
 
 
 @pytest.mark.java
@@ -44,6 +55,7 @@ def test_tlc_still_finds_the_recorded_counterexample(name):
     found, expected = model_checked(rule.name, rule.model, rule.texts[1], None), recorded[rule.texts[1]]
     assert (found["violated"], len(found["steps"])) == (expected["violated"], len(expected["steps"]))
     assert found["violations"][0]["guarantee"] == found["violated"]
+    assert "Flush 2" in found["picture"]
 
 
 @pytest.mark.java

@@ -19,14 +19,16 @@ function showCourse(front) {
   showCluster(front);
 }
 
-// The runs were made by the real protocols when the pages were built, so they need no Python here.
-function showCluster(front, victim) {
-  const crash = who => button(`Crash ${who}`, () => { showCluster(front, who); byId("stage").querySelector(`[name="Crash ${who}"]`).focus(); },
-    { ariaPressed: who === victim });
-  const words = victim ? `${victim} has crashed in the middle of an order, and one packet is lost. The survivors still agree on the stock.`
-    : "Three computers keep a shop's stock. Crash one of them.";
-  const shown = victim ? picture(front.crashes[victim], { before: front.running }) : picture(front.running, { repeats: true });
+// One run, which each crash continues (cluster.py). `earlier` is the state before the last crash.
+function showCluster(start, state = start, earlier) {
+  const goTo = (next, before) => () => {
+    showCluster(start, next, before);
+    byId("stage").querySelector("button").focus({ preventScroll: true });
+    byId("stage").firstChild.scrollIntoView({ block: "nearest" });
+    speak(next.words);
+  };
+  const crashes = Object.entries(state.crashes).map(([who, next]) => button(`Crash ${who}`, goTo(next, state)));
   fill(byId("stage"), element("div.pair", {}, element("div", {},
-    box("plain", words, row(Object.keys(front.crashes).map(crash), victim && button("Start again", () => showCluster(front)))), shown)));
-  if (victim) speak(words);
+    box("plain", state.words, row(crashes, earlier && button("Start again", goTo(start)))),
+    picture(state.frame, earlier ? { before: earlier.frame } : { before: { moves: [], rows: 1 }, seconds: Infinity }))));
 }

@@ -1,6 +1,8 @@
 // A step on the specification (rules.py): a definition line by line, an editor for it, and what TLC says.
 "use strict";
 
+const STILL_HOLDS = "<p>That does not show that your rule is right. What you have changed may matter for another guarantee, "
+  + "for progress, or in runs that this model does not have.</p>";
 const withoutSpaces = text => text.replace(/\s+/g, "");
 
 function ruleShown(rule) {
@@ -14,10 +16,12 @@ function experiment(rule) {
     const text = editor.read(), recorded = rule.recorded.find(each => withoutSpaces(each.text) === withoutSpaces(text));
     fill(result, box("plain", "TLC tries all runs. That can take a minute…"));
     const live = !recorded && await checkedLive(rule, text);
-    fill(result, verdictOfTlc(recorded?.result ?? live, !!recorded, recorded && recorded.text === rule.changes[0]?.[2] && rule.why));
+    const found = recorded?.result ?? live, why = rule.whys[rule.changes.findIndex(change => change[2] === recorded?.text)];
+    fill(result, verdictOfTlc(found, !!recorded, why ?? (found.verdict === "holds" && recorded?.text !== rule.text && STILL_HOLDS)));
+    result.firstChild.scrollIntoView({ block: "nearest" });
   };
   const suggestion = ([old, replacement, text]) => row(button("Try", () => { editor.write(text); check(); }, { ariaLabel: `Try ${replacement} in place of ${old}` }),
-    element("span", {}, element("code", {}, replacement), " in place of ", element("code", {}, old)));
+    element("div.change", {}, "Replace", element("code", {}, old), "by", element("code", {}, replacement)));
   return [element("h2", {}, "Change it"), rule.changes.map(suggestion), editor.holder,
     row(button("Check with TLC", check, { className: "main" }), button("Start over", () => editor.write(rule.text))), result];
 }
@@ -28,14 +32,13 @@ async function checkedLive(rule, text) {
   return ask({ do: "check", rule: rule.name, model: rule.model, text }).catch(error => ({ sentence: error.message }));
 }
 
-// `why` is what the lesson says about the counterexample. A picture without any delivery would show nothing of it.
+// `why` is what the lesson says about the result.
 function verdictOfTlc(found, isRecorded, why) {
   const [mood, title] = { holds: ["good", "It holds. "], violated: ["bad", "Violated. "] }[found.verdict] ?? ["plain", "Not checked. "];
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
-  const isPictured = found.violations?.length || found.picture?.includes('class="deliver"');
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   return [box(mood, title, found.sentence, isRecorded && " This result is recorded.", why && prose(why)),
-    isPictured && [paragraph("In the model, the processes are p1, p2 and so on, and p1-2 is the second message of p1."),
-      picture({ picture: found.picture, narrow_picture: found.picture }, {})], found.violations?.map(explanation),
-    found.steps && !isPictured && list("ol", found.steps.map(([action]) => element("code", {}, action))), steps];
+    found.picture && [paragraph("In a model, processes are p1, p2 and so on, and sites s1, s2. p1-2 is the second message of p1."),
+      picture(found, {})], found.violations?.map(explanation),
+    found.steps && !found.picture && list("ol", found.steps.map(([action]) => element("code", {}, action))), steps];
 }

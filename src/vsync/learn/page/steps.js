@@ -65,11 +65,12 @@ function showStep(step, place, recorded, turning, previous) {
     fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
   };
   fill(byId("text"), heading(step.title), prose(step.prose), step.goal && box("goal", "Goal", prose(step.goal)),
+    step.predictions?.map(([experiment, result]) => element("details", {}, element("summary", {}, experiment), prose(result))),
     step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), !step.ask && turning);
   fill(byId("question"), step.ask && [question(step, () => watch(step.then, step.frame)), turning]);
   if (step.exercise) fill(byId("stage"), exercise(step, place));
   else if (step.code?.length) fill(byId("stage"), step.code.map(each => [element("h2", {}, each.title), listing(each.text, each.title.endsWith(".py"))]));
-  else if (step.rule) fill(byId("stage"), ruleShown(step.rule), step.action && folded("The action that uses it, beside its Python", action(step.action)));
+  else if (step.rule) fill(byId("stage"), ruleShown(step.rule), step.action && folded(`The action ${step.action}, beside its Python`, action(step.action)));
   else if (step.action) fill(byId("stage"), action(step.action));
   else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
   else watch(step.frame, previous?.protocol === step.protocol && (previous.then ?? previous.frame));
