@@ -124,13 +124,13 @@ def _histories(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
 
 
 def _destinations(behaviour: Behaviour) -> dict[Any, frozenset[Any]]:
-    """Returns the destinations of each message that some variable has with its destinations."""
+    """Returns the destinations of each message in the variables. A causal context names only some of them."""
     found: dict[Any, frozenset[Any]] = {}
 
     def look(value: Any) -> None:
         if isinstance(value, Function):
             if isinstance(value.get("id"), tuple) and isinstance(value.get("to"), frozenset):
-                found[value["id"]] = value["to"]
+                found[value["id"]] = value["to"] | found.get(value["id"], frozenset())
             for part in value.values():
                 look(part)
         elif isinstance(value, tuple | frozenset):

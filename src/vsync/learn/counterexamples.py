@@ -49,9 +49,7 @@ def pictured(states: Sequence[State], violated: str, folder: Path) -> dict[str, 
 
 
 def _events_in(states: Sequence[State]) -> list[dict[str, Any]]:
-    """`context` is left out: it has only some destinations of a message, which would be taken for all."""
-    plain = tuple({name: value for name, value in state.items() if name != "context"} for state in states)
-    behaviour = Behaviour(variables=tuple(plain[0]), states=plain)
+    behaviour = Behaviour(variables=tuple(states[0]), states=tuple(states))
     return [*service_events(behaviour, name="the counterexample")] if behaviour.has_histories else []
 
 

@@ -438,3 +438,16 @@ def test_the_real_apalache_proves_the_invariant_and_refutes_the_mistakes(tmp_pat
     names = ("APAgreement", "APAgreement_Minority", "APAgreement_Forgets")
     assert main(["models", "--engine", "apalache", *names, "--counterexamples", str(tmp_path)]) == 0
     assert main(["show", str(tmp_path / "APAgreement_Minority.itf.json"), "-o", str(tmp_path / "a.svg")]) == 0
+
+
+def test_a_causal_context_does_not_narrow_the_destinations_of_a_message() -> None:
+    """It names only those that still have to wait for the message."""
+    message, view = ["a", 1], {"id": 1, "members": ["a", "b", "c"]}
+    event = {"event": "multicast", "view": view, "message": message, "primitive": "cbcast", "sender": [], "state": []}
+    state = {
+        "history": {"#map": [["a", [event]]]},
+        "lists": {"id": message, "to": {"#set": ["a", "b"]}},
+        "context": {"id": message, "to": {"#set": ["b"]}},
+    }
+    run = read_itf(json.dumps({"vars": [*state], "states": [state]}).encode(), name="it")
+    assert [each["to"] for each in service_events(run, name="it")] == [["a", "b"]]
