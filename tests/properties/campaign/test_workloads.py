@@ -25,6 +25,7 @@ def run(name, seed=0, daemons=False):
             cluster.crash(1)
             cluster.start(1)
         await workload.recovery(30)
+        await asyncio.sleep(6 if name == "queue" else 0)  # one of its jobs can take 2.5 s
         cluster.crash(*cluster.numbers)
 
     simulate(workload.main, seed=seed, faults=faults, directories=True, daemons=daemons, **workload.settings)

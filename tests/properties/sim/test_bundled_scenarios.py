@@ -220,6 +220,13 @@ EXERCISES: dict[str, list[Pattern]] = {
         sees("3.1", "install", view={"id": 2, "members": ["1.1", "2.1", "3.1", "4.1"]}),
         sees("3.1", "install", view={"id": 3, "members": ["2.1", "3.1", "4.1"]}),
     ],
+    "gbcast/arrives_between_two_flushes": [
+        acts("1.1", "Flush!Forward"),
+        acts("1.1", "Gbcast!ReceiveClose", q="4.1"),
+        {"move": "crash_site", "site": "4.1", "lost": [["2.1", 3], ["3.1", 3]]},
+        acts("2.1", "Flush!ReceiveFlush", k=3, q="1.1", unstable=["1.1:5", "4.1:2"]),
+        sees("2.1.1", "deliver", message="4.1.1:1"),
+    ],
     "gbcast/configuration_with_pending_multicasts": [
         acts("2.1", "Abcast!Propose"),
         acts("3.1", "Gbcast!ReceiveClose", q="2.1"),
