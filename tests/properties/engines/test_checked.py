@@ -1,0 +1,62 @@
+"""No change of the specification lands before TLC has checked all models that it can affect."""
+
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from vsync.engines.checked import FILE, CheckedModels
+from vsync.engines.models import load_models, run_models
+from vsync.engines.twins import with_twins
+from vsync.locate import module_folders, spec_directory
+
+FILES = {
+    "Base.tla": "---- MODULE Base ----\nEXTENDS Naturals\nVARIABLE x\n(* a comment *)\nLimit == 3\nUnused == 4\n"
+    "Other == 5\nvars == <<x>>\nfair == <<x, 6>>\nStep == x < Limit /\\ x' = x + 1\nASSUME 7 > 0\n"
+    "Runs == x = 0 /\\ [][Step]_vars /\\ WF_fair(Step)\n====\n",
+    "Model.tla": "---- MODULE Model ----\nEXTENDS Naturals\nVARIABLE x\nB == INSTANCE Base\n"
+    "Spec == B!Runs\nInv == x # B!Other\n====\n",
+    "Model_Reached.tla": "---- MODULE Model_Reached ----\nEXTENDS Model\nSometimesInv == x # 2\n====\n",
+    "Model.cfg": "SPECIFICATION Spec\nINVARIANT Inv\n",
+    "models.toml": '[Model]\nchecks = "Base"\nkind = "safety"\ntier = "full"\nverdict = "holds"\nnote = "a note"\n'
+    'reaches = ["SometimesInv"]\nlength = "brief"\n',
+    FILE: "",
+}
+
+
+def record_in(folder: Path, old: str = "", new: str = "") -> CheckedModels:
+    assert any(old in text for text in FILES.values())
+    for name, text in FILES.items():
+        (folder / name).write_text(text.replace(old, new))
+    return CheckedModels(folder, load_models(folder), ())
+
+
+@pytest.mark.slow
+def test_tlc_has_checked_each_model_as_it_is_now() -> None:
+    """And the record has no model that is gone."""
+    with with_twins(load_models(spec_directory())) as models:
+        changed = [model.name for model in CheckedModels(spec_directory(), models, module_folders()).changed()]
+    assert not changed, "run `vsync models --changed --pin`"
+    assert tomllib.loads((spec_directory() / FILE).read_text())["digests"].keys() == {model.name for model in models}
+
+
+@pytest.mark.parametrize("used", ["== 3", "== 5", "<<x>>", "6>>", "7 > 0", "x # 2", "INVARIANT Inv"])
+def test_a_change_of_anything_that_a_model_uses_counts(tmp_path: Path, used: str) -> None:
+    """Also through an instance or a subscript, in an assumption, and in a case that it has to reach."""
+    assert record_in(tmp_path).digests != record_in(tmp_path, used, f"{used} + 1").digests
+
+
+@pytest.mark.parametrize("unused", ["== 4", "a comment", "a note"])
+def test_other_changes_do_not_count(tmp_path: Path, unused: str) -> None:
+    """Otherwise each edit of a shared module would cost hours."""
+    assert record_in(tmp_path).digests == record_in(tmp_path, unused, f"{unused} + 1").digests
+
+
+@pytest.mark.java
+def test_an_unexpected_result_is_not_recorded(tmp_path: Path) -> None:
+    """The model remains to be checked."""
+    record = record_in(tmp_path, "== 5", "== 1")
+    (result,) = run_models(record.changed())
+    record.record(result)
+    assert result.tlc.violated == "Inv"
+    assert record.changed() == (result.model,)
