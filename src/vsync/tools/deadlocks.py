@@ -101,7 +101,8 @@ class Deadlocks:
         new = list(self._waits_for(suspect)) if isinstance(suspect, Lock) else [suspect]
         seen = set(new)
         while new:
-            id = new.pop()
+            if not self._table.branches[id := new.pop()].waiting:
+                continue
             for lock in self._unknown.pop(_family_of(id), ()):
                 self._link(lock)
             for to in self._edges.get(id, ()):

@@ -16,6 +16,7 @@ from operator import attrgetter
 from typing import Final, TypeVar
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from vsync.types import Address
 
@@ -54,6 +55,11 @@ class Lock(Struct, frozen=True, array_like=True, gc=False):
     def branches(self) -> list[BranchId]:
         """The branches that it is in, the outermost first."""
         return [(self.process, self.home, self.path[: depth + 1]) for depth in range(len(self.path))]
+
+    @property
+    def inherited(self) -> Lock:
+        """The lock that its parent has once it commits."""
+        return replace(self, path=self.path[:-1], number=0, order=INHERITED)
 
     def descends_from(self, other: Lock) -> bool:
         """Whether its transaction is that of the other lock, or a descendant.  Spec: Transactions!Within."""
@@ -122,6 +128,10 @@ class LockTable:
         """The branches of the outermost transactions."""
         return {id: branch for id, branch in self.branches.items() if len(id[2]) == 1}
 
+    def branch(self, lock: Lock) -> Branch:
+        """The branch of its own transaction."""
+        return self.branches[lock.process, lock.home, lock.path]
+
     def is_waiting(self, lock: Lock) -> bool:
         """Whether this is a request that waits."""
         return (family := self.branches.get(lock.family)) is not None and lock in family.waiting
@@ -157,6 +167,26 @@ class LockTable:
                     if other.writes and other not in queue.kin:
                         return
         yield from (x for x in (queue.held if lock.writes else queue.held_writes) if not lock.descends_from(x))
+
+    def kin_behind(self, lock: Lock) -> list[Lock]:
+        """If this is the first request for a key and has to wait, the later ones that may be free nevertheless."""
+        queue = self.queue(lock)
+        if lock.is_prefix or lock != queue.waiting[0]:
+            return []
+        if (writer := next(reversed(queue.held_writes), None)) and not self.branch(writer).waiting:
+            return []  # only that branch could get past the writer
+        return [each for each in queue.kin if each != lock]
+
+    def follows_sibling(self, lock: Lock) -> bool:
+        """Whether the newest request is all that its branch has, and comes right after an equal one of a sibling.
+
+        Nobody waits for its branch then, and its ancestors wait for nothing new, so it completes no deadlock.
+        """
+        own, *others = self.overlapping(lock)
+        branch = self.branch(lock)
+        if others or len(own.waiting) < 2 or len(lock.path) < 2 or branch.held or len(branch.waiting) > 1:
+            return False
+        return own.waiting[-2].inherited == lock.inherited
 
     def passing_by(self, lock: Lock) -> list[Lock]:
         """The requests that may pass others only because their family holds this lock."""

@@ -19,7 +19,7 @@ from collections.abc import Collection, Iterable
 from msgspec.structs import replace
 
 from vsync.tools.deadlocks import Deadlocks, Suspect
-from vsync.tools.lock_table import INHERITED, Lock, LockQueue, LockTable, Path, order_of
+from vsync.tools.lock_table import Lock, LockQueue, LockTable, Path, order_of
 from vsync.types import Address
 
 Outcomes = list[tuple[Lock, bool]]
@@ -63,7 +63,7 @@ class LocksMachine:
             self._table.hold(lock)
             return [(lock, True)]  # nobody waits there, so it blocks no request, and lets none pass another
         self._enqueue(lock)
-        return self._settle([lock], {lock})
+        return self._settle([lock], set() if self._table.follows_sibling(lock) else {lock})
 
     def end(self, process: Address, path: Path, *, commits: bool, home: str = "") -> Outcomes:
         """Spec: Transactions!Commit, Abort."""
@@ -71,13 +71,13 @@ class LocksMachine:
             return []
         for lock in branch.held if commits and len(path) > 1 else ():
             if lock.path == path:
-                self._table.hold(replace(lock, path=path[:-1], number=0, order=INHERITED))
-        return self._settle(self._remove([*branch.waiting, *branch.held]), {(process, home, path[:1])})
+                self._table.hold(lock.inherited)
+        return self._settle(*self._remove([*branch.waiting, *branch.held]))
 
     def fail(self, members: Collection[Address]) -> Outcomes:
         """Abort the transactions of all other processes.  Spec: Transactions!Fail."""
         failed = [family for id, family in self._table.families().items() if id[0] not in members]
-        return self._settle(self._remove([x for family in failed for x in (*family.waiting, *family.held)]), set())
+        return self._settle(*self._remove([x for family in failed for x in (*family.waiting, *family.held)]))
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -91,14 +91,18 @@ class LocksMachine:
             candidates = []
             if heap:
                 _, lock = heapq.heappop(heap)
-                if self._table.is_waiting(lock) and self._is_free(lock):
+                if not self._table.is_waiting(lock):
+                    continue
+                if self._is_free(lock):
                     outcomes.append((lock, True))
                     candidates = self._grant(lock)
-                    if self._may_add_waits(lock):
+                    if self._may_add_deadlock(lock):
                         suspects.add(lock.family)
+                else:
+                    candidates = self._table.kin_behind(lock)
             elif victim := self._deadlocks.victim(suspects):
                 outcomes.append((victim, False))
-                candidates = self._remove([victim])
+                candidates, _ = self._remove([victim])
             else:
                 return outcomes
 
@@ -114,9 +118,11 @@ class LocksMachine:
     def _is_blocked(self, lock: Lock, queue: LockQueue) -> bool:
         return any(self._table.in_the_way(lock, queue))
 
-    def _may_add_waits(self, granted: Lock) -> bool:
-        """Whether a request may wait for a new lock although it did not wait for the request."""
+    def _may_add_deadlock(self, granted: Lock) -> bool:
+        """It can only if somebody waits for the new lock, and did not wait for the request."""
         own, *others = self._table.overlapping(granted)
+        if granted.inherited in own.held and not self._table.branch(granted).waiting:
+            return False  # all new waits are for its own branch, which waits for nothing
         has_passed = own.waiting and own.waiting[0].order < granted.order
         return bool(has_passed or own.kin) or any(each.waiting for each in others)
 
@@ -139,14 +145,17 @@ class LocksMachine:
         self._deadlocks.forget(passing, queues)
         return queues[0].waiting[:1] + passing
 
-    def _remove(self, locks: list[Lock]) -> list[Lock]:
-        """Remove locks and requests, and return the requests that may be free now."""
+    def _remove(self, locks: list[Lock]) -> tuple[list[Lock], set[Suspect]]:
+        """Remove locks and requests. Return the requests that may be free now, and the families that may wait more."""
+        suspects: set[Suspect] = set()
         touched = dict.fromkeys(queue for lock in locks for queue in self._table.overlapping(lock))
         for lock in locks:
             if self._table.is_waiting(lock):
                 self._dequeue(lock)
             else:
-                self._deadlocks.forget(self._table.passing_by(lock))
+                if passing := self._table.passing_by(lock):
+                    self._deadlocks.forget(passing)
+                    suspects.add(lock.family)
                 self._table.release(lock)
         self._deadlocks.forget(queues=touched)
-        return [x for each in touched for x in (each.waiting if each.is_prefix else [*each.waiting[:1], *each.kin])]
+        return [x for each in touched for x in (each.waiting if each.is_prefix else each.waiting[:1])], suspects

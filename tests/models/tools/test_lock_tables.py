@@ -65,14 +65,15 @@ class PlainLocks:
 
 
 @pytest.mark.slow
-def test_the_lock_table_decides_as_its_definition() -> None:
+@pytest.mark.parametrize(("families", "children", "depths"), [(5, 2, (0, 0, 1, 2)), (2, 4, (0, 1, 1, 1, 1, 2))])
+def test_the_lock_table_decides_as_its_definition(families, children, depths) -> None:
     """With children, scans, ages and two stores; and a joiner's copy goes on in the same way."""
     refusals = 0
     for seed in range(80):
         chance, machine, plain = Random(seed), LocksMachine(), PlainLocks()
         keys, stores = chance.choice((["a"], ["a", "ab", "b"])), chance.choice(("s", "st"))
         for number in range(1, 50):
-            path = (chance.randint(1, 5), *chance.choices((1, 2), k=chance.choice((0, 0, 1, 2))))
+            path = (chance.randint(1, families), *chance.choices(range(1, children + 1), k=chance.choice(depths)))
             process, roll = PROCESSES[path[0] % 2], chance.random()
             if roll < 0.7:
                 scans = chance.random() < 0.15

@@ -97,6 +97,20 @@ async def concurrent_children(kit, count: int) -> None:
         await at_once(put, count)
 
 
+async def children_on_one_key(kit, count: int) -> None:
+    async def increment(parent, own: str) -> None:
+        async with parent.nested() as child:
+            await child.put("hot", (await child.get("hot", for_update=True) or 0) + 1)
+            await child.put(own, 0)
+
+    async with kit.store.transaction() as transaction:
+        await at_once(functools.partial(increment, transaction), count)
+
+
+async def children_of_two_transactions_on_one_key(kit, count: int) -> None:
+    await at_once(lambda _: children_on_one_key(kit, count), 2)
+
+
 async def calls_of_the_node(kit, count: int) -> None:
     await at_once(kit.node.lookup, count)
 
@@ -150,6 +164,8 @@ def costs_of(work, counts=(15, 150), **named) -> list[int]:
         semaphores_that_are_held,
         upgrades_of_a_key,
         concurrent_children,
+        children_on_one_key,
+        children_of_two_transactions_on_one_key,
         calls_of_the_node,
         waiters_for_topics,
     ],
