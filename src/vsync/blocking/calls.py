@@ -15,6 +15,9 @@ from vsync.tools.client import ANY
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
+Handle = Callable[[asynchronous.Node], Awaitable[T]]
+"""Gives the async tool for one call."""
+
 
 class Client:
     """Calls the entries of a service, like ``vsync.tools.Client``. Each call may also raise like ``Node.run``.
@@ -49,10 +52,15 @@ class Client:
         self._run(lambda client: client.send(entry, body, by=by))
 
     def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
-        return self._node.run(lambda node: work(self._at(node)))
+        return self._node.run(lambda node: work(tools.Client(node, self._name)))
 
-    def _at(self, node: asynchronous.Node) -> tools.Client:
-        return tools.Client(node, self._name)
+    def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
+        """Each call makes a tool of its own, since the node may have been closed."""
+
+        async def at(node: asynchronous.Node) -> T:
+            return make(tools.Client(node, self._name))
+
+        return at
 
 
 class Item:

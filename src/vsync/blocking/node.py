@@ -20,6 +20,7 @@ from vsync.errors import InputError
 from vsync.node.events import Excluded, Refused, T
 from vsync.node.settings import Settings, SettingsArguments, settings_of
 
+Begin = Callable[[asynchronous.Node], Awaitable[AsyncIterator[T]]]
 _NODES: Final[weakref.WeakSet[Node]] = weakref.WeakSet()
 
 
@@ -145,7 +146,7 @@ class Node:
         finally:
             holding.cancel()
 
-    def _following(self, begin: Callable[[asynchronous.Node], AsyncIterator[T]], timeout: float | None) -> Iterator[T]:
+    def _following(self, begin: Begin[T], timeout: float | None) -> Iterator[T]:
         """Read an async iterator that survives the cancellation of a read."""
         return _Following(self, begin, timeout)
 
@@ -157,9 +158,7 @@ class Node:
 class _Following(Generic[T]):
     """A blocking iterator. After ``TimeoutError`` it can be read again, and has lost nothing."""
 
-    def __init__(
-        self, node: Node, begin: Callable[[asynchronous.Node], AsyncIterator[T]], timeout: float | None
-    ) -> None:
+    def __init__(self, node: Node, begin: Begin[T], timeout: float | None) -> None:
         self._node, self._begin, self._timeout = node, begin, _finite(timeout)
         self._begun: dict[asynchronous.Node, AsyncIterator[T]] = {}  # a read must not keep this object alive
         self._reading: concurrent.futures.Future[T] | None = None
@@ -187,11 +186,11 @@ class _Following(Generic[T]):
 
 async def _read(
     begun: dict[asynchronous.Node, AsyncIterator[T]],
-    begin: Callable[[asynchronous.Node], AsyncIterator[T]],
+    begin: Begin[T],
     node: asynchronous.Node,
 ) -> T:
     if not begun:
-        begun[node] = begin(node)
+        begun[node] = await begin(node)
     if node not in begun:
         raise Excluded("the node was closed since the last read: begin again")
     return await anext(begun[node])

@@ -44,9 +44,9 @@ class Counter:
 
 
 @contextlib.contextmanager
-def serving(socket: str):
+def serving(socket: str, address: str = ""):
     """Run a daemon with a service in a thread."""
-    (address,), started, stop = free_addresses(1), threading.Event(), threading.Event()
+    address, started, stop = address or free_addresses(1)[0], threading.Event(), threading.Event()
 
     async def serve() -> None:
         settings = vsync.Settings(address=address, cluster=(address,), socket=socket)
@@ -304,3 +304,79 @@ def test_a_handle_refuses_a_wrong_first_argument(socket: str) -> None:
     for handle in (blocking.Client, blocking.Election):
         with pytest.raises(vsync.Refused, match=r"pass a vsync\.blocking\.Node"):
             handle(client, "x")
+
+
+def test_a_blocking_member_keeps_the_replicas_when_the_first_one_leaves(socket: str) -> None:
+    """Its tools work only inside its block, and can be added only outside."""
+
+    def member():
+        service = blocking.Service(node, "b")
+        service.add(lambda service: service.entry(lambda request: request.rank, name="rank"))
+        return service, blocking.Map(service, "m", int), blocking.Queue(service, "q", str)
+
+    with serving(socket), blocking.Node(socket=socket) as node, contextlib.ExitStack() as later:
+        (first, first_map, first_queue), (second, map, queue) = member(), member()
+        with first:
+            first_map.put("kept", 1), first_map.put("own", 2, ephemeral=True), first_queue.put("job")
+            with pytest.raises(vsync.Refused, match="map m"), blocking.Service(node, "b"):
+                pass
+            assert list(later.enter_context(second).ask("rank").bodies) == [0, 1]
+        assert (next(map.watch(after=2, timeout=30)), map.scan()) == (("own", None, 3), {"kept": 1})
+        with queue.take(timeout=30) as (job, _):
+            assert job.body == "job"
+        for call, message in (
+            (first_map.scan, "inside `with service`"),
+            (lambda: blocking.Counter(second, "c"), "before `with service`"),
+            (second.__enter__, "already"),
+        ):
+            with pytest.raises(vsync.Refused, match=message):
+                call()
+
+
+def test_a_blocking_member_joins_again_when_its_daemon_is_back(socket: str, tmp_path: Path) -> None:
+    """It has its data from its log."""
+    with blocking.Node(socket=socket) as node, ThreadPoolExecutor(1) as thread:
+        service, views = blocking.Service(node, "b"), threading.Semaphore(0)
+        counter, (address,) = blocking.Counter(service, "c"), free_addresses(1)
+        service.add(lambda service: (tools.Recovery(service, tmp_path), service.on_view(lambda _: views.release())))
+        try:
+            for count in (1, 2):
+                with serving(socket, address):
+                    if count == 1:
+                        served = thread.submit(service.serve)
+                    assert views.acquire(timeout=30)
+                    assert counter.add() == count
+        finally:
+            service.stop()
+        served.result(30)
+
+
+def test_an_error_ends_a_blocking_member(socket: str) -> None:
+    """Its calls say why, and its block raises the error."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service, other = blocking.Service(node, "b"), blocking.Service(node, "b")
+        counter, _ = blocking.Counter(service, "c"), blocking.Counter(other, "c")
+        service.add(lambda service: service.on_view(lambda view: 1 / (3 - view.number)))
+        service.__enter__()
+        with other:
+            pass
+        service.serve()
+        with pytest.raises(vsync.Excluded, match="ZeroDivisionError"):
+            counter.get()
+        with pytest.raises(ZeroDivisionError):
+            service.__exit__(None, None, None)
+
+
+def test_the_child_of_a_blocking_member_is_a_client(socket: str) -> None:
+    """The end of its copy of the block does not end the member."""
+    program = f"""if True:
+        import os
+        from vsync import blocking
+        service = blocking.Service(node := blocking.Node(socket={socket!r}), "b")
+        counter = blocking.Counter(service, "c")
+        with node, service:
+            assert not os.fork() or os.wait()[1] == 0
+            print(counter.add(), flush=True)
+    """
+    with serving(socket):
+        assert subprocess.check_output([sys.executable, "-c", program], timeout=60).split() == [b"1", b"2"]

@@ -1,0 +1,154 @@
+"""A member of a service in a blocking program. It is a process of its own, in the thread of the blocking node."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import threading
+from collections.abc import AsyncIterator, Callable, Sequence
+from typing import Any, Self
+
+from vsync import node as asynchronous
+from vsync import tools
+from vsync.blocking.calls import Client, Handle
+from vsync.blocking.node import Node
+from vsync.node.events import Excluded, Refused, T
+from vsync.node.running import served
+from vsync.tools.background import in_background
+from vsync.tools.entries import synchronous
+
+Setup = Callable[[tools.Service], object]
+
+
+class Service(Client):
+    """A member of a service, like ``vsync.tools.Service``. It keeps a replica of each map, counter and queue on it.
+
+    Make those first. ``with service`` then joins, and serves in the background until the block ends. After an exclusion
+    it joins again by itself, and the calls of its tools wait meanwhile. In a forked child, it is only a client.
+
+    Args:
+        node: A blocking node.
+        name: The name of the service.
+        credentials: What the group asks of joiners.
+        timeout: How many seconds the first join may take; by default there is no limit.
+
+    Raises:
+        TimeoutError: From entering the block: the join has taken too long.
+        Refused: From entering the block: two tools have one name, or one that the members have is missing.
+        Exception: From the end of the block: the error that has ended the member early, such as ``StorageError``.
+    """
+
+    def __init__(self, node: Node, name: str, *, credentials: str = "", timeout: float | None = None) -> None:
+        super().__init__(node, name)
+        self._credentials, self._timeout = credentials, timeout
+        self._setups: list[Setup] = []
+        self._member: _Member | None = None
+        self._block = contextlib.ExitStack()
+        self._is_over, self._is_stopped = threading.Event(), False
+
+    def add(self, setup: Callable[[tools.Service], T]) -> Callable[[tools.Service], T]:
+        """Add any entries or tools, as in ``service.add(tools.Recovery)``.
+
+        Args:
+            setup: A plain function, which gets the ``vsync.tools.Service`` before each join. It and what it registers
+                run in the node's thread, and must not block.
+
+        Returns:
+            The function unchanged, so that this can be a decorator.
+
+        Raises:
+            Refused: The service has joined, or the function is ``async``.
+        """
+        if self._member:
+            raise Refused(f"this service has joined {self._name!r}: add its tools before `with service`")
+        self._setups.append(synchronous(setup))
+        return setup
+
+    def __enter__(self) -> Self:
+        if self._member:
+            raise Refused(f"this service has joined {self._name!r} already: make another one for a second member")
+        self._member = member = _Member(self._name, self._credentials, self._setups)
+        try:
+            _, self._is_over = self._block.enter_context(self._node._holding(member.running, self._timeout))
+        except BaseException:
+            self._member = None
+            raise
+        return self
+
+    def __exit__(self, *error: Any) -> None:
+        if self._member and not self._member.is_inherited:
+            self._member, self._is_stopped = None, False
+            self._is_over.set()
+            self._block.__exit__(*error)
+
+    def serve(self) -> None:
+        """Wait until ``stop`` is called or an error ends the member. Outside a ``with`` block, join and leave, too."""
+        with contextlib.nullcontext() if self._member else self:
+            if not self._is_stopped:
+                self._is_over.wait()
+
+    def stop(self) -> None:
+        """Let ``serve`` return. Any thread or signal handler may call this."""
+        self._is_stopped = True
+        self._is_over.set()
+
+    def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
+        index, as_client = len(self._setups), super()._handle(make)
+        self.add(make)
+
+        async def at(node: asynchronous.Node) -> T:
+            if not (member := self._member):
+                raise Refused(f"this service is not a member of {self._name!r}: make this call inside `with service`")
+            tool: T = await as_client(node) if member.is_inherited else (await member.joined())[index]
+            return tool
+
+        return at
+
+
+class _Member:
+    """One ``with`` block of a service, which joins as often as it is excluded."""
+
+    def __init__(self, name: str, credentials: str, setups: Sequence[Setup]) -> None:
+        self._name, self._credentials, self._setups = name, credentials, setups
+        self._pid = os.getpid()
+        self._tools: list[Any] = []
+        self._ended = ""
+        self._is_decided = asyncio.Event()  # set while it is a member, and once it has ended
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether it runs in a process from which this one was forked."""
+        return self._pid != os.getpid()
+
+    async def joined(self) -> list[Any]:
+        """Wait until it is a member, and return the result of each setup."""
+        await self._is_decided.wait()
+        if self._ended:
+            raise Excluded(f"this member of {self._name!r} has ended: {self._ended}")
+        return self._tools
+
+    @contextlib.asynccontextmanager
+    async def running(self, node: asynchronous.Node) -> AsyncIterator[None]:
+        """Join, and be a member for the duration of a block."""
+        reason = "its block is over, or its node was closed"
+        try:
+            async with in_background(lambda: served(self._serve, node.spawn())):
+                await self.joined()
+                yield
+        except Exception as error:
+            reason = f"{type(error).__name__}: {error}"
+            raise
+        finally:
+            self._ended = reason
+            self._is_decided.set()
+
+    async def _serve(self, node: asynchronous.Node) -> None:
+        service = tools.Service(node, self._name, credentials=self._credentials)
+        self._tools = [setup(service) for setup in self._setups]
+        async with service:
+            self._is_decided.set()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                self._is_decided.clear()
