@@ -124,6 +124,8 @@ class Driver:
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
+        self.clients_with_state: dict[Address, Client] = {}  # the only ones that can await or give a state
+        self.old_clients: set[Address] = set()  # those that speak version 1
         self.processes_started = 0
         self.tickets = count(1)  # for monitors
         self.lease_ends_ms: float = 0
@@ -265,8 +267,9 @@ class Driver:
             return
         if self._revision != (revision := self.site.directory_revision()):
             self._revision = revision
-            for each in self.clients.values():
-                each.groups_changed()
+            for each in sorted(self.site.take_regrouped().union(self.clients_with_state)):
+                if client := self.clients.get(each):
+                    client.groups_changed()
         others = []
         for effect in effects:
             if type(effect) is SendDatagram:

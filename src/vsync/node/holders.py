@@ -60,7 +60,8 @@ class Holders:
 
     def awaiting(self) -> tuple[tuple[str, Address], ...]:
         """Return the local processes that wait for a state, each with the name of the group."""
-        return tuple((name, client.address) for client in self._driver.clients.values() for name in client.awaited())
+        clients = self._driver.clients_with_state.values()
+        return tuple((name, client.address) for client in clients for name in client.awaited())
 
     def is_needed(self, process: Address) -> bool:
         """Return whether a process must stay however slow it is: it is the youngest holder of an awaited state.

@@ -124,6 +124,8 @@ class Memberships:
         asked = self.site.join_group(self.me, call.group, call.credentials, create=call.create, with_state=call.state)
         self._records[call.group] = MemberRecord(call)
         self._retrying.pop(call.group, None)
+        if call.state or call.group.startswith(LOBBY):
+            self.driver.clients_with_state[self.me] = self.driver.clients[self.me]
         self.driver.needs_review |= call.state
         self.driver.do(asked)
 

@@ -60,6 +60,8 @@ class ProcessProxy:
         self._timed_at = -SAMPLE_SECONDS
         driver.do(self.site.start(self.address))
         driver.clients[self.address] = self
+        if version == 1:
+            driver.old_clients.add(self.address)
         listener.notify(calls.Ready(self.address, services.system))
         if self.notices.is_open != driver.is_active or not driver.is_active:
             self.activity_changed()
@@ -185,6 +187,8 @@ class ProcessProxy:
         self.memberships.close()
         self.services.forget_raises(self.notices)
         del self.driver.clients[self.address]
+        self.driver.clients_with_state.pop(self.address, None)
+        self.driver.old_clients.discard(self.address)
         self.driver.needs_review = True
         if self.driver.recorder:
             self.driver.recorder.crashed(self.address, self.memberships.leaving())

@@ -69,7 +69,7 @@ class SiteServices:
             congested=self.flow.local,
             awaiting=self.holders.awaiting(),
             has_majority=bool(view and view.nodes) and self.driver.has_majority,
-            has_old_processes=any(client.version == 1 for client in self.driver.clients.values()),
+            has_old_processes=bool(self.driver.old_clients),
         )
 
     def review(self) -> None:

@@ -25,6 +25,7 @@ class IndexedGroups(GroupsMachine):
 
     def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
         super().__init__(who, recording=recording, requests=requests)
+        self.regrouped: set[Address] = set()  # the local processes whose groups have changed since this was emptied
         self._by_name: dict[str, Address] = {}
         self._by_member: dict[Address, dict[Address, set[Address]]] = {}  # by site and process; no entry is empty
         self._reached: dict[tuple[Address, ...], tuple[frozenset[Address], tuple[Address, ...]]] = {}
@@ -41,6 +42,7 @@ class IndexedGroups(GroupsMachine):
 
     def remove_process(self, p: Address) -> None:
         self._reached.clear()
+        self.regrouped.discard(p)
         super().remove_process(p)
 
     def enter(self, groups: Iterable[Group]) -> None:
@@ -49,6 +51,7 @@ class IndexedGroups(GroupsMachine):
         for group in groups:
             g = group.address
             were, are = set(self.view_of(g).members), set(group.view.members)
+            self.regrouped |= self.running.keys() & (were | are)
             for p in are - were:
                 self._by_member.setdefault(p.at, {}).setdefault(p, set()).add(g)
             for p in were - are:

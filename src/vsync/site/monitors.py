@@ -81,6 +81,7 @@ class MonitorsMachine:
         self.of_sites: dict[int, int | None] = {}
         self.of_groups: dict[int, tuple[Address, Address | None]] = {}
         self.owners: dict[int, Address] = {}  # the processes to which monitors belong
+        self._tickets: dict[Address, dict[int, None]] = {}  # by the group that is monitored, and by owner
 
     def is_set(self, ticket: int) -> bool:
         """Whether there is a monitor with this ticket."""
@@ -111,6 +112,7 @@ class MonitorsMachine:
                 f"cannot monitor {group}, {process}: give the address of a group, and of a process or None"
             )
         self.of_groups[ticket] = (group, process)
+        self._tickets.setdefault(group, {})[ticket] = None
         self._belongs(ticket, owner)
 
     def cancel(self, ticket: int) -> None:
@@ -121,12 +123,15 @@ class MonitorsMachine:
         if not self.is_set(ticket):
             raise LocalProtocolError(f"no monitor {ticket}; there are {sorted((*self.of_sites, *self.of_groups))}")
         self.of_sites.pop(ticket, None)
-        self.of_groups.pop(ticket, None)
-        self.owners.pop(ticket, None)
+        group, _ = self.of_groups.pop(ticket, (None, None))
+        for key in filter(None, (group, self.owners.pop(ticket, None))):
+            del self._tickets[key][ticket]
+            if not self._tickets[key]:
+                del self._tickets[key]
 
     def process_gone(self, process: Address) -> None:
         """Stop the monitors of a process that has stopped."""
-        for ticket in [ticket for ticket, owner in self.owners.items() if owner == process]:
+        for ticket in list(self._tickets.get(process, ())):
             self.cancel(ticket)
 
     def site_view_installed(self, view: SiteView, previous: SiteView) -> list[Notify]:
@@ -152,9 +157,9 @@ class MonitorsMachine:
         _follows(view.id, previous.id)
         return [
             Notify(ticket=ticket, event=event)
-            for event in (process_events(group, view, previous, left) if self.of_groups else ())
-            for ticket, (of, process) in self.of_groups.items()
-            if of == group and process in (None, event.process)
+            for event in (process_events(group, view, previous, left) if group in self._tickets else ())
+            for ticket in self._tickets[group]
+            if self.of_groups[ticket][1] in (None, event.process)
         ]
 
     # -- Helpers --------------------------------------------------------------------------------
@@ -162,6 +167,7 @@ class MonitorsMachine:
     def _belongs(self, ticket: int, owner: Address | None) -> None:
         if owner is not None:
             self.owners[ticket] = owner
+            self._tickets.setdefault(owner, {})[ticket] = None
 
     def _unused(self, ticket: int) -> None:
         if self.is_set(ticket):

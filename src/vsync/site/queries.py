@@ -144,6 +144,11 @@ class SiteQueries:
         """Return a number that grows whenever a group changes."""
         return self.groups.revision
 
+    def take_regrouped(self) -> set[Address]:
+        """Return the local processes that are or were in a group that has changed since the last call."""
+        regrouped, self.groups.regrouped = self.groups.regrouped, set()
+        return regrouped
+
     def all_groups(self) -> list[Group]:
         """Return all groups, as the site knows them."""
         return [*self.groups.directory.values()]

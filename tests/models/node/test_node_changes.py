@@ -621,6 +621,7 @@ async def test_any_state_of_an_old_process_may_be_logged(live: Live):
     await live.members(1)
     for client in live.supervisor(1).clients():
         client.version = 1
+        client.driver.old_clients.add(client.address)
     await asyncio.sleep(1.5)
     with pytest.raises(InputError, match="has the state of"):
         await admin(live, 2).remove(1)

@@ -176,6 +176,20 @@ def test_ten_times_as_many_cost_at_most_twelve_times_as_much(work) -> None:
     assert 5 * few < many <= 12 * few
 
 
+def test_the_work_of_a_node_for_a_process_does_not_grow_with_the_other_processes() -> None:
+    """Each is a client, and waits for the same lock. The lines of all layers count."""
+
+    async def clients(kit, count: int) -> None:
+        async def enter(_) -> None:
+            async with kit.node.spawn() as process, tools.Semaphores(tools.Client(process, "s")).hold("door"):
+                pass
+
+        await at_once(enter, count)
+
+    few, many = costs_of(clients, parts=("vsync",))
+    assert 5 * few < many <= 11 * few
+
+
 def test_a_watch_does_not_read_the_changes_of_other_keys() -> None:
     """Each of many has one change to find."""
     few, many = costs_of(watches, (20, 200), parts=("map_",))

@@ -109,10 +109,10 @@ def report_view(
     for p in view.members:
         if p not in old.members:
             effects += _has_joined(state, group, p)
-    for p in sorted(state.running):
+    for p in sorted(state.running.keys() & {*view.members, *old.members}):
         if p in view.members:
             effects.append(ForProcess(process=p, effect=InstallView(view=view, group=g)))
-        elif p in old.members and (g, p) not in state.newcomers.before:
+        elif (g, p) not in state.newcomers.before:
             effects.append(ForProcess(process=p, effect=Leave(group=g)))
     return effects
 

@@ -79,6 +79,7 @@ class StateTransferMachine:
         self.members: dict[tuple[Address, Address], MemberMachine] = {}  # by group and process
         self.inboxes: dict[Address, Inbox] = {}  # of the running processes that are members
         self.sites: frozenset[Address] | None = None  # the sites of the current view, once it is known
+        self._may_wait = _NOBODY  # includes all that wait, so that no input has to look at every inbox
         self._groups: dict[Address, _Group] = {}
         self._left: dict[Address, list[MemberMachine]] = {}  # by group: former members that joiners still need
         self._latest: dict[int, Address] = {}  # for each host, its latest group that had a view here
@@ -138,10 +139,9 @@ class StateTransferMachine:
 
     def waiting(self) -> frozenset[Address]:
         """The local processes that wait for a state, or for a welcome, in a group that they have joined."""
-        for inbox in self.inboxes.values():
-            if inbox.waiting:
-                return frozenset([process for process, each in self.inboxes.items() if each.waiting])
-        return _NOBODY
+        if self._may_wait:
+            self._may_wait = frozenset([process for process in self._may_wait if self.inboxes[process].waiting])
+        return self._may_wait
 
     def first_asked_by(self, process: Address, group: Address, view: int) -> tuple[Address, ...]:
         """The joiners of a view that ask this local process for the state first; none unless it is the oldest."""
@@ -150,14 +150,11 @@ class StateTransferMachine:
 
     def anyone_waits(self) -> bool:
         """Whether any local process waits for a state or a welcome."""
-        for inbox in self.inboxes.values():
-            if inbox.waiting:
-                return True
-        return False
+        return bool(self.waiting())
 
     def await_welcome(self, process: Address, group: Address) -> None:
         """Buffer all events for a local process until it is welcomed to the group that it joins now."""
-        self.inboxes.setdefault(process, Inbox()).await_welcome(group)
+        self._inbox_of_joiner(process).await_welcome(group)
 
     def welcomed(self, process: Address, group: Address) -> list[TransferEffect]:
         """Release the events that were buffered until the process was welcomed to this group."""
@@ -253,6 +250,7 @@ class StateTransferMachine:
     def process_crashed(self, process: Address) -> list[TransferEffect]:
         """Note that a local process has crashed. The site still serves the snapshots that it has handed over."""
         self.inboxes.pop(process, None)
+        self._may_wait -= {process}
         stopped = [member for member in self._machines() if member.who == process]
         for member in stopped:
             member.stopped = True
@@ -287,6 +285,11 @@ class StateTransferMachine:
         return {name: member.snapshot() for name, member in (members | left).items()}
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    def _inbox_of_joiner(self, process: Address) -> Inbox:
+        """A process begins to wait only when it joins a group."""
+        self._may_wait |= {process}
+        return self.inboxes.setdefault(process, Inbox())
 
     def _machines(self) -> list[MemberMachine]:
         """The machines of all local members, including former members that joiners still need."""
@@ -339,7 +342,7 @@ class StateTransferMachine:
                 view,
                 self.limits,
                 complete=process not in newcomers,
-                inbox=self.inboxes.setdefault(process, Inbox()) if runs else Inbox(),
+                inbox=self._inbox_of_joiner(process) if runs else Inbox(),
                 recording=self.recording,
             )
             member.stopped = not runs
