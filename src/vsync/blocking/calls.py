@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import TYPE_CHECKING, Any
 
 from vsync import node as asynchronous
@@ -15,8 +16,9 @@ from vsync.tools.client import ANY
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
-Handle = Callable[[asynchronous.Node], Awaitable[T]]
-"""Gives the async tool for one call."""
+Guard = Callable[[], AbstractAsyncContextManager[None]]
+Handle = Callable[[asynchronous.Node], Awaitable[tuple[T, Guard]]]
+"""Gives the async tool for one call, and the block in which to use it."""
 
 
 class Client:
@@ -57,8 +59,8 @@ class Client:
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         """Each call makes a tool of its own, since the node may have been closed."""
 
-        async def at(node: asynchronous.Node) -> T:
-            return make(tools.Client(node, self._name))
+        async def at(node: asynchronous.Node) -> tuple[T, Guard]:
+            return make(tools.Client(node, self._name)), nullcontext
 
         return at
 

@@ -10,7 +10,7 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AbstractAsyncContextManager
 from functools import partial
 from typing import Any, Final, Generic, Self, Unpack
@@ -20,7 +20,8 @@ from vsync.errors import InputError
 from vsync.node.events import Excluded, Refused, T
 from vsync.node.settings import Settings, SettingsArguments, settings_of
 
-Begin = Callable[[asynchronous.Node], Awaitable[AsyncIterator[T]]]
+Read = Callable[[], Awaitable[T]]
+Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]
 _NODES: Final[weakref.WeakSet[Node]] = weakref.WeakSet()
 
 
@@ -104,11 +105,15 @@ class Node:
 
     @contextlib.contextmanager
     def _holding(
-        self, block: Callable[[asynchronous.Node], AbstractAsyncContextManager[T]], timeout: float | None
+        self,
+        block: Callable[[asynchronous.Node], AbstractAsyncContextManager[T]],
+        timeout: float | None,
+        *stops: concurrent.futures.Future[Any],
     ) -> Iterator[tuple[T, threading.Event]]:
         """Keep an ``async with`` block open during this one. The event is set if that is interrupted.
 
-        The node's thread decides whether the timeout comes before the grant, so no grant is lost to it.
+        The node's thread decides whether the timeout comes before the grant, so no grant is lost to it. If one of the
+        ``stops`` is done before, its error is raised.
         """
         begun, entered, finished = (concurrent.futures.Future[Any]() for _ in range(3))
         lost, timeout = threading.Event(), _finite(timeout)
@@ -128,8 +133,10 @@ class Node:
 
         holding = self._submit(hold)
         try:
-            is_over = concurrent.futures.wait([entered, holding], timeout, concurrent.futures.FIRST_COMPLETED).done
-            if is_over or not begun.cancel():
+            done = concurrent.futures.wait([entered, holding, *stops], timeout, concurrent.futures.FIRST_COMPLETED).done
+            for stop in done.intersection(stops):
+                stop.result()
+            if done or not begun.cancel():
                 concurrent.futures.wait([entered, holding], None, concurrent.futures.FIRST_COMPLETED)
             if holding.done() and not isinstance(holding.exception(), TimeoutError):
                 holding.result()
@@ -147,7 +154,7 @@ class Node:
             holding.cancel()
 
     def _following(self, begin: Begin[T], timeout: float | None) -> Iterator[T]:
-        """Read an async iterator that survives the cancellation of a read."""
+        """Iterate over the results of the function that ``begin`` returns."""
         return _Following(self, begin, timeout)
 
     def _forget_parent(self) -> None:
@@ -160,7 +167,7 @@ class _Following(Generic[T]):
 
     def __init__(self, node: Node, begin: Begin[T], timeout: float | None) -> None:
         self._node, self._begin, self._timeout = node, begin, _finite(timeout)
-        self._begun: dict[asynchronous.Node, AsyncIterator[T]] = {}  # a read must not keep this object alive
+        self._begun: dict[asynchronous.Node, Read[T]] = {}  # a read must not keep this object alive
         self._reading: concurrent.futures.Future[T] | None = None
         self._lock = threading.Lock()
 
@@ -185,7 +192,7 @@ class _Following(Generic[T]):
 
 
 async def _read(
-    begun: dict[asynchronous.Node, AsyncIterator[T]],
+    begun: dict[asynchronous.Node, Read[T]],
     begin: Begin[T],
     node: asynchronous.Node,
 ) -> T:
@@ -193,7 +200,7 @@ async def _read(
         begun[node] = await begin(node)
     if node not in begun:
         raise Excluded("the node was closed since the last read: begin again")
-    return await anext(begun[node])
+    return await begun[node]()
 
 
 class _NodeThread(threading.Thread):
@@ -204,13 +211,20 @@ class _NodeThread(threading.Thread):
         self._settings = settings
         self._loop = asyncio.new_event_loop()
         self._opening: asyncio.Task[asynchronous.Node] | None = None
-        self._calls: set[asyncio.Task[Any]] = set()
+        self._calls: dict[asyncio.Task[Any], str] = {}  # each with the reason why it is being ended
         self._is_stopping = asyncio.Event()
         self.start()
 
     def run(self) -> None:
-        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
-            runner.run(self._serve())
+        with asyncio.Runner(loop_factory=lambda: self._loop):
+            serving = self._loop.create_task(self._serve())
+            while not serving.done():
+                try:
+                    self._loop.run_until_complete(serving)
+                except SystemExit:
+                    self._end_calls(
+                        "code in the node's thread has called sys.exit(); call stop() of the service instead"
+                    )
 
     def submit(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> concurrent.futures.Future[T]:
         """Start a call, from another thread."""
@@ -224,19 +238,24 @@ class _NodeThread(threading.Thread):
     async def _call(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> T:
         task = asyncio.current_task()
         assert task is not None
-        self._calls.add(task)
+        self._calls[task] = ""
         try:
             if self._opening is None or (self._opening.done() and self._opening.exception()):
                 self._opening = asyncio.create_task(asynchronous.Node(self._settings).__aenter__())
             return await work(await asyncio.shield(self._opening))
         except asyncio.CancelledError:
-            if self._is_stopping.is_set():
-                raise Excluded("the node was closed during the call, so its outcome is unknown") from None
+            if reason := self._calls[task]:
+                raise Excluded(reason) from None
             raise
         finally:
-            self._calls.remove(task)
+            del self._calls[task]
             if (node := self._opened()) and node._process:
                 node._process.flush_soon()
+
+    def _end_calls(self, reason: str) -> None:
+        for task in self._calls:
+            self._calls[task] = reason
+            task.cancel()
 
     def _opened(self) -> asynchronous.Node | None:
         opening = self._opening
@@ -245,8 +264,7 @@ class _NodeThread(threading.Thread):
     async def _serve(self) -> None:
         await self._is_stopping.wait()
         await asyncio.sleep(0)  # calls that were submitted before have begun by now
-        for task in self._calls:
-            task.cancel()
+        self._end_calls("the node was closed during the call, so its outcome is unknown")
         await asyncio.gather(*self._calls, return_exceptions=True)
         if node := self._opened():
             await node.__aexit__(None)

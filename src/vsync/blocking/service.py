@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
 import os
 import threading
 from collections.abc import AsyncIterator, Callable, Sequence
+from concurrent.futures import Future, InvalidStateError
 from typing import Any, Self
 
 from vsync import node as asynchronous
 from vsync import tools
-from vsync.blocking.calls import Client, Handle
+from vsync.blocking.calls import Client, Guard, Handle
 from vsync.blocking.node import Node
 from vsync.node.events import Excluded, Refused, T
 from vsync.node.running import served
@@ -19,6 +21,10 @@ from vsync.tools.background import in_background
 from vsync.tools.entries import synchronous
 
 Setup = Callable[[tools.Service], object]
+
+
+class _StoppedEarly(Excluded):
+    """``stop`` has ended the wait for the first join."""
 
 
 class Service(Client):
@@ -34,8 +40,9 @@ class Service(Client):
         timeout: How many seconds the first join may take; by default there is no limit.
 
     Raises:
-        TimeoutError: From entering the block: the join has taken too long.
-        Refused: From entering the block: two tools have one name, or one that the members have is missing.
+        TimeoutError: The join has taken longer than ``timeout``, or leaving longer than that of the node.
+        Excluded: From entering the block: ``stop`` was called first.
+        Refused: From entering the block: a tool was added twice, or one that the members have is missing.
         Exception: From the end of the block: the error that has ended the member early, such as ``StorageError``.
     """
 
@@ -45,7 +52,7 @@ class Service(Client):
         self._setups: list[Setup] = []
         self._member: _Member | None = None
         self._block = contextlib.ExitStack()
-        self._is_over, self._is_stopped = threading.Event(), False
+        self._is_over, self._stopped = threading.Event(), Future[None]()
 
     def add(self, setup: Callable[[tools.Service], T]) -> Callable[[tools.Service], T]:
         """Add any entries or tools, as in ``service.add(tools.Recovery)``.
@@ -69,39 +76,42 @@ class Service(Client):
         if self._member:
             raise Refused(f"this service has joined {self._name!r} already: make another one for a second member")
         self._member = member = _Member(self._name, self._credentials, self._setups)
+        holding = self._node._holding(member.running, self._timeout, self._stopped)
         try:
-            _, self._is_over = self._block.enter_context(self._node._holding(member.running, self._timeout))
-        except BaseException:
-            self._member = None
+            _, self._is_over = self._block.enter_context(holding)
+        except BaseException as error:
+            self._member, self._stopped = None, Future()
+            if isinstance(error, TimeoutError):
+                raise TimeoutError(f"cannot join {self._name!r} within {self._timeout} s: see `vsync status`") from None
             raise
         return self
 
     def __exit__(self, *error: Any) -> None:
         if self._member and not self._member.is_inherited:
-            self._member, self._is_stopped = None, False
+            self._member, self._stopped = None, Future()
             self._is_over.set()
             self._block.__exit__(*error)
 
     def serve(self) -> None:
         """Wait until ``stop`` is called or an error ends the member. Outside a ``with`` block, join and leave, too."""
-        with contextlib.nullcontext() if self._member else self:
-            if not self._is_stopped:
+        with contextlib.suppress(_StoppedEarly), contextlib.nullcontext() if self._member else self:
+            if not self._stopped.done():
                 self._is_over.wait()
 
     def stop(self) -> None:
-        """Let ``serve`` return. Any thread or signal handler may call this."""
-        self._is_stopped = True
+        """Let ``serve`` return, also while it waits to join. Any thread or signal handler may call this."""
+        with contextlib.suppress(InvalidStateError):
+            self._stopped.set_exception(_StoppedEarly(f"stop() was called before the join of {self._name!r}"))
         self._is_over.set()
 
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         index, as_client = len(self._setups), super()._handle(make)
         self.add(make)
 
-        async def at(node: asynchronous.Node) -> T:
+        async def at(node: asynchronous.Node) -> tuple[T, Guard]:
             if not (member := self._member):
                 raise Refused(f"this service is not a member of {self._name!r}: make this call inside `with service`")
-            tool: T = await as_client(node) if member.is_inherited else (await member.joined())[index]
-            return tool
+            return await as_client(node) if member.is_inherited else ((await member.joined())[index], member.guard)
 
         return at
 
@@ -129,6 +139,19 @@ class _Member:
         return self._tools
 
     @contextlib.asynccontextmanager
+    async def guard(self) -> AsyncIterator[None]:
+        """If a call of a tool fails because the member ends, raise ``Excluded`` with the reason for that."""
+        try:
+            yield
+        except (Refused, tools.CallFailed):
+            await self.joined()
+            raise
+        except Excluded as error:
+            if self._ended and not isinstance(error, tools.LockLost):
+                await self.joined()
+            raise
+
+    @contextlib.asynccontextmanager
     async def running(self, node: asynchronous.Node) -> AsyncIterator[None]:
         """Join, and be a member for the duration of a block."""
         reason = "its block is over, or its node was closed"
@@ -146,6 +169,11 @@ class _Member:
     async def _serve(self, node: asynchronous.Node) -> None:
         service = tools.Service(node, self._name, credentials=self._credentials)
         self._tools = [setup(service) for setup in self._setups]
+        if unfinished := next(filter(inspect.iscoroutine, self._tools), None):
+            unfinished.close()
+            raise Refused(
+                f"the setup {unfinished.__name__} is async, but must finish before the join: write a plain def"
+            )
         async with service:
             self._is_decided.set()
             try:

@@ -150,6 +150,8 @@ class Client:
 
 def checked_client(client: Client) -> Client:
     """Return the first argument of a tool, or raise ``Refused``."""
+    if type(client).__module__.startswith("vsync.blocking"):
+        raise Refused("this tool is for asyncio: use the one in vsync.blocking, or add it with service.add(setup)")
     if not isinstance(client, Client):
         raise Refused(f"this tool takes a Service or a Client, not a {type(client).__name__}: pass Client(node, name)")
     return client

@@ -69,7 +69,8 @@ def body_of(handler: Handler) -> Any:
 def synchronous(function: F) -> F:
     """Return a function that must finish before the next event. Raises ``Refused`` if it is ``async``."""
     if inspect.iscoroutinefunction(function):
-        raise Refused(f"{function.__name__} is async, but must finish before the next event: write a plain def")
+        name = getattr(function, "__name__", function)
+        raise Refused(f"{name} is async, but must finish before the next event: write a plain def")
     return function
 
 

@@ -29,6 +29,7 @@ from vsync.node.events import LOBBY, NoGroup, StateLost
 from vsync.node.watermarks import MIXED, STARTS, VIEW, forced_start
 from vsync.tools import restart
 from vsync.tools.backup_source import BackupSource
+from vsync.tools.client import checked_client
 from vsync.tools.log import Batch, LogFile, Mark
 from vsync.tools.log_copies import log_path, write_log
 from vsync.tools.log_writer import LogWriter
@@ -100,6 +101,7 @@ class Recovery:
         nodes: Sequence[str] = (),
         log_bytes: int = 1 << 20,
     ) -> None:
+        checked_client(service)
         self.service = service
         self._nodes = sorted(nodes)
         if not (directory := directory or service.node.settings.directory):

@@ -380,3 +380,45 @@ def test_the_child_of_a_blocking_member_is_a_client(socket: str) -> None:
     """
     with serving(socket):
         assert subprocess.check_output([sys.executable, "-c", program], timeout=60).split() == [b"1", b"2"]
+
+
+def test_a_blocking_member_stops_waiting_for_its_cluster() -> None:
+    """At its timeout, or when it is stopped."""
+    cluster = free_addresses(3)
+    with blocking.Node(address=cluster[0], cluster=cluster) as node:
+        with pytest.raises(TimeoutError, match="cannot join 'b'"):
+            blocking.Service(node, "b", timeout=0.05).serve()
+        service = blocking.Service(node, "b", timeout=30)
+        threading.Timer(0.1, service.stop).start()
+        service.serve()
+        service.stop()
+        with pytest.raises(vsync.Excluded, match="before the join"), service:
+            pass
+
+
+def test_a_watch_of_a_blocking_member_ends_with_its_block(socket: str) -> None:
+    """The read that waits and a later one both say so."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service = blocking.Service(node, "b")
+        changes = blocking.Map(service, "m").watch(timeout=0.2)
+        with service, pytest.raises(TimeoutError):
+            next(changes)
+        changes._timeout = 30
+        for _ in range(2):
+            with pytest.raises(vsync.Excluded, match="its block is over"):
+                next(changes)
+
+
+def test_a_wrong_setup_is_reported_and_leaves_the_node_usable(socket: str) -> None:
+    """So is an async tool on a blocking service."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        for setup, message in (
+            (lambda _: sys.exit(3), "sys.exit"),
+            (lambda _: asyncio.sleep(0), "plain def"),
+            (lambda _: tools.Recovery(blocking.Service(node, "b")), "service.add"),
+        ):
+            service = blocking.Service(node, "b", timeout=30)
+            service.add(setup)
+            with pytest.raises(vsync.VsyncError, match=message), service:
+                pass
+        assert blocking.Client(node, "s").call("echo", 1) == 1
