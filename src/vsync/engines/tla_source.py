@@ -5,7 +5,7 @@ This is no parser. A definition must begin in the first column, and ends where t
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Final
 
@@ -45,12 +45,12 @@ class Module:
     extends: tuple[str, ...]
     definitions: Mapping[str, Definition]
 
-    @property
+    @cached_property
     def includes(self) -> tuple[str, ...]:
         """The modules whose definitions it has under their own names."""
         return (*self.extends, *re.findall(r"^(?:LOCAL\s+)?INSTANCE\s+(\w+)", self.plain, re.MULTILINE))
 
-    @property
+    @cached_property
     def uses(self) -> tuple[str, ...]:
         """The modules that it extends, or has an instance of."""
         return (*self.extends, *re.findall(r"\bINSTANCE\s+(\w+)", self.plain))

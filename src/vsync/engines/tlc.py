@@ -10,8 +10,8 @@ TLC runs with `-tool`, and `vsync.engines.tlc_output` reads its output. These se
 - Temporal properties are checked with one worker: with more, TLC 2.15 misses violations. Only TLC knows whether a
   configuration has temporal properties. If it reports some while it has several workers, the run starts again with one.
 - Each run has its own `java.io.tmpdir` and `-metadir`, because TLC names files after the second in which it starts.
-- `brief` runs use the JVM's fast compiler and one thread for garbage collection. That halves the time of a run of a few
-  seconds, but would double that of a long one.
+- `brief` runs set the JVM up for a quick start. That more than halves the time of a run of a few seconds, but would
+  double that of a long one.
 - Java runs without its flight recorder, which nobody reads here, and which takes a third of the time of a start.
 - The JVM ends at the first OutOfMemoryError: otherwise, TLC may catch it in a side thread and report success.
 - `JAVA_TOOL_OPTIONS` and similar variables are not passed on, as they would override these settings.
@@ -69,6 +69,17 @@ __all__ = [
     "scratch_for",
 ]
 
+_BRIEF_OPTIONS = (
+    "-XX:+IgnoreUnrecognizedVMOptions",  # not every Java has all of these
+    "-XX:TieredStopAtLevel=1",  # only the fast compiler
+    "-XX:CompileThresholdScaling=5",  # and not for code that runs only at the start
+    "-XX:+UseSerialGC",
+    "-XX:+DisableExplicitGC",
+    "-Xmn16m",  # new objects reuse the same pages
+    "-XX:-UsePerfData",
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",  # TLC's classes are trusted, like Java's own
+)
 MODULES = ("java.se", "jdk.management", "jdk.unsupported")
 """The modules of Java that TLC may need."""
 _NOT_INSTALLED = {
@@ -338,7 +349,7 @@ def _java_options(run: TlcRun, scratch: Path) -> Iterator[str]:
         if os.pathsep in directory:
             raise InputError(f"TLC cannot use a directory with {os.pathsep!r} in its name: rename {directory}")
     yield from (f"-Xmx{run.heap_mb}m", "-Xss8m", "-XX:+ExitOnOutOfMemoryError")
-    yield from ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC") if run.brief else ("-XX:+UseParallelGC",)
+    yield from _BRIEF_OPTIONS if run.brief else ("-XX:+UseParallelGC",)
     yield from ("-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-Duser.language=en", "-Duser.country=US")
     yield from ("-Dtlc2.value.impl.LazyValue.off=true", f"-Djava.io.tmpdir={scratch}")
     yield f"-DTLA-Library={os.pathsep.join(directories)}"
