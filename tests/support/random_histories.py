@@ -4,6 +4,7 @@ Both are drawn from small sets of processes, views and messages, so that events 
 """
 
 from collections.abc import Sequence
+from functools import cache
 
 import attrs
 from hypothesis import strategies as st
@@ -24,6 +25,8 @@ from vsync.traces.format import (
 NAMES = ("p", "q", "r")
 GROUPS = ("g", "h")
 MESSAGES = ("a", "b", "c", "d", "e")
+_LISTS = st.lists(st.sampled_from((*GROUPS, *GROUPS, *NAMES)), min_size=1, max_size=2, unique=True).map(tuple)
+_DESTINATIONS = st.one_of(_LISTS, _LISTS, st.none())
 
 
 def numbered(events: Sequence[ServiceEvent]) -> list[ServiceEvent]:
@@ -43,8 +46,8 @@ def without_events_after_crashes(events: Sequence[ServiceEvent]) -> list[Service
     return kept
 
 
-@st.composite
-def noise(draw: st.DrawFn) -> list[ServiceEvent]:
+@cache
+def noise() -> st.SearchStrategy[list[ServiceEvent]]:
     """Any events in any order."""
     process = st.sampled_from(NAMES)
     message = st.sampled_from(MESSAGES)
@@ -60,8 +63,7 @@ def noise(draw: st.DrawFn) -> list[ServiceEvent]:
         st.builds(Left, line=st.just(0), process=process),
         st.builds(Crashed, line=st.just(0), process=process),
     )
-    weights = draw(st.lists(event, min_size=2, max_size=24))
-    return numbered(without_events_after_crashes(weights))
+    return st.lists(event, min_size=2, max_size=24).map(without_events_after_crashes).map(numbered)
 
 
 @st.composite
@@ -101,7 +103,6 @@ def disordered(draw: st.DrawFn) -> list[ServiceEvent]:
         for g in GROUPS
         for number in (1, 2)
     }
-    lists = st.lists(st.sampled_from((*GROUPS, *GROUPS, *NAMES)), min_size=1, max_size=2, unique=True).map(tuple)
     primitive = st.sampled_from(("uniform", "uniform", *PRIMITIVES))
     messages: list[tuple[str, str]] = []
     senders: dict[str, str] = {}
@@ -110,23 +111,24 @@ def disordered(draw: st.DrawFn) -> list[ServiceEvent]:
         for g in draw(st.sampled_from((GROUPS, GROUPS, GROUPS, ("g",)))):
             programs[p].append(Installed(line=0, process=p, view=views[g, 1], group=g))
     for name in draw(st.sampled_from((MESSAGES, MESSAGES[:2], MESSAGES[:3]))):
-        p, to = draw(st.sampled_from(NAMES)), draw(st.one_of(lists, lists, st.none()))
+        p, to = draw(st.sampled_from(NAMES)), draw(_DESTINATIONS)
         group = draw(st.sampled_from(GROUPS)) if to is None else ""
         messages.append((name, group))
         senders[name] = p
         programs[p].append(Multicasted(line=0, process=p, message=name, group=group, to=to, primitive=draw(primitive)))
     for p in NAMES:
+        other = _other_event(p, messages, views)
         for name, group in draw(st.lists(st.sampled_from(messages), max_size=5, unique=draw(st.integers(0, 9)) > 0)):
             sender = draw(st.sampled_from((None, None, senders[name], senders[name], senders[name], *NAMES[:1])))
             programs[p].append(Delivered(line=0, process=p, message=name, group=group, sender=sender))
             if draw(st.integers(0, 5)) == 0:
-                programs[p].append(draw(_other_event(p, messages, views)))
+                programs[p].append(draw(other))
         place = draw(st.sampled_from((len(programs[p]), len(programs[p]), len(programs[p]) // 2)))
         programs[p][place:place] = [
             Installed(line=0, process=p, view=views[g, 2], group=g) for g in draw(st.sampled_from(((), ("g",), GROUPS)))
         ]
         for _ in range(draw(st.integers(0, 2))):
-            programs[p].append(draw(_other_event(p, messages, views)))
+            programs[p].append(draw(other))
     events: list[ServiceEvent] = []
     while left := [p for p in NAMES if programs[p]]:
         p = draw(st.sampled_from(left))

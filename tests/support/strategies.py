@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from functools import lru_cache
 from typing import Any, TypeVar
 
 from hypothesis import strategies as st
@@ -44,7 +45,7 @@ def some(options: Callable[[Any], Collection[object]]) -> Callable[[Any], bool]:
 
 def one_of(data: Any, options: Collection[T], what: str = "which") -> T:
     """Draw one of the options, which are ordered so that runs can be repeated."""
-    chosen: T = data.draw(st.sampled_from(sorted(options, key=str)), label=what)
+    chosen: T = data.draw(_shared(_any_of, options), label=what)
     return chosen
 
 
@@ -57,8 +58,24 @@ def held_up(data: Any, ends: Collection[tuple[Address, Address]]) -> set[tuple[A
 
 def some_of(data: Any, options: Collection[T], what: str = "which", most: int | None = None) -> tuple[T, ...]:
     """Draw some of the options, perhaps none, in order."""
-    listed = sorted(options, key=str)
-    if not listed:
+    if not options:
         return ()
-    drawn = data.draw(st.sets(st.sampled_from(listed), max_size=most or len(listed)), label=what)
+    drawn = data.draw(_shared(_subsets_of, options, most or len(options)), label=what)
     return tuple(sorted(drawn, key=str))
+
+
+def _shared(strategy, options, *arguments):
+    """Hypothesis validates each new strategy, which takes longer than a draw. Options that are values can share one."""
+    listed = tuple(sorted(options, key=str))
+    are_values = all(isinstance(x, Address | str) for each in listed for x in (each if type(each) is tuple else [each]))
+    return (strategy if are_values else strategy.__wrapped__)(listed, *arguments)
+
+
+@lru_cache(4096)
+def _any_of(options):
+    return st.sampled_from(options)
+
+
+@lru_cache(4096)
+def _subsets_of(options, most):
+    return st.sets(st.sampled_from(options), max_size=most)
