@@ -392,9 +392,9 @@ class StateTransferMachine:
                         assert isinstance(payload, TransferPacket)
                         work.extend(self._handle_packet(self.who, payload))
                     case GiveState(process=process) | StateLost(process=process):
-                        out.append(effect)
                         if (following := self._next_state_of(process)) is not None:
                             due[following] = None
+                        out.append(effect)
                     case _:
                         out.append(effect)
             for group in due:
