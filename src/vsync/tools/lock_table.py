@@ -188,6 +188,13 @@ class LockTable:
             return False
         return own.waiting[-2].inherited == lock.inherited
 
+    def goes_to_sibling(self, lock: Lock) -> bool:
+        """Whether a sibling gets this write lock as soon as its holder aborts."""
+        if not lock.writes or len(lock.path) < 2:
+            return False
+        own, *others = self.overlapping(lock)
+        return not others and any(x.path != lock.path and x.inherited == lock.inherited for x in own.waiting[:1])
+
     def passing_by(self, lock: Lock) -> list[Lock]:
         """The requests that may pass others only because their family holds this lock."""
         id = lock.family

@@ -66,13 +66,22 @@ class LocksMachine:
         return self._settle([lock], set() if self._table.follows_sibling(lock) else {lock})
 
     def end(self, process: Address, path: Path, *, commits: bool, home: str = "") -> Outcomes:
-        """Spec: Transactions!Commit, Abort."""
+        """Spec: Transactions!Commit, Abort.
+
+        A lock that goes from an aborted child to its sibling is with the parent in between. That changes no outcome,
+        but the family keeps the key, so its other requests need no new look.
+        """
         if not (branch := self._table.branches.get((process, home, path))):
             return []
-        for lock in branch.held if commits and len(path) > 1 else ():
-            if lock.path == path:
-                self._table.hold(lock.inherited)
-        return self._settle(*self._remove([*branch.waiting, *branch.held]))
+        table, own = self._table, [lock for lock in branch.held if lock.path == path] if len(path) > 1 else []
+        passed_on = (lock.inherited for lock in own if commits or table.goes_to_sibling(lock))
+        inherited = dict.fromkeys(lock for lock in passed_on if lock not in table.queue(lock).held)
+        for lock in inherited:
+            table.hold(lock)
+        outcomes = self._settle(*self._remove([*branch.waiting, *branch.held]))
+        for lock in () if commits else inherited:
+            table.release(lock)
+        return outcomes
 
     def fail(self, members: Collection[Address]) -> Outcomes:
         """Abort the transactions of all other processes.  Spec: Transactions!Fail."""
@@ -121,7 +130,8 @@ class LocksMachine:
     def _may_add_deadlock(self, granted: Lock) -> bool:
         """It can only if somebody waits for the new lock, and did not wait for the request."""
         own, *others = self._table.overlapping(granted)
-        if granted.inherited in own.held and not self._table.branch(granted).waiting:
+        had_key = granted.inherited in own.held or any(x.path == granted.path and x != granted for x in own.held_writes)
+        if had_key and not self._table.branch(granted).waiting:
             return False  # all new waits are for its own branch, which waits for nothing
         has_passed = own.waiting and own.waiting[0].order < granted.order
         return bool(has_passed or own.kin) or any(each.waiting for each in others)

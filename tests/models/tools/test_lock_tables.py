@@ -96,6 +96,7 @@ def test_the_lock_table_decides_as_its_definition(families, children, depths) ->
                     parts = ([x for x in of if x.store == store] for of in (old.held, old.waiting))
                     machine.load(store, *parts, old.requests)
             assert [(lock.number, is_granted) for lock, is_granted in got] == expected, (seed, number)
+            assert {replace(x, number=0, order=0) for x in machine.held} == {replace(x, number=0) for x in plain.held}
             refusals += sum(not is_granted for _, is_granted in expected)
     assert refusals > 50
 

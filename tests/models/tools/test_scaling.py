@@ -107,6 +107,17 @@ async def children_on_one_key(kit, count: int) -> None:
         await at_once(functools.partial(increment, transaction), count)
 
 
+async def children_that_abort(kit, count: int) -> None:
+    async def give_up(parent, _) -> None:
+        with contextlib.suppress(KeyError):
+            async with parent.nested() as child:
+                await child.put("hot", await child.get("hot", for_update=True) or 1)
+                raise KeyError
+
+    async with kit.store.transaction() as transaction:
+        await at_once(functools.partial(give_up, transaction), count)
+
+
 async def children_of_two_transactions_on_one_key(kit, count: int) -> None:
     await at_once(lambda _: children_on_one_key(kit, count), 2)
 
@@ -165,6 +176,7 @@ def costs_of(work, counts=(15, 150), **named) -> list[int]:
         upgrades_of_a_key,
         concurrent_children,
         children_on_one_key,
+        children_that_abort,
         children_of_two_transactions_on_one_key,
         calls_of_the_node,
         waiters_for_topics,
