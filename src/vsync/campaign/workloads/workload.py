@@ -81,7 +81,8 @@ class Workload(ABC):
         stalled, progress = self.stalled(), Verdict(property="progress", status="holds")
         if stalled and not self.may_stall():
             last = {node_of(each): each for each in self.history if each.process != DRIVER}
-            reason = f"after the last fault, no {' or '.join(self.PROGRESS)} succeeds at the nodes {stalled}"
+            actions = " or ".join(map(repr, self.PROGRESS))
+            reason = f"after the last fault, no operation {actions} succeeds at the nodes {stalled}"
             progress = violated("progress", reason, [last[node] for node in stalled if node in last])
         return [*self.check_safety(), self._check_exclusions(), progress]
 
