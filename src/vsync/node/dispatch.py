@@ -45,7 +45,7 @@ def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None
     elif isinstance(frame, Fetch) and node.services:
         node.services.fetched(connection, frame)
     elif isinstance(frame, Nodes):
-        connection.send(replace(frame, answer=node.changes.answer(frame, node.services)))
+        node.changes.serve(connection, frame, node.services)
     elif isinstance(frame, Tunnel) and node.accept_tunnel:
         node.accept_tunnel(connection, frame)
     elif isinstance(frame, Evict):

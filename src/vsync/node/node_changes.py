@@ -3,12 +3,16 @@
 A request names a goal, and is repeated until the answer says that it is reached. So a request that another change
 has overtaken is checked again against the new list.
 
-Spec: SiteViewsNodes (Relist), NodeListRestart (MayRelist).
+A running node decides its own removal, because only it can keep its members from logging more in the meantime. The
+others pass such a request on to it.
+
+Spec: SiteViewsNodes (Relist), NodeListRestart (MayRelist), NodeRemoval.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import asyncio
+from collections.abc import Callable, Collection, Iterable
 from itertools import count
 from typing import Final
 
@@ -17,7 +21,9 @@ from msgspec.structs import replace
 from vsync.errors import InputError
 from vsync.node.driver import Driver
 from vsync.node.frames import NODES_VERSION, Nodes, NodesAnswer
+from vsync.node.network import Connection
 from vsync.node.peers import Peers
+from vsync.node.requests import answer_of
 from vsync.node.roster import Roster, node_at, numbers_of
 from vsync.node.settings import is_loopback, split
 from vsync.node.site_services import SiteServices
@@ -25,12 +31,18 @@ from vsync.node.watermarks import VIEW, logged_services
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128
+PASS_ON_SECONDS: Final = 3
+"""How long a node waits for another one to answer a request. The operator waits longer."""
 PROMOTION_SECONDS: Final = 2
 """For how many ticks a learner must lack no state. In the first, its application may not have joined its groups."""
 
 
 class _NotYet(Exception):
     """A change has to wait, for this reason."""
+
+
+class _NotHere(Exception):
+    """The node that a request names has to decide it."""
 
 
 def with_nodes(listed: NodeList, nodes: Iterable[ListedNode]) -> NodeList:
@@ -101,23 +113,31 @@ class NodeChanges:
         self._ready_seconds = 0
         self._asked_ms: dict[tuple[str, int], int] = {}  # when each address was first named, for a version of the list
 
-    def answer(self, request: Nodes, services: SiteServices | None) -> NodesAnswer:
+    def serve(self, connection: Connection, request: Nodes, services: SiteServices | None) -> None:
         """Take the next step towards the goal of a request, and report how things stand."""
-        roster, refusal = self._roster, ""
+        roster = self._roster
+
+        def send(answer: NodesAnswer) -> None:
+            connection.send(replace(request, answer=answer))
+
+        answer = NodesAnswer(roster.cluster, roster.listed)
         if not services or not (driver := services.driver).check_activity() or not (view := driver.site.agreed_view()):
-            return NodesAnswer(roster.cluster, roster.listed)
+            return send(answer)
         if (view.nodes.version if view.nodes else 0) != roster.listed.version:  # the site lags behind
-            return NodesAnswer(roster.cluster, roster.listed)
+            return send(answer)
         in_view = [site.site for site in view.sites]
         running = tuple(site.site for site in view.sites if site not in driver.site.suspects())
         try:
             is_reached = request.action == "list" or self._advance(request, services, in_view, running)
         except InputError as error:
-            is_reached, refusal = False, str(error)
+            send(NodesAnswer(roster.cluster, roster.listed, running, refusal=str(error)))
         except _NotYet as reason:
-            return NodesAnswer(roster.cluster, roster.listed, running, delay=str(reason))
-        is_done = is_reached and driver.site.installed_view().id == view.id  # so all sites have stored it
-        return NodesAnswer(roster.cluster, roster.listed, running, is_done, refusal)
+            send(NodesAnswer(roster.cluster, roster.listed, running, delay=str(reason)))
+        except _NotHere:
+            services.start(self._pass_on(request, replace(answer, running=running), send))
+        else:
+            is_done = is_reached and driver.site.installed_view().id == view.id  # so all sites have stored it
+            send(NodesAnswer(roster.cluster, roster.listed, running, is_done))
 
     def tick(self, driver: Driver | None) -> None:
         """Ask for a vote if this node is a learner that has its states. Called once a second."""
@@ -142,16 +162,7 @@ class NodeChanges:
         if request.action == "remove":
             if node is None:
                 return not any(roster.address_of(number) == request.address for number in in_view)
-            self._check_key(request.successor or request.address)
-            wanted = after_removing(listed, node, running)
-            self._check_releases(in_view)
-            if node.role != "non-voter":
-                self._check_directories([number for number in running if number != node.number])
-            self._check_states(node, driver)
-            if node.role == "voter" and node.number in running:
-                voters = numbers_of(wanted, "voter")
-                if 2 * len(silent := voters - self._answering(request, services)) >= len(voters):
-                    raise _NotYet(f"there is no answer from {', '.join(map(roster.address_of, sorted(silent)))}")
+            wanted = self._without(node, request, services, in_view, running)
         elif node:
             return True
         else:
@@ -166,6 +177,46 @@ class NodeChanges:
         if wanted:
             _ask_for(wanted, driver)
         return False
+
+    def _without(
+        self,
+        node: ListedNode,
+        request: Nodes,
+        services: SiteServices,
+        in_view: Collection[int],
+        running: Collection[int],
+    ) -> NodeList | None:
+        """Return the list without a node, or None if that has been asked for.  Spec: NodeRemoval!MayAsk."""
+        roster = self._roster
+        self._check_key(request.successor or request.address)
+        self._check_releases(in_view)
+        if node.number == roster.number and services.driver.site.is_being_removed():
+            return None  # it is too late to refuse
+        if node.number != roster.number and node.number in running:
+            raise _NotHere
+        wanted = after_removing(roster.listed, node, running)
+        if node.role != "non-voter":
+            self._check_directories([number for number in running if number != node.number])
+        self._check_states(node, services.driver)
+        if node.number in in_view and node.number not in running:
+            raise _NotYet(f"{node.address} does not answer, but is still in the view")
+        if node.role == "voter" and node.number in running:
+            voters = numbers_of(wanted, "voter")
+            if 2 * len(silent := voters - self._answering(request, services)) >= len(voters):
+                raise _NotYet(f"there is no answer from {', '.join(map(roster.address_of, sorted(silent)))}")
+        return wanted
+
+    async def _pass_on(self, request: Nodes, own: NodesAnswer, send: Callable[[NodesAnswer], None]) -> None:
+        """Ask the node that a request names, and send its objections with the own answer."""
+        try:
+            async with asyncio.timeout(PASS_ON_SECONDS):
+                its = (await answer_of(request.address, self._peers.network, request)).answer
+        except (InputError, TimeoutError):
+            its = None
+        if its and its.running:
+            send(replace(own, refusal=its.refusal, delay=its.delay))
+        else:
+            send(replace(own, delay=f"there is no answer from {request.address}"))
 
     def _answering(self, request: Nodes, services: SiteServices) -> set[int]:
         """Return the nodes that have answered since a request first came. A silent one may not be suspected yet."""

@@ -41,7 +41,7 @@ class Owner(Protocol):
 
     def review(self) -> None: ...
 
-    def raise_watermark(self, name: str, value: int, *, by_member: bool = False) -> None: ...
+    def raise_watermark(self, name: str, value: int, *, written: int = 0) -> None: ...
 
 
 class SiteServices:
@@ -87,10 +87,13 @@ class SiteServices:
             notices.emit(calls.Watermark(call.id, value, self._owner.peers.network.microseconds()))
 
     def tick(self) -> None:
-        """Close stalled streams, and check the readers. Called once a second."""
+        """Close stalled streams, check the readers, and make the raises that were withheld. Called once a second."""
         for upload in list(self.uploads.values()):
             upload.tick(unread_ticks_max(self.settings))
         self.flow.check_soon()
+        if not (self.driver.ended or self._is_being_removed()):  # another change may have overtaken a removal
+            for call, _ in list(self._raising):
+                self._owner.raise_watermark(call.name, call.value)
 
     def resign(self, reason: str) -> None:
         """End the site, and tell the others that they need not wait for its lease to expire."""
@@ -108,8 +111,8 @@ class SiteServices:
     def raise_watermark(self, call: calls.Advance, notices: Notices) -> None:
         """Raise a watermark, and answer once all sites have it. Raise ``LocalProtocolError`` beyond a limit.
 
-        A removed node does not raise the watermark of a view itself, but waits until another member has. Otherwise its
-        log could be the only one that reaches the watermark, and the service could not restart without it.
+        A node that is being removed does not raise the watermark of a view, but waits until another one has. Otherwise
+        only its log might reach the watermark, and the service could not restart without it.  Spec: NodeRemoval!Raise.
         """
         if refusal := self._owner.watermarks.refusal(call.name, call.value):
             raise LocalProtocolError(refusal)
@@ -117,8 +120,8 @@ class SiteServices:
         if is_of_view and not self.may_stream():
             self._owner.raise_watermark(MIXED + call.name, call.value)
         self._raising.append((call, notices))
-        value = 0 if is_of_view and self._owner.is_removed else call.value
-        self._owner.raise_watermark(call.name, value, by_member=True)
+        value = 0 if is_of_view and self._is_being_removed() else call.value
+        self._owner.raise_watermark(call.name, value, written=call.value if is_of_view else 0)
 
     def forget_raises(self, notices: Notices) -> None:
         """Drop the pending watermark calls of a process that has ended."""
@@ -150,6 +153,9 @@ class SiteServices:
         if not (upload := self.uploads.get((frame.group, frame.view, frame.donor, frame.joiner))):
             raise RemoteProtocolError(f"there is no state of {frame.group!r} for {frame.joiner} any more")
         upload.attach(connection, frame)
+
+    def _is_being_removed(self) -> bool:
+        return self._owner.is_removed or self._site.is_being_removed()
 
     def _is_complete(self, call: calls.Advance, view: SiteView) -> bool:
         watermarks = self._owner.watermarks

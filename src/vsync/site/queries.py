@@ -39,6 +39,12 @@ class SiteQueries:
         """Return the latest view that the sites have agreed on, or None while this site is still joining."""
         return self.views.view
 
+    def is_being_removed(self) -> bool:
+        """Return whether a list without this node is agreed, or asked for.  Spec: NodeRemoval!IsBeingRemoved."""
+        views = self.views
+        lists = [each.nodes for each in (views.view, *views.wanted) if each and each.nodes]
+        return any(all(node.number != views.who.site for node in listed.nodes) for listed in lists)
+
     def installed_view(self) -> View:
         """Return the latest site view whose flush is complete. It may be behind ``agreed_view``."""
         return self.groups.site_view

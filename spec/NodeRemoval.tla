@@ -1,0 +1,102 @@
+----------------------------- MODULE NodeRemoval -----------------------------
+(****************************************************************************)
+(* Removing a running node without losing the latest log of a service.      *)
+(*                                                                          *)
+(* A logged service restarts only from a log that reaches its watermark     *)
+(* (see Recovery). So some listed node has to keep such a log. A check      *)
+(* before the removal is not enough: until the next list is decided, the    *)
+(* member at that node may outlive the others, or restart the service.      *)
+(*                                                                          *)
+(* Therefore a node asks for its own removal, and checks in the same step.  *)
+(* From then on it does not raise the watermark, so nothing is acknowledged *)
+(* that only it has logged. If another change overtakes its request, it     *)
+(* continues as before.                                                     *)
+(*                                                                          *)
+(* The check uses the positions that the others have announced. Logs only   *)
+(* grow, so an old announcement allows no more than the current one.        *)
+(*                                                                          *)
+(* A node that is down is removed without this guarantee.                   *)
+(*                                                                          *)
+(* Needs: SiteViewsNodes, for one list of each version; Watermarks.         *)
+(* Python: src/vsync/node/node_changes.py, site_services.py                 *)
+(****************************************************************************)
+EXTENDS Integers, Sequences
+
+CONSTANT Node      \* the nodes of the first list
+
+VARIABLES
+    lists,         \* the decided lists, each with the watermark of its request
+    known,         \* the version of the latest list that the node knows
+    asked,         \* the lists that it has asked for since: at most one
+    logs,          \* the position of its log
+    value          \* the watermark that it announces
+
+vars == <<lists, known, asked, logs, value>>
+
+List(nodes, v) == [nodes |-> nodes, value |-> v]
+Listed(n)      == lists[known[n]].nodes
+Max(a, b)      == IF a < b THEN b ELSE a
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* As far as n knows, only m has the latest log.                            *)
+IsNeeded(n, m) == {k \in Listed(n) : logs[k] >= value[n]} = {m}
+
+MayAsk(n, m) == n = m /\ ~ IsNeeded(n, m)
+
+IsBeingRemoved(n) == n \notin Listed(n) \/ \E list \in asked[n] : n \notin list.nodes
+
+(* A watermark is announced before a request or a view, on the same         *)
+(* connection.                                                              *)
+ShownWith(list) == list.value
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+NodeRemovalInit ==
+    /\ lists = <<List(Node, 0)>> /\ known = [n \in Node |-> 1]
+    /\ asked = [n \in Node |-> {}]
+    /\ logs = [n \in Node |-> 0] /\ value = logs
+
+Write(n) ==
+    /\ logs' = [logs EXCEPT ![n] = @ + 1]
+    /\ UNCHANGED <<lists, known, asked, value>>
+
+Raise(n) ==
+    /\ ~ IsBeingRemoved(n)
+    /\ value' = [value EXCEPT ![n] = Max(@, logs[n])]
+    /\ UNCHANGED <<lists, known, asked, logs>>
+
+Hear(n, m) ==
+    /\ value' = [value EXCEPT ![n] = Max(@, value[m])]
+    /\ UNCHANGED <<lists, known, asked, logs>>
+
+(* n asks for the list without m.                                           *)
+Ask(n, m) ==
+    /\ asked[n] = {} /\ m \in Listed(n) /\ MayAsk(n, m)
+    /\ asked' = [asked EXCEPT ![n] = {List(Listed(n) \ {m}, value[n])}]
+    /\ UNCHANGED <<lists, known, logs, value>>
+
+Decide(n) ==
+    /\ known[n] = Len(lists)
+    /\ \E list \in asked[n] : lists' = Append(lists, list)
+    /\ UNCHANGED <<known, asked, logs, value>>
+
+Install(n) ==
+    /\ known[n] < Len(lists)
+    /\ known' = [known EXCEPT ![n] = @ + 1]
+    /\ asked' = [asked EXCEPT ![n] = {}]
+    /\ value' = [value EXCEPT ![n] = Max(@, ShownWith(lists[known[n] + 1]))]
+    /\ UNCHANGED <<lists, logs>>
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* Latest Log Stays. Some listed node has a log that reaches every          *)
+(* watermark, so the service can restart without an operator.               *)
+LatestLogStaysInv ==
+    \E m \in lists[Len(lists)].nodes : \A n \in Node : logs[m] >= value[n]
+=============================================================================
