@@ -108,3 +108,22 @@ async def test_a_node_whose_removal_is_overtaken_acknowledges_again(live: Live):
     await asyncio.wait_for(asyncio.gather(addition, put), 5)
     with pytest.raises(InputError, match="has the state of 'ledger'"):
         await removal
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_node_that_was_removed_while_it_was_down_can_bring_back_the_latest_log(live: Live):
+    """Until then, the service waits."""
+    ledger = await running(live)
+    await ledger.leave(1, 2)
+    await ledger.maps[3].put("late", 2)
+    live.crash(3)
+    await ledger.leave(3)
+    await ledger.admin.remove(3)
+    ledger.start(1, 2)
+    await asyncio.sleep(2)
+    assert not ledger.maps
+    await ledger.admin.add(live.addresses[2])
+    await live.start(3)
+    await ledger.join(3)
+    await until(lambda: 1 in ledger.maps)
+    assert await ledger.maps[1].get("late") == 2
