@@ -3,7 +3,7 @@
 A request names a goal, and is repeated until the answer says that it is reached. So a request that another change
 has overtaken is checked again against the new list.
 
-A running node decides its own removal, because only it can keep its members from logging more in the meantime. The
+A running node decides its own removal, because only it can hold back its members' acknowledgements meanwhile. The
 others pass such a request on to it.
 
 Spec: SiteViewsNodes (Relist), NodeListRestart (MayRelist), NodeRemoval.

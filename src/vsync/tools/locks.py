@@ -69,11 +69,12 @@ class LocksMachine:
         """Spec: Transactions!Commit, Abort.
 
         A lock that goes from an aborted child to its sibling is with the parent in between. That changes no outcome,
-        but the family keeps the key, so its other requests need no new look.
+        but the family keeps the key, so its other requests need not be examined again.
         """
         if not (branch := self._table.branches.get((process, home, path))):
             return []
-        table, own = self._table, [lock for lock in branch.held if lock.path == path] if len(path) > 1 else []
+        table = self._table
+        own = [lock for lock in branch.held if lock.path == path] if len(path) > 1 else []
         passed_on = (lock.inherited for lock in own if commits or table.goes_to_sibling(lock))
         inherited = dict.fromkeys(lock for lock in passed_on if lock not in table.queue(lock).held)
         for lock in inherited:
