@@ -64,6 +64,14 @@ needs_proc = pytest.mark.skipif(
 )
 
 
+def is_running(pid: int | str) -> bool:
+    """Return whether a process exists, and is neither a zombie (Z) nor being reaped (X)."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] not in "ZX"
+    except OSError:
+        return False
+
+
 def stop_in_the_middle(
     words: tuple[str, ...],
     directory: Path,

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final, Protocol, Self
 
@@ -30,6 +30,7 @@ from vsync.conform.protocol import (
 )
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import deferred_signals
+from vsync.jobs.process_tree import kill_tree, resident_bytes
 
 STDERR_BYTES_MAX: Final = 1 << 20
 """How much of the end of a node's standard error is kept for one run."""
@@ -42,7 +43,6 @@ the program would fail with an error of its own.
 """
 _CHUNK: Final = 1 << 16
 _WITH_REPLIES: Final = ": send packets without in_reply_to, or give --real-time"
-_HAS_PROC: Final = os.path.exists("/proc/self/statm")
 
 
 class Node(Protocol):
@@ -165,17 +165,12 @@ class NodeProcess:
 
     def kill(self) -> None:
         """End the process and all that it has started."""
-        for pid in _descendants(self.process.pid):  # some may have left the group
-            with contextlib.suppress(OSError):
-                os.kill(pid, signal.SIGKILL)
-        with contextlib.suppress(OSError):
-            os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.wait()
+        kill_tree(self.process)
         for pipe in self._pipes:
             pipe.close()
 
     def _check_memory(self) -> None:
-        used_mib = _resident_bytes(self.process.pid) >> 20
+        used_mib = resident_bytes(self.process.pid) >> 20
         self._measure_at = time.monotonic() + MEMORY_PERIOD_SECONDS
         if used_mib > self._memory_mib:
             raise Misbehaviour(
@@ -292,26 +287,3 @@ def _why_not_started(program: str, error: OSError) -> str:
     else:
         remedy = "make it executable, or put its interpreter before it, as in: -- python node.py"
     return f"cannot start {program} ({error.strerror}): {remedy}"
-
-
-def _resident_bytes(pid: int) -> int:
-    """Return the resident memory of a process and of those below it; without /proc, of its process group."""
-    if not _HAS_PROC:
-        listing = subprocess.run(["ps", "-A", "-o", "pgid=", "-o", "rss="], capture_output=True, check=False).stdout
-        return sum(int(kib) << 10 for group, kib in map(bytes.split, listing.splitlines()) if int(group) == pid)
-    pages = 0
-    for each in (pid, *_descendants(pid)):
-        with contextlib.suppress(OSError):
-            pages += int(Path(f"/proc/{each}/statm").read_bytes().split()[1])
-    return pages * os.sysconf("SC_PAGE_SIZE")
-
-
-def _descendants(pid: int) -> Iterator[int]:
-    """Yield the processes below one, youngest first, where the system lists them as Linux does."""
-    children: list[int] = []
-    with contextlib.suppress(OSError):
-        for thread in os.listdir(f"/proc/{pid}/task"):
-            children += map(int, Path(f"/proc/{pid}/task/{thread}/children").read_text().split())
-    for child in children:
-        yield from _descendants(child)
-        yield child

@@ -6,7 +6,6 @@ whether the run ends by itself, by a time limit, by `stop`, by Ctrl-C or by SIGT
 
 import contextlib
 import os
-import signal
 import subprocess
 import tempfile
 import threading
@@ -19,6 +18,7 @@ import attrs
 
 from vsync.errors import EngineError, EngineStopped, EngineTimeout
 from vsync.jobs.interrupts import deferred_signals
+from vsync.jobs.process_tree import kill_tree
 
 TOOL_OPTIONS = ("JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", "CLASSPATH")
 """Environment variables that would override the options of an engine; they are not passed on."""
@@ -90,7 +90,7 @@ def execute(
             exit_code = _wait(process, run, scratch / "stdout", read)
         finally:
             if process is not None:
-                _kill(process)
+                kill_tree(process)
     stdout, stderr = ((scratch / name).read_text(encoding="utf-8", errors="replace") for name in ("stdout", "stderr"))
     return exit_code, stdout, stderr
 
@@ -138,15 +138,3 @@ def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read
                 )
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(_POLL_SECONDS)
-
-
-def _kill(process: "subprocess.Popen[bytes]") -> None:
-    """Kills the process and its child processes, and waits until they are gone."""
-    if hasattr(os, "killpg"):
-        with contextlib.suppress(ProcessLookupError, PermissionError):
-            os.killpg(process.pid, signal.SIGKILL)
-    elif process.poll() is None:
-        with contextlib.suppress(OSError):
-            subprocess.run(["taskkill", "/F", "/T", "/PID", str(process.pid)], capture_output=True, check=False)
-        process.kill()
-    process.wait()

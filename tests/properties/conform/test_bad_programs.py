@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import as_process, needs_proc, unwrapped
+from support.command_line import as_process, is_running, needs_proc, unwrapped
 from vsync.conform import Scenario, Settings, protocol, run_scenario
 from vsync.conform.moves import Multicast
 
@@ -25,13 +25,6 @@ CHILDREN = (
 
 def on_delivery(statement):
     return ON_PAYLOAD, f"{ON_PAYLOAD}        {statement}\n"
-
-
-def is_running(pid):
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
-    except OSError:
-        return False
 
 
 def assert_all_end(pids):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import CommandLine
+from support.command_line import CommandLine, is_running, needs_proc
 from vsync.course import submissions
 from vsync.course.spreadsheet import as_text
 from vsync.course.submissions import BadSubmission, program_in, submissions_in, unpack
@@ -50,14 +50,6 @@ def write_zip(path, files):
             archive.writestr(name, text)
 
 
-def is_running(pid):
-    try:
-        os.kill(pid, 0)
-        return "Z" not in Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
-    except (ProcessLookupError, FileNotFoundError):
-        return False
-
-
 @pytest.mark.slow
 def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
     write_zip("class/Zoë, 李.zip", {"work/node.py": BEST_EFFORT, "__MACOSX/work/._node.py": ""})
@@ -89,6 +81,7 @@ def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
     assert sorted(Path("class").rglob("*")) == before
 
 
+@needs_proc
 @pytest.mark.slow
 def test_a_build_that_hangs_is_ended_with_its_children(vsync, tmp_path):
     write("run.sh")

@@ -6,11 +6,11 @@ output for two mistakes in the definition `Adopted`.
 
 import json
 import re
-import time
 from pathlib import Path
 
 import pytest
 
+from support.command_line import is_running, needs_proc
 from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.engines.apalache import EngineMissing, find_apalache
@@ -187,15 +187,14 @@ def test_what_does_not_agree_is_no_verdict(fake, body: str, said: str) -> None: 
     assert said in failure()
 
 
+@needs_proc
 @pytest.mark.java
 def test_one_that_hangs_is_ended(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     """A run that hangs is ended, with all its processes."""
-    fake(f"(sleep 2; touch {tmp_path}/alive) & sleep 60")
-    started = time.monotonic()
-    assert "still running" in failure(seconds=0.3)
-    assert time.monotonic() - started < 2
-    while time.monotonic() - started < 2.5:
-        assert not (tmp_path / "alive").exists()
+    fake(f"sleep 60 & echo $! > {tmp_path}/pid; wait; touch {tmp_path}/finished")
+    assert "still running" in failure(seconds=3)
+    assert not is_running(int((tmp_path / "pid").read_text()))
+    assert not (tmp_path / "finished").exists()
 
 
 # -------------------------------------------------------------------------------------------- not installed
