@@ -36,6 +36,10 @@ EXAMPLES = (
 )
 _OPERANDS: Final = {"list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
 _STATES: Final = {True: "running", False: "down", None: "unknown"}
+_KEEP_DIRECTORY: Final = (
+    "Keep the data directory of the removed node until all services work without it. "
+    "If it was down or unreachable, it may have the only copy of a service's latest log."
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -65,6 +69,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     width = max((len(node.address) for node in nodes), default=0)
     for node in nodes:
         terminal.show(Text(f"{node.number:>3}  {node.address:{width}}  {node.role:9}  {_STATES[node.running]}"))
+    if arguments.action in ("remove", "replace"):  # also for a running node, which may have failed in the meantime
+        terminal.say(_KEEP_DIRECTORY, style="yellow")
     return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node) for node in nodes]})
 
 

@@ -111,6 +111,9 @@ class Admin:
     async def remove(self, node: str | int) -> list[NodeInfo]:
         """Remove a node. If it is running, it stops.
 
+        A node that is down may have the only copy of a service's latest log. Keep its data directory until all services
+        work without it.
+
         Args:
             node: Its address or its number.
 

@@ -77,7 +77,9 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
     async def member(*words: str, exit: int = 0) -> dict:
         capsys.readouterr()
         assert await asyncio.to_thread(main, ["member", *words, "--key", str(hosts.key), "--json"]) == exit
-        return json.loads(capsys.readouterr().out)
+        output, messages = capsys.readouterr()
+        assert ("Keep the data directory" in messages) == (words[0] in ("remove", "replace"))
+        return json.loads(output)
 
     async def all_vote() -> None:
         await hosts.all_have("nodes", lambda nodes: {each["role"] for each in nodes} == {"voter"})
