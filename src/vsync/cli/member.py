@@ -37,7 +37,7 @@ EXAMPLES = (
 _OPERANDS: Final = {"list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
 _STATES: Final = {True: "running", False: "down", None: "unknown"}
 _KEEP_DIRECTORY: Final = (
-    "Keep the data directory of the removed node until all services work without it. "
+    "Keep the data directory of a removed node until all services work without it. "
     "If it was down or unreachable, it may have the only copy of a service's latest log."
 )
 
@@ -64,14 +64,21 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             admin = Admin(arguments.address, timeout_seconds=arguments.timeout, network=network)
             nodes = asyncio.run(_perform(admin, arguments))
         except ChangeUnconfirmed as error:
+            if terminal.json:
+                terminal.say(str(error))
             terminal.show(Text(str(error), style="red"))
+            _warn_after(arguments.action, terminal)
             return Outcome(exit=Exit.VIOLATED, fields={"nodes": None})
     width = max((len(node.address) for node in nodes), default=0)
     for node in nodes:
         terminal.show(Text(f"{node.number:>3}  {node.address:{width}}  {node.role:9}  {_STATES[node.running]}"))
-    if arguments.action in ("remove", "replace"):  # also for a running node, which may have failed in the meantime
-        terminal.say(_KEEP_DIRECTORY, style="yellow")
+    _warn_after(arguments.action, terminal)
     return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node) for node in nodes]})
+
+
+def _warn_after(action: str, terminal: Terminal) -> None:
+    if action in ("remove", "replace"):  # also for a running node, which may have failed in the meantime
+        terminal.say(_KEEP_DIRECTORY, style="yellow")
 
 
 def _check(arguments: argparse.Namespace) -> None:

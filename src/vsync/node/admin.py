@@ -157,7 +157,10 @@ class Admin:
                 f"{address} is in the cluster already, as node {new.number}: "
                 f"name a new address, or if that node is to take the place of {old.address}, only remove this one"
             )
-        await self.request(Nodes("remove", old.address, successor=address))
+        try:
+            await self.request(Nodes("remove", old.address, successor=address))
+        except ChangeUnconfirmed as error:
+            raise ChangeUnconfirmed(f"{error}. If the node does get removed, add {address} to finish") from None
         return await self.request(Nodes("add", address, old.number, machine, old.role != "non-voter"))
 
     async def request(self, request: Nodes) -> list[NodeInfo]:

@@ -14,6 +14,7 @@ import pytest
 
 import vsync
 from models.node.a663a14 import ledger
+from support.command_line import unwrapped
 from support.node_clusters import until
 from support.previous_release import command_of_previous_release
 from vsync.cli import main
@@ -77,8 +78,10 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
     async def member(*words: str, exit: int = 0) -> dict:
         capsys.readouterr()
         assert await asyncio.to_thread(main, ["member", *words, "--key", str(hosts.key), "--json"]) == exit
-        output, messages = capsys.readouterr()
+        output, errors = capsys.readouterr()
+        messages = unwrapped(errors)
         assert ("Keep the data directory" in messages) == (words[0] in ("remove", "replace"))
+        assert ("may still happen" in messages and f"add {first[0]} to finish" in messages) == (exit == 1)
         return json.loads(output)
 
     async def all_vote() -> None:
@@ -122,6 +125,10 @@ def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
         await hosts.start(new, *successors[2:], join=first[0])
         nodes = await vsync.Admin(successors[-1], keys=[hosts.key]).nodes()
         assert [each.running for each in nodes] == [True] * 3
+        for address in successors[2:4]:
+            hosts.processes[address].kill()
+            await hosts.ended(address)
+        await member("replace", successors[4], successors[2], first[0], "--timeout", "0.5", exit=1)
 
     try:
         asyncio.run(run())
