@@ -11,6 +11,7 @@ import resource
 import signal
 import subprocess
 import sys
+import tempfile
 import traceback
 from pathlib import Path
 from types import FrameType
@@ -73,8 +74,10 @@ def _result_of(task: Task) -> StageResult:
 
 
 def _build(task: Task) -> StageResult:
-    built = subprocess.run(task.words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-    output = built.stdout[-TEXT_MAX:].decode(errors="replace").splitlines()[-OUTPUT_LINES:]
+    with tempfile.TemporaryFile() as log:  # a pipe would stay open as long as a background job of the build
+        built = subprocess.run(task.words, stdout=log, stderr=subprocess.STDOUT, check=False)
+        log.seek(max(0, log.seek(0, os.SEEK_END) - TEXT_MAX))
+        output = log.read(TEXT_MAX).decode(errors="replace").splitlines()[-OUTPUT_LINES:]
     sentence = f"the build fails with exit code {built.returncode}"
     return StageResult("failed", sentence, "\n".join(output)) if built.returncode else PASSED
 

@@ -1,6 +1,6 @@
 """The copies of a program: starting them, exchanging lines with them within limits, and ending them.
 
-Each copy leads a process group, which is killed as a whole. A small separate process (`reaper`) does that if the
+Each copy leads a session, which is killed as a whole. A small separate process (`reaper`) does that if the
 harness itself is killed.
 """
 
@@ -112,6 +112,8 @@ class NodeProcess:
             if self._lines_read > STEP_LINES_MAX or self._bytes_read > STEP_BYTES_MAX:
                 limits = f"{STEP_LINES_MAX:,} lines or {STEP_BYTES_MAX >> 20} MiB"
                 raise Misbehaviour(f"floods its output: it wrote more than {limits} in one step", is_costly=True)
+        if self.process.poll() is not None:  # a child keeps its output open
+            raise Misbehaviour(self._how_it_ended("exited"), is_costly=True)
         if self._unread:
             self.last_lines.append(self._unread)
         hint = "End each line with a newline" if self._unread else "Flush standard output after each step"
@@ -264,7 +266,8 @@ class Processes:
 
     def _tell_reaper(self, sign: bytes, node: NodeProcess) -> None:
         if self._reaper is None:
-            script = [sys.executable, "-I", "-S", str(Path(__file__).with_name("reaper.py"))]
+            reaper = Path(__file__).with_name("reaper.py")
+            script = [sys.executable, "-I", "-S", str(reaper), str(reaper.parents[2])]
             self._reaper = subprocess.Popen(
                 script, 0, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True
             )

@@ -1,18 +1,17 @@
 """Ends the processes of a program if the harness is killed. It runs as a script, in a session of its own.
 
-It reads process groups from standard input, `+GROUP` to add one and `-GROUP` to forget it, and kills those that are
-left when the input ends.
+It reads sessions from standard input, `+SESSION` to add one and `-SESSION` to forget it, and kills those that are left
+when the input ends. Its argument is the folder that contains the package.
 """
 
-import contextlib
-import os
-import signal
 import sys
 
 if __name__ == "__main__":
-    groups: set[int] = set()
+    sessions: set[int] = set()
     for line in sys.stdin:
-        (groups.add if line.startswith("+") else groups.discard)(int(line[1:]))
-    for group in groups:
-        with contextlib.suppress(OSError):
-            os.killpg(group, signal.SIGKILL)
+        (sessions.add if line.startswith("+") else sessions.discard)(int(line[1:]))
+    if sessions:  # usually none is left, and the harness need not wait for the import
+        sys.path.append(sys.argv[1])
+        from vsync.jobs.process_tree import kill_sessions
+
+        kill_sessions(sessions)

@@ -1,11 +1,14 @@
-"""Measures and kills a process together with all that it has started. The process must lead its own session."""
+"""Measures and kills a process together with all that it has started. The process must lead its own session.
+
+`vsync.conform.reaper` imports this module without the installed packages, so it may need only the standard library.
+"""
 
 import contextlib
 import os
 import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
@@ -30,18 +33,41 @@ def resident_bytes(pid: int) -> int:
 
 
 def kill_tree(process: "subprocess.Popen[bytes]") -> None:
-    """Kill a process, its process group and the groups of its descendants, and wait until all have exited.
-
-    SIGKILL only starts an exit. Until that is complete, a process holds its memory, ports and file locks.
-    """
-    if not hasattr(os, "killpg"):
+    """Kill a child process with all that it has started, and wait until they have exited."""
+    if hasattr(os, "killpg"):
+        groups = kill_sessions({process.pid})
+        process.wait()
+        _wait_for_exit(groups)
+    else:
         _kill_on_windows(process)
-        return
+
+
+def kill_sessions(leaders: set[int]) -> set[int]:
+    """Send SIGKILL to these sessions and to those of their descendants, and return the process groups that got it.
+
+    All are stopped first, so that none starts another process meanwhile. Without /proc, only the groups of the leaders
+    are found.
+    """
+    sessions, groups, stopped = set(leaders), set(leaders), set[int]()
     with deferred_signals():  # otherwise Ctrl-C could leave them stopped
-        groups = _signal_groups(_stop_groups(process), signal.SIGKILL)
-    process.wait()
+        while new := groups - stopped:
+            _signal_groups(new, signal.SIGSTOP)
+            stopped |= new
+            for member in _processes_with(os.getsid, sessions):
+                for pid in (member, *_descendants(member)):
+                    with contextlib.suppress(OSError):
+                        groups.add(os.getpgid(pid))
+                        sessions.add(os.getsid(pid))
+        return _signal_groups(groups, signal.SIGKILL)
+
+
+def _wait_for_exit(groups: set[int]) -> None:
+    """SIGKILL only starts an exit. Until that is complete, a process holds its memory, ports and file locks."""
     deadline = time.monotonic() + EXIT_SECONDS_MAX
-    while _has_running_member(groups) and time.monotonic() < deadline:
+    while _signal_groups(groups, 0) and time.monotonic() < deadline:
+        # Zombies stay in their group, and the first process of a container may never reap them.
+        if _HAS_PROC and all(map(_has_exited, _processes_with(os.getpgid, groups))):
+            return
         time.sleep(_POLL_SECONDS)
 
 
@@ -51,21 +77,6 @@ def _kill_on_windows(process: "subprocess.Popen[bytes]") -> None:
             subprocess.run(["taskkill", "/F", "/T", "/PID", str(process.pid)], capture_output=True, check=False)
         process.kill()
     process.wait()
-
-
-def _stop_groups(process: "subprocess.Popen[bytes]") -> set[int]:
-    """Stop the process groups of the tree, so that no parent replaces a killed child, and return them."""
-    found = {process.pid}
-    if process.returncode is not None:  # its children have another parent now
-        return found
-    stopped: set[int] = set()
-    while new := found - stopped:
-        _signal_groups(new, signal.SIGSTOP)
-        stopped |= new
-        for pid in _descendants(process.pid):
-            with contextlib.suppress(OSError):
-                found.add(os.getpgid(pid))
-    return stopped
 
 
 def _signal_groups(groups: set[int], number: int) -> set[int]:
@@ -78,22 +89,23 @@ def _signal_groups(groups: set[int], number: int) -> set[int]:
     return reached
 
 
-def _has_running_member(groups: set[int]) -> bool:
-    existing = _signal_groups(groups, 0)
-    if not (existing and _HAS_PROC):
-        return bool(existing)
-    # Zombies stay in their group, and the first process of a container may never reap them.
-    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+def _processes_with(id_of: Callable[[int], int], ids: set[int]) -> list[int]:
+    """Return the processes in /proc that belong to one of these groups or sessions."""
+    found = []
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc") if _HAS_PROC else [])):
         with contextlib.suppress(OSError):
-            if os.getpgid(pid) in existing and not _has_exited(pid):
-                return True
-    return False
+            if id_of(pid) in ids:
+                found.append(pid)
+    return found
 
 
 def _has_exited(pid: int) -> bool:
-    """Return whether the main thread of a process is a zombie, and no other thread is left."""
-    state = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2][:1]
-    return state == b"Z" and len(os.listdir(f"/proc/{pid}/task")) <= 1
+    """Return whether a process is gone, or its main thread is a zombie and no other thread is left."""
+    try:
+        state = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2][:1]
+        return state == b"Z" and len(os.listdir(f"/proc/{pid}/task")) <= 1
+    except OSError:
+        return True
 
 
 def _descendants(pid: int) -> Iterator[int]:

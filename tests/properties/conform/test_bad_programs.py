@@ -87,6 +87,12 @@ def test_a_node_and_its_children_keep_the_memory_limit(vsync, program, statement
     assert "MiB of memory, but the limit is 50 MiB" in unwrapped(vsync.out)
 
 
+def test_an_exit_is_named_although_a_child_keeps_the_output_open(program):
+    command = program(on_delivery("subprocess.Popen(['sleep', '60']); os._exit(3)"))
+    result = run_scenario(command, Settings(level="fifo", step_seconds=1.5), ONE_MESSAGE)
+    assert "n2 exited with code 3" in result.failure.sentence
+
+
 def test_a_reply_that_a_library_drops_is_named(program):
     drops = "        line = json.loads(text)\n"
     command = program(
@@ -155,9 +161,8 @@ def test_the_children_of_a_program_end_with_it(program):
 @needs_proc
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_no_process_is_left_if_the_harness_is_stopped(program, number):
-    """The node hangs and has a child, so neither would notice that its input has ended. That is in a drawn run."""
-    child = CHILDREN.replace("(False, True)", "(False,)")
-    hang = f"{child}\n            open('hangs', 'w'); time.sleep(60)"
+    """The node hangs and has children, so none would notice that its input has ended. That is in a drawn run."""
+    hang = f"{CHILDREN}\n            open('hangs', 'w'); time.sleep(60)"
     command = program(on_delivery(f"if len(self.members) == 3:\n            {hang}"))
     words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--", *command)
     harness = subprocess.Popen(words, stderr=subprocess.PIPE, text=True, env=os.environ | {"TMPDIR": os.getcwd()})

@@ -91,6 +91,17 @@ def test_a_build_that_hangs_is_ended_with_its_children(vsync, tmp_path):
     assert not is_running(int(Path("pid").read_text()))
 
 
+@needs_proc
+@pytest.mark.slow
+def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
+    """The job keeps the output of the build open, and has a process group of its own."""
+    write("node.py", BEST_EFFORT)
+    write("run.sh", f"exec '{sys.executable}' node.py")
+    write("build.sh", f"set -m; sleep 90 & echo $! > {tmp_path}/pid")
+    assert vsync("grade", "causal", "--stage", "1", "--time-limit", "45") == 0
+    assert not is_running(int(Path("pid").read_text()))
+
+
 @pytest.mark.slow
 def test_a_store_that_takes_too_much_memory_fails(vsync):
     write("store.py", "import time\ndata = b'x' * (300 << 20)\ntime.sleep(60)")

@@ -32,6 +32,7 @@ CHILDREN = {
     "plain": "pass",
     "own session": "os.setsid()",
     "orphan": "os.fork() and os._exit(0)",
+    "orphan in another group": "os.fork() and os._exit(0); os.setpgid(0, 0)",
     "threads": "for _ in range(8): threading.Thread(target=time.sleep, args=[60]).start()",
     "orphan in another session": "os.setsid(); os.fork() and time.sleep(60); os.fork() and os._exit(0)",
 }
