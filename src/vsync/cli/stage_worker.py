@@ -79,6 +79,8 @@ def _build(task: Task) -> StageResult:
         log.seek(max(0, log.seek(0, os.SEEK_END) - TEXT_MAX))
         output = log.read(TEXT_MAX).decode(errors="replace").splitlines()[-OUTPUT_LINES:]
     sentence = f"the build fails with exit code {built.returncode}"
+    if built.returncode in (-signal.SIGXFSZ, 128 + signal.SIGXFSZ):  # the second is how a shell reports it
+        sentence = f"the build writes more than {FILE_BYTES_MAX >> 20} MiB to its output or to a file"
     return StageResult("failed", sentence, "\n".join(output)) if built.returncode else PASSED
 
 

@@ -103,6 +103,15 @@ def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("script", ["exec yes", "yes || exit"])
+def test_a_build_that_floods_its_output_is_told_the_limit(vsync, script):
+    write("run.sh")
+    write("build.sh", f"ulimit -c 0 -f 64; {script}")  # so that the test need not write that much
+    assert vsync("grade", "causal") == 1
+    assert "the build writes more than 256 MiB" in vsync.out
+
+
+@pytest.mark.slow
 def test_a_store_that_takes_too_much_memory_fails(vsync):
     write("store.py", "import time\ndata = b'x' * (300 << 20)\ntime.sleep(60)")
     assert vsync("grade", "store", "--memory-limit", "250") == 1
