@@ -8,11 +8,12 @@ import contextlib
 import io
 import os
 import resource
+import select
 import signal
 import subprocess
 import sys
-import tempfile
 import traceback
+from collections.abc import Iterator
 from pathlib import Path
 from types import FrameType
 from typing import Final
@@ -74,14 +75,29 @@ def _result_of(task: Task) -> StageResult:
 
 
 def _build(task: Task) -> StageResult:
-    with tempfile.TemporaryFile() as log:  # a pipe would stay open as long as a background job of the build
-        built = subprocess.run(task.words, stdout=log, stderr=subprocess.STDOUT, check=False)
-        log.seek(max(0, log.seek(0, os.SEEK_END) - TEXT_MAX))
-        output = log.read(TEXT_MAX).decode(errors="replace").splitlines()[-OUTPUT_LINES:]
-    sentence = f"the build fails with exit code {built.returncode}"
-    if built.returncode in (-signal.SIGXFSZ, 128 + signal.SIGXFSZ):  # the second is how a shell reports it
-        sentence = f"the build writes more than {FILE_BYTES_MAX >> 20} MiB to its output or to a file"
-    return StageResult("failed", sentence, "\n".join(output)) if built.returncode else PASSED
+    tail, size, sentence = b"", 0, ""
+    with subprocess.Popen(task.words, bufsize=0, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as build:
+        for chunk in _output_until_exit(build):
+            tail = (tail + chunk)[-TEXT_MAX:]
+            size += len(chunk)
+            if size > FILE_BYTES_MAX:
+                sentence = f"the build writes more than {FILE_BYTES_MAX >> 20} MiB of output"
+                build.kill()
+    output = tail.decode(errors="replace").splitlines()[-OUTPUT_LINES:]
+    sentence = sentence or f"the build fails with exit code {build.returncode}"
+    return StageResult("failed", sentence, "\n".join(output)) if build.returncode else PASSED
+
+
+def _output_until_exit(process: "subprocess.Popen[bytes]") -> Iterator[bytes]:
+    """Yield the output of a process until it exits, even if a background job keeps the pipe open."""
+    assert process.stdout is not None
+    has_exited = False
+    while not has_exited:
+        has_exited = process.poll() is not None  # if so, one more read empties the pipe
+        if select.select([process.stdout], [], [], 0.05)[0]:
+            if not (chunk := process.stdout.read(1 << 20)):
+                return
+            yield chunk
 
 
 def _search(task: Task, test: Search) -> StageResult:

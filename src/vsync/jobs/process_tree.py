@@ -1,6 +1,6 @@
 """Measures and kills a process together with all that it has started. The process must lead its own session.
 
-`vsync.conform.reaper` imports this module without the installed packages, so it may need only the standard library.
+`vsync.conform.reaper` imports this module without the installed packages, so it must use only the standard library.
 """
 
 import contextlib

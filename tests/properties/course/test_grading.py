@@ -103,10 +103,19 @@ def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
 
 
 @pytest.mark.slow
+def test_the_output_of_a_build_survives_a_redirection_to_dev_stderr(vsync):
+    write("run.sh")
+    write("build.sh", "echo missing semicolon; echo giving up > /dev/stderr; exit 1")
+    assert vsync("grade", "causal") == 1
+    assert "missing semicolon" in vsync.out
+    assert "giving up" in vsync.out
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("script", ["exec yes", "yes || exit"])
 def test_a_build_that_floods_its_output_is_told_the_limit(vsync, script):
     write("run.sh")
-    write("build.sh", f"ulimit -c 0 -f 64; {script}")  # so that the test need not write that much
+    write("build.sh", script)
     assert vsync("grade", "causal") == 1
     assert "the build writes more than 256 MiB" in vsync.out
 
