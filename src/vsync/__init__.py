@@ -9,8 +9,7 @@ Names are imported on first use, so ``import vsync`` is cheap.
 from importlib import import_module as _import_module
 
 from vsync.compat import finder as _finder
-
-__version__ = "0.2.0"
+from vsync.version import __version__ as __version__
 
 __all__ = [
     "Address",

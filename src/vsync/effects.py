@@ -9,7 +9,6 @@ from __future__ import annotations
 from msgspec import Struct
 
 from vsync.actions import ActionTaken
-from vsync.compat import keep_old_names
 from vsync.messages import (
     Message,
     Packet,
@@ -428,5 +427,3 @@ TransferEffect = ActionTaken | SendToSite | TakeState | GiveState | StateLost | 
 
 SiteEffect = TransferEffect | SetTimerFor | RecordSiteView | Notify | Cease
 """An effect of a whole site."""
-
-keep_old_names(__name__)

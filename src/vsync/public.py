@@ -15,8 +15,7 @@ from __future__ import annotations
 from importlib import import_module
 from typing import Final
 
-from vsync.compat import NAMES
-from vsync.compat.testing import CALLBACK_NAMES
+from vsync.compat import EXPORTS, NAMES
 
 ALL: Final = "*"
 """Stands for the names in the ``__all__`` of a module, or for all members of a class."""
@@ -146,8 +145,7 @@ def public_names() -> dict[str, list[str]]:
 
 
 def _exported(module: str) -> list[str]:
-    old = CALLBACK_NAMES if module == "vsync.testing" else ()
-    return [name for name in import_module(module).__all__ if name not in old]
+    return [name for name in import_module(module).__all__ if name not in EXPORTS.get(module, ())]
 
 
 def internal_members(cls: type) -> set[str]:

@@ -18,7 +18,6 @@ from typing import TypeVar, get_type_hints
 import msgspec
 from attrs import field, frozen
 
-from vsync.compat import keep_old_names
 from vsync.errors import LocalProtocolError
 from vsync.messages import Configure, EnrolProcess, LeaveGroup, Primitive
 from vsync.symbol_table import SymbolTable
@@ -148,6 +147,3 @@ def _itself(kind: type, value: object) -> object:
     if type(value) is kind and getattr(value, "names_something", True):
         return value
     raise TypeError(f"Expected `{kind.__name__}`, got `{type(value).__name__}`")
-
-
-keep_old_names(__name__)

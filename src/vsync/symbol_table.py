@@ -30,9 +30,8 @@ from typing import Any, TypeVar
 
 from attrs import field, frozen
 
-from vsync.compat.values import FormerAttrsClass
 from vsync.errors import LocalProtocolError
-from vsync.types import Address
+from vsync.types import Address, FormerAttrsClass
 
 NAME_BYTES_MAX = 255
 DEPTH_MAX = 16

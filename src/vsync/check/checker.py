@@ -36,7 +36,6 @@ from vsync.check.results import (
     with_conflicts,
 )
 from vsync.check.survivors.observed import conflicts_after
-from vsync.compat import keep_old_names
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,
@@ -314,6 +313,3 @@ class _ScopeChecker:
         if other in excluded:
             return attrs.evolve(finding, status=Status.HELD, reason=f"only {other} is broken, which is not checked")
         return attrs.evolve(finding, status=Status.FOLLOWS, reason=f"follows from {other}")
-
-
-keep_old_names(__name__)

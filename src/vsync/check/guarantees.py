@@ -5,7 +5,6 @@ Spec: VSProperties, VSGroups. Paper: 2.4, 3.1, 3.2.
 
 from vsync.check import membership, multicasts, no_loss, order, failure_order, clean_failure, total_order  # noqa: I001
 from vsync.check.properties import GUARANTEES
-from vsync.compat import keep_old_names
 
 __all__ = [
     "GUARANTEES",
@@ -17,5 +16,3 @@ __all__ = [
     "order",
     "total_order",
 ]
-
-keep_old_names("vsync.check.properties")  # here, because its old names are classes of the modules above

@@ -11,7 +11,6 @@ import attrs
 from vsync.check.checker import TraceChecker
 from vsync.check.properties import Violation
 from vsync.check.results import CheckResult
-from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -63,6 +62,3 @@ class LiveChecker:
     def result(self) -> CheckResult:
         """Returns the result for the lines observed so far, which are complete if the header says so."""
         return self._checker.result(complete=self._complete)
-
-
-keep_old_names(__name__)

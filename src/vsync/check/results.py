@@ -25,7 +25,6 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.properties import FOLLOWS, GUARANTEES, Violation
-from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP
 
@@ -390,6 +389,3 @@ class TlcCheckResult:
     def accepted(self) -> bool:
         """Whether no guarantee is violated."""
         return not self.first_events and not (self.complete and self.in_conflict)
-
-
-keep_old_names(__name__)

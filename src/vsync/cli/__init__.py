@@ -13,8 +13,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from vsync import __version__
 from vsync.cli.commands import ALIASES, COMMANDS, DEV, GROUPS
+from vsync.version import __version__
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

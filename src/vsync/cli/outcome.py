@@ -16,7 +16,7 @@ from typing import Any
 
 import attrs
 
-from vsync import __version__
+from vsync.version import __version__
 
 
 class Exit(enum.IntEnum):

@@ -1,62 +1,49 @@
 """The old names of released modules, classes and functions. Nothing here is needed to read the rest of vsync.
 
-Each module of this package has two tables for one part of the tree:
+Whatever a release offered keeps working after it is moved or renamed. The code that was renamed does not know of this:
+``import vsync`` installs an import hook (`finder`), which answers for old module names, and adds the old members to a
+module just after the module has run (`members`). So no other module imports this package, except `vsync.public`.
 
-- ``MODULES`` maps the old name of a module or package to its present name, both without the prefix ``vsync.``.
-  Importing the old name gives the same module object.
+The other modules are tables, each for one part of the tree. Module names in them have no prefix ``vsync.``.
+
+- ``MODULES`` maps the old name of a module or package to its next name, which may be an old name in its turn.
+  Importing the old name gives the same module object, so there is one copy of each class.
 - ``NAMES`` maps a module to the old names of its members. A key is ``"name"`` or ``"Class.member"``. A value is the
   present name in the same module or class, ``"module:name"`` for something that lives elsewhere, or the object itself.
+- ``SIGNATURES`` maps a module to adapters for its methods, by ``"Class.method"``. An adapter gets the present method
+  first, and accepts both the old and the present arguments.
 
-A module that has an entry in ``NAMES`` ends with ``keep_old_names(__name__)``.
+``import vsync`` imports the tables, so they import anything heavy inside their functions.
 """
 
 from __future__ import annotations
-
-import sys
-from functools import wraps
-from importlib import import_module
 
 from vsync.compat import check, cli, dev, node, sim, site, testing, tools, values
 
 _TABLES = (check, cli, dev, node, sim, site, testing, tools, values)
 
-MODULES = {f"vsync.{old}": f"vsync.{new}" for table in _TABLES for old, new in table.MODULES.items()}
-NAMES = {f"vsync.{module}": names for table in _TABLES for module, names in table.NAMES.items()}
+
+def full_name(module: str) -> str:
+    """Return the importable name of a module that a table names."""
+    return module if module.partition(".")[0] == "vsync_dev" else f"vsync.{module}"
+
+
+MODULES = {full_name(old): full_name(new) for table in _TABLES for old, new in table.MODULES.items()}
+NAMES = {full_name(module): names for table in _TABLES for module, names in table.NAMES.items()}
+SIGNATURES = {full_name(module): each for table in (sim, site, values) for module, each in table.SIGNATURES.items()}
+EXPORTS = {"vsync.testing": testing.CALLBACK_NAMES}
+"""Old names that are also in the ``__all__`` of a module."""
 
 
 def new_name(old: str) -> str | None:
-    """Return the present name of the module ``old``, or None if it has not moved."""
-    for package in (old, *(old[:end] for end, letter in enumerate(old) if letter == ".")):
-        if package in MODULES:
-            new = MODULES[package] + old[len(package) :]
-            return new_name(new) or new
-    return None
+    """Return the present name of the module ``old``, or None if it has not moved.
 
-
-def keep_old_names(module: str) -> None:
-    """Add the old names that ``NAMES`` lists to a module and its classes."""
-    for old, new in NAMES[module].items():
-        class_name, _, name = old.rpartition(".")
-        owner = getattr(sys.modules[module], class_name) if class_name else sys.modules[module]
-        if isinstance(new, str) and ":" in new:
-            home, _, member = new.partition(":")
-            new = getattr(import_module(f"vsync.{home}"), member)
-        elif isinstance(new, str):
-            found = [vars(each)[new] for each in getattr(owner, "__mro__", (owner,)) if new in vars(each)]
-            new = found[0] if found or not class_name else _instance_attribute(new)
-        setattr(owner, name, new)
-
-
-def accept_old_keyword(cls: type, old: str, new: str, *, method: str = "__init__") -> None:
-    """Let the constructor of a class, or another method, take an argument under its old name, too."""
-    present = getattr(cls, method)
-
-    @wraps(present)
-    def either(*arguments: object, **named: object) -> object:
-        return present(*arguments, **{new if name == old else name: value for name, value in named.items()})
-
-    setattr(cls, method, either)
-
-
-def _instance_attribute(name: str) -> property:
-    return property(lambda self: getattr(self, name), lambda self, value: setattr(self, name, value))
+    The longest prefix decides, because a module may have left its package before the package moved.
+    """
+    prefix = old
+    while prefix and prefix not in MODULES:
+        prefix = prefix.rpartition(".")[0]
+    if not prefix:
+        return None
+    new = MODULES[prefix] + old.removeprefix(prefix)
+    return new_name(new) or new

@@ -69,15 +69,3 @@ NAMES: dict[str, dict[str, object]] = {
     "show.notebook": {"Trace.judgement": "check_result"},
     "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult", "Status.NOT_JUDGED": "NOT_CHECKED"},
 }
-
-REMOVED_MODELS: dict[str, str] = {
-    f"{prefix}{name}": f"Apalache cannot finish bounded models of whole protocols. Use {instead}"
-    for prefix in ("AP", "MCAP")
-    for name, instead in {
-        "Flush": "vsync models MCFlushCascade",
-        "Flush_InstallsAfterFlush": "vsync models MCFlush_InstallsAfterFlush",
-        "SiteViews": "vsync models MCSiteViews",
-        "SiteViews_MinorityCommits": "vsync models MCSiteViews_MinorityCommits",
-    }.items()
-}
-"""The released models that no longer exist, each with the reason and what replaces it."""

@@ -1,4 +1,4 @@
-"""Old names of modules: importing a module under its old name gives the same module object as its new name.
+"""The import hook: it gives a moved module for its old name, and adds the old members to a module that has some.
 
 `import vsync` installs the finder in front of Python's own, which would load the files of a moved package a second time
 under the old name. The classes here do not derive from those in `importlib.abc`, because importing it takes longer than
@@ -13,34 +13,59 @@ from importlib.machinery import ModuleSpec
 from typing import TYPE_CHECKING
 
 from vsync.compat import new_name
+from vsync.compat.members import add_old_members, has_old_members
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from importlib.abc import Loader
     from types import CodeType, ModuleType
-    from typing import Final
+    from typing import Any, Final
 else:
     Loader = object
 
 COMMANDS: Final = {"runtime.fuzz": ("dev", "fuzz")}
-"""Modules that `python -m` can run under their old names, and the `vsync` command that each stands for."""
+"""Modules that were programs and are commands now: `python -m` runs the command."""
 DISSOLVED: Final = frozenset({"vsync.runtime"})
 """Packages that exist only as prefixes of old names."""
 
 
 class OldNames:
-    """Finds moved modules by their old names."""
+    """Finds moved modules by their old names, and modules that have old members."""
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Returns the spec of a moved module, or None if the module has not moved."""
+        """Returns the spec of such a module, or None for any other."""
         if not fullname.startswith("vsync."):
             return None
         if fullname in DISSOLVED:
             return ModuleSpec(fullname, _Nothing(), is_package=True)
-        new = new_name(fullname)
-        return None if new is None else ModuleSpec(fullname, _SameModule(new))
+        if new := new_name(fullname):
+            return ModuleSpec(fullname, _SameModule(new))
+        if not has_old_members(fullname):
+            return None
+        others = (each for each in sys.meta_path if each is not self and hasattr(each, "find_spec"))
+        spec = next(filter(None, (finder.find_spec(fullname, path, target) for finder in others)), None)
+        if spec and spec.loader:
+            spec.loader = _WithOldMembers(spec.loader)
+        return spec
+
+
+class _WithOldMembers(Loader):
+    """Runs a module with its own loader, and then adds its old members."""
+
+    def __init__(self, loader: Loader) -> None:
+        self._loader = loader
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._loader, name)
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Runs the module, which from then on has its own loader again."""
+        assert module.__spec__, "the import system has set it"
+        module.__spec__.loader = module.__loader__ = self._loader
+        self._loader.exec_module(module)
+        add_old_members(module)
 
 
 class _SameModule(Loader):
@@ -58,9 +83,11 @@ class _SameModule(Loader):
 
     def get_code(self, fullname: str) -> CodeType:
         """Returns the code that `python -m` runs for the old name."""
-        words = COMMANDS.get(fullname.removeprefix("vsync."), ())
-        source = f"import sys; from vsync.cli import main; sys.exit(main([*{words}, *sys.argv[1:]]))"
-        return compile(source if words else "", f"<{fullname}>", "exec")
+        if words := COMMANDS.get(fullname.removeprefix("vsync.")):
+            source = f"import sys; from vsync.cli import main; sys.exit(main([*{words}, *sys.argv[1:]]))"
+        else:
+            source = f"import runpy; runpy.run_module({self._new!r}, run_name='__main__', alter_sys=True)"
+        return compile(source, f"<{fullname}>", "exec")
 
 
 class _Nothing(Loader):

@@ -1,6 +1,6 @@
 """Old names of the simulator."""
 
-from vsync.compat.values import ATTRS_FIELDS
+from vsync.compat.values import ATTRS_FIELDS, renamed_argument
 
 MODULES: dict[str, str] = {
     "cli.steps": "cli.replay_steps",
@@ -33,12 +33,10 @@ NAMES: dict[str, dict[str, object]] = {
     | {"World.within": "member_views"},
 }
 
-PHRASES = {"the story begins": "the scenario begins", " is under way from ": " is in flight from "}
-"""Old words of scenario files, with their present ones."""
-
-
-def present_phrases(words: str) -> str:
-    """Return a step of a scenario file with the present words."""
-    for old, new in PHRASES.items():
-        words = words.replace(old, new)
-    return words
+SIGNATURES = {
+    "sim.campaign": {"Run.__init__": renamed_argument("judgement", "check_result")},
+    "sim.scenario_runner": {
+        "ScenarioResult.__init__": renamed_argument("judgement", "check_result"),
+        "ScenarioRunner.__init__": renamed_argument("story", "scenario"),
+    },
+}

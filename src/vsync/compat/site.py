@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from vsync.compat.values import ATTRS_FIELDS
+from vsync.compat.values import ATTRS_FIELDS, renamed_argument
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -84,5 +84,12 @@ NAMES: dict[str, dict[str, object]] = {
         "Site.calls": property(lambda self: self._layers.flush_calls.made),
         "Site.found": "bootstrap",
         "Site.multicast_many": multicast_many,
+    },
+}
+
+SIGNATURES = {
+    "site.site": {
+        "Site.__init__": renamed_argument("founding", "initial_view"),
+        "Site.count_on": renamed_argument("written_off", "evicted"),
     },
 }

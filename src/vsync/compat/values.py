@@ -1,13 +1,10 @@
-"""Old names and signatures of values, the wire format, site views, links and state transfer.
-
-``import vsync`` imports this module, so everything heavy is imported inside the functions.
-"""
+"""Old names and signatures of values, the wire format, site views, links and state transfer."""
 
 from __future__ import annotations
 
 import sys
 from collections import deque
-from functools import cache, wraps
+from functools import cache
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -57,17 +54,6 @@ class _FieldsForAttrsOnly:
         if sys._getframe(1).f_globals.get("__package__") != "attr":
             raise AttributeError("__attrs_attrs__")
         return _attrs_fields(owner)
-
-
-class FormerAttrsClass:
-    """Makes ``Address`` and ``SymbolTable`` work with attrs.
-
-    This has to be a base class, because msgspec's encoder looks into the dictionary of the class itself.
-    """
-
-    __slots__ = ()
-    if not TYPE_CHECKING:
-        __attrs_attrs__ = _FieldsForAttrsOnly()
 
 
 _DERIVED_FIELDS = {"SymbolTable": ("depth",)}
@@ -126,6 +112,7 @@ def _large(member: Any, s: Any) -> Any:
 NAMES: dict[str, dict[str, object]] = {
     "types": {
         "Travels": "WireStruct",
+        "FormerAttrsClass.__attrs_attrs__": _FieldsForAttrsOnly(),
         "WireStruct.__attrs_attrs__": ATTRS_FIELDS,
         "MessageId.__attrs_attrs__": ATTRS_FIELDS,
     },
@@ -159,10 +146,11 @@ NAMES: dict[str, dict[str, object]] = {
 
 
 # -- Old signatures -------------------------------------------------------------------------------
-# Each adapter gets the present method first, and accepts both the old and the present arguments.
 
 
-def _renamed(old: str, new: str) -> Method:
+def renamed_argument(old: str, new: str) -> Method:
+    """Return the adapter for a method whose argument ``old`` is now called ``new``."""
+
     def adapter(method: Method, /, *arguments: Any, **keywords: Any) -> Any:
         return method(*arguments, **{new if name == old else name: value for name, value in keywords.items()})
 
@@ -207,32 +195,18 @@ def _hear_end(method: Method, member: Any, view: Any = None, *, k: int | None = 
     return method(member, View(id=view if k is None else k, members=()))
 
 
-_ADAPTERS: dict[str, dict[str, Any]] = {
-    "SiteViewsMachine": {
-        "__init__": _renamed("founding", "initial_view"),
-        "count_on": _renamed("written_off", "evicted"),
-        "suspect": _site_as_keyword,
-        "trust": _site_as_keyword,
+SIGNATURES: dict[str, dict[str, Method]] = {
+    "protocols.site_views.machine": {
+        "SiteViewsMachine.__init__": renamed_argument("founding", "initial_view"),
+        "SiteViewsMachine.count_on": renamed_argument("written_off", "evicted"),
+        "SiteViewsMachine.suspect": _site_as_keyword,
+        "SiteViewsMachine.trust": _site_as_keyword,
     },
-    "Record": {"__init__": _record},
-    "MemberMachine": {
-        "hear_end": _hear_end,
-        "next_action": _next_action,
-        "receive_ask": _receive_ask,
-        "takes": _takes,
+    "protocols.failure_detector": {"Record.__init__": _record},
+    "protocols.state_transfer.member": {
+        "MemberMachine.hear_end": _hear_end,
+        "MemberMachine.next_action": _next_action,
+        "MemberMachine.receive_ask": _receive_ask,
+        "MemberMachine.takes": _takes,
     },
 }
-
-
-def keep_old_signatures(cls: type) -> None:
-    """Make the methods of a class also accept the arguments that they had in earlier releases."""
-    for name, adapter in _ADAPTERS[cls.__name__].items():
-        setattr(cls, name, _adapted(getattr(cls, name), adapter))
-
-
-def _adapted(method: Method, adapter: Method) -> Method:
-    @wraps(method)
-    def adapted(*arguments: Any, **keywords: Any) -> Any:
-        return adapter(method, *arguments, **keywords)
-
-    return adapted

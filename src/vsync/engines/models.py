@@ -58,7 +58,6 @@ import attrs
 from rich.markup import escape
 from rich.table import Table
 
-from vsync.compat.check import REMOVED_MODELS
 from vsync.engines.configurations import read_config
 from vsync.engines.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.engines.reached import kind_of, reached_in
@@ -84,6 +83,18 @@ LIST = "models.toml"
 
 LENGTHS = ("brief", "medium", "long")
 """A brief model runs without the JVM's optimizing compiler. A long one of the full tier runs alone on all cores."""
+
+REMOVED_MODELS: dict[str, str] = {
+    f"{prefix}{name}": f"Apalache cannot finish bounded models of whole protocols. Use {instead}"
+    for prefix in ("AP", "MCAP")
+    for name, instead in {
+        "Flush": "vsync models MCFlushCascade",
+        "Flush_InstallsAfterFlush": "vsync models MCFlush_InstallsAfterFlush",
+        "SiteViews": "vsync models MCSiteViews",
+        "SiteViews_MinorityCommits": "vsync models MCSiteViews_MinorityCommits",
+    }.items()
+}
+"""The released models that no longer exist, each with the reason and what replaces it."""
 
 
 @attrs.frozen(kw_only=True)

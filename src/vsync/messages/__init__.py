@@ -9,7 +9,6 @@
 """
 
 # ruff: noqa: F403, F405
-from vsync.compat import keep_old_names
 from vsync.messages.content import *
 from vsync.messages.failure_detector import *
 from vsync.messages.framing import *
@@ -19,6 +18,3 @@ from vsync.messages.state_transfer import *
 
 Payload = SiteMessage | Packet | TransferPacket | FlushPacket | Heartbeat | Unheard
 """What the protocols of one site send to another site."""
-
-
-keep_old_names(__name__)

@@ -17,7 +17,6 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from typing import Final, cast
 
-from vsync.compat import keep_old_names
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.node import sockets
 from vsync.node.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decoded, frame_at, framed
@@ -259,6 +258,3 @@ def describe_error(error: Exception) -> str:
 
 def _all_interfaces(port: int) -> list[Endpoint]:
     return [(socket.AF_INET, ("0.0.0.0", port)), (socket.AF_INET6, ("::", port))]
-
-
-keep_old_names(__name__)

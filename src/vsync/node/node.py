@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 from msgspec.structs import replace
 
-from vsync.compat import keep_old_names
 from vsync.effects import ProcessEvent, SiteEvent
 from vsync.messages import Primitive
 from vsync.node import calls
@@ -511,6 +510,3 @@ async def _named(process: Process, name: str) -> Address:
     if not (address := (await process.ask(calls.Lookup(name))).address):
         raise NoGroup(no_group(name))
     return address
-
-
-keep_old_names(__name__)

@@ -29,7 +29,6 @@ from attrs import frozen
 from msgspec.structs import replace
 
 from vsync.actions import action
-from vsync.compat import keep_old_names
 from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, SetTimer
 from vsync.errors import InputError
 from vsync.messages import (
@@ -581,6 +580,3 @@ class CbcastListsMachine(FlushMachine):
 
 def _as_json(x: Predecessor) -> dict[str, Any]:
     return {"id": str(x.id), "to": sorted(str(q) for q in x.to), "number": x.number}
-
-
-keep_old_names(__name__)

@@ -43,8 +43,6 @@ from typing import Any
 from attrs import define, frozen
 
 from vsync.actions import action
-from vsync.compat import keep_old_names
-from vsync.compat.values import keep_old_signatures
 from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, Trust
 from vsync.errors import LocalProtocolError
 from vsync.messages import Heartbeat, Unheard
@@ -480,7 +478,3 @@ class FailureDetectorMachine:
             "timeout": {str(site): self.records[site].timeout for site in watched},
             "withdrawn": {str(site): self.records[site].withdrawn for site in watched},
         }
-
-
-keep_old_names(__name__)
-keep_old_signatures(Record)

@@ -22,7 +22,6 @@ from itertools import filterfalse, repeat
 from typing import Any, assert_never
 
 from vsync.actions import action
-from vsync.compat import keep_old_names
 from vsync.effects import BeginEpoch, Deliver, ProcessEffect, RecordMulticast
 from vsync.messages import AllSettled, Close, Content, Handover, Message, Packet, Primitive, Settled, Taken
 from vsync.protocols.abcast import AbcastMachine
@@ -301,6 +300,3 @@ class GbcastMachine(AbcastMachine):
                 marks -= {mark for mark in marks if mark[1:] < (k, e)}
         self.awaited.clear()
         self._marks, self._own = frozenset(zip(self._members[k], repeat(k), repeat(e))), (self.who, k, e)
-
-
-keep_old_names(__name__)

@@ -16,7 +16,6 @@ import attrs
 import z3
 from z3 import Not
 
-from vsync.compat import keep_old_names
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 from vsync.prove.effort import EASY, HARD, QUICK, Effort
 from vsync.prove.language import Action, Formula, Proof, State
@@ -286,6 +285,3 @@ def _spelled_out(proof: Proof, formulas: Sequence[Formula], question: Question, 
 def _sizes(proof: Proof) -> Iterator[Sequence[int]]:
     """Yields the sizes of the sorts in small states, the smallest first."""
     yield from proof.small or ([size] * len(proof.sorts) for size in SIZES)
-
-
-keep_old_names(__name__)

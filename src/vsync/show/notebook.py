@@ -5,7 +5,6 @@ from pathlib import Path
 from vsync.check.explain import explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
-from vsync.compat import keep_old_names
 from vsync.show.layout import laid_out
 from vsync.show.selection import Part, groups_of, of_group, rows_of
 from vsync.show.svg import as_file
@@ -46,6 +45,3 @@ class Trace:
         diagram = laid_out(self.record, events, group=self._group, rows=rows, marked=marked)
         picture = as_file(diagram, self.record, f"{self.name}: {note}".removesuffix(": "), self._found)
         return f'<div style="overflow: auto">{picture}</div>'
-
-
-keep_old_names(__name__)

@@ -41,7 +41,6 @@ from attrs import define, field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
-from vsync.compat import accept_old_keyword, keep_old_names
 from vsync.jobs.runner import run_seeds
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import faults_of
@@ -514,7 +513,3 @@ def _with_replay_checked(run: Run) -> Run:
     if step.error != run.error:
         return attrs.evolve(run, replayed=f"it ends with {step.error or 'no error'}")
     return run
-
-
-keep_old_names(__name__)
-accept_old_keyword(Run, "judgement", "check_result")

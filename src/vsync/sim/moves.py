@@ -15,7 +15,6 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from vsync.compat import keep_old_names
 from vsync.errors import InputError, VsyncError
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address
@@ -424,5 +423,3 @@ _READ: dict[str, Any] = (
     | {"payload": _payload}
     | dict.fromkeys(("lost", "cached"), _pairs)
 )
-
-keep_old_names(__name__)

@@ -15,7 +15,6 @@ from collections.abc import Callable
 from msgspec import Struct
 from msgspec.structs import replace
 
-from vsync.compat import keep_old_names
 from vsync.messages import Payload
 from vsync.sim.moves import ImpossibleMove
 from vsync.types import Address
@@ -123,6 +122,3 @@ class DatagramNetwork:
     def _lose(self, is_lost: Callable[[Datagram], bool]) -> None:
         for number in [number for number, datagram in self.in_flight.items() if is_lost(datagram)]:
             del self.in_flight[number]
-
-
-keep_old_names(__name__)

@@ -19,7 +19,6 @@ from collections.abc import Callable, Iterator
 import attrs
 from attrs import frozen
 
-from vsync import __version__
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.errors import InputError, LocalProtocolError, VsyncError
@@ -30,6 +29,7 @@ from vsync.sim.initial_world import world_of
 from vsync.sim.moves import ImpossibleMove, Move, move_as_json, move_from_json
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, PROTOCOLS, Header, TraceReader
+from vsync.version import __version__
 
 _ON_DATAGRAMS = (moves.ArriveDatagram, moves.LoseDatagram, moves.DuplicateDatagram, moves.DamageDatagram)
 

@@ -18,8 +18,6 @@ from typing import Any, Final, get_args
 
 from attrs import frozen
 
-from vsync.compat import keep_old_names
-from vsync.compat.sim import present_phrases
 from vsync.errors import InputError
 from vsync.locate import remedy_for, traces_directory
 from vsync.messages import FlushPacket, Heartbeat, Packet, SiteMessage, TransferPacket, Unheard
@@ -274,7 +272,7 @@ def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[NumberedStep]
         if not words:
             continue
         try:
-            step = _step(present_phrases(words))
+            step = _step(_with_present_phrases(words))
         except InputError as error:
             raise InputError(f"{name}: line {number}: {error}") from error
         if isinstance(step, Multicast):
@@ -338,4 +336,11 @@ def _value(field: str, text: str) -> Any:
             return text
 
 
-keep_old_names(__name__)
+_OLD_PHRASES: Final = {"the story begins": "the scenario begins", " is under way from ": " is in flight from "}
+
+
+def _with_present_phrases(words: str) -> str:
+    """Return a step with the present words in place of those that earlier releases wrote."""
+    for old, new in _OLD_PHRASES.items():
+        words = words.replace(old, new)
+    return words

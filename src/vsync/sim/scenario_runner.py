@@ -18,7 +18,6 @@ from attrs import field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
-from vsync.compat import accept_old_keyword, keep_old_names
 from vsync.errors import VsyncError
 from vsync.sim import moves
 from vsync.sim import scenario_steps as steps
@@ -420,8 +419,3 @@ class ScenarioRunner:
 def _hold(numbered: NumberedStep) -> Hold:
     assert isinstance(numbered.step, Hold)
     return numbered.step
-
-
-keep_old_names(__name__)
-accept_old_keyword(ScenarioResult, "judgement", "check_result")
-accept_old_keyword(ScenarioRunner, "story", "scenario")

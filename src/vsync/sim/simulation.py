@@ -20,7 +20,6 @@ from random import Random
 import attrs
 from attrs import frozen
 
-from vsync.compat import keep_old_names
 from vsync.sim import moves, quiescence
 from vsync.sim.agenda import Agenda
 from vsync.sim.configuration import Configuration
@@ -165,6 +164,3 @@ class Simulation:
                 on_line(line)
 
         return counted
-
-
-keep_old_names(__name__)

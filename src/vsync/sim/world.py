@@ -18,7 +18,6 @@ from msgspec import Struct
 
 from vsync.actions import ActionTaken
 from vsync.actions import action_line as action_line
-from vsync.compat import keep_old_names
 from vsync.effects import (
     Cease,
     ForProcess,
@@ -525,6 +524,3 @@ _FREQUENT_MOVES: dict[type, Callable[[World, Any], None]] = {
     moves.Fire: World._fire,
     **dict.fromkeys(get_args(Request), World._request),
 }
-
-
-keep_old_names(__name__)

@@ -32,7 +32,6 @@ from typing import Any, get_args
 from msgspec.structs import replace
 
 from vsync.actions import ActionTaken
-from vsync.compat import keep_old_names
 from vsync.effects import (
     DeliverPayload,
     EndLink,
@@ -356,6 +355,3 @@ class LinkedSite:
 def of_link(timer: str) -> bool:
     """Whether the timer belongs to a link."""
     return timer.startswith(LINK)
-
-
-keep_old_names(__name__)

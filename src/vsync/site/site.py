@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from vsync.actions import ActionTaken
-from vsync.compat import accept_old_keyword, keep_old_names
 from vsync.effects import SendToSite, SiteEffect
 from vsync.errors import InputError, LocalProtocolError
 from vsync.messages import (
@@ -360,8 +359,3 @@ class Site(SiteQueries):
 
     def _advance_time(self, now_ms: int) -> None:
         self._layers.now_ms = max(self._layers.now_ms, now_ms)
-
-
-keep_old_names(__name__)
-accept_old_keyword(Site, "founding", "initial_view")
-accept_old_keyword(Site, "written_off", "evicted", method="count_on")

@@ -9,9 +9,6 @@ Every simulated run is also checked against the guarantees of virtual synchrony.
 ``callbacks``.
 """
 
-from typing import TYPE_CHECKING
-
-from vsync.compat.testing import CALLBACK_NAMES, callback_name
 from vsync.testing.cluster import Cluster, Faults, Part
 from vsync.testing.histories import (
     COUNTER,
@@ -64,7 +61,3 @@ __all__ = [
     "search",
     "simulate",
 ]
-
-if not TYPE_CHECKING:
-    __getattr__ = callback_name
-    globals()["__all__"] += CALLBACK_NAMES  # written so that tools which read the source do not list them

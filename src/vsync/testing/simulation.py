@@ -13,7 +13,6 @@ from attrs import frozen
 
 from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.check.results import CheckResult
-from vsync.compat import keep_old_names
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
 from vsync.testing.service_states import different_results
@@ -138,6 +137,3 @@ def crashes(times: int, *, cuts: bool = False) -> Faults:
         await cluster.ready()
 
     return inject
-
-
-keep_old_names(__name__)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.events import T
@@ -161,6 +160,3 @@ def check_wants(wants: Wants) -> None:
     """Raise ``Refused`` unless this is a number of replies, ``ALL`` or ``QUORUM``."""
     if wants not in (ALL, QUORUM) and not (isinstance(wants, int) and wants >= 0):
         raise Refused(f"wants={wants!r} is invalid: pass a number of replies, ALL or QUORUM")
-
-
-keep_old_names(__name__)

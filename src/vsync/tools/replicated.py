@@ -15,7 +15,6 @@ from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
 
-from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node.bodies import UNREADABLE, decoder_of
 from vsync.node.events import Excluded
@@ -373,6 +372,3 @@ async def _barrier(caller: Caller, watch: Watch) -> None:
 def _differ(replies: Replies) -> bool:
     first = replies[0].body
     return any(each.body != first and repr(each.body) != repr(first) for each in replies)  # NaN is not equal to itself
-
-
-keep_old_names(__name__)

@@ -10,7 +10,6 @@ from collections import Counter
 from collections.abc import Collection, Iterable
 from typing import Any, Final, Generic, Literal, NamedTuple
 
-from vsync.compat import keep_old_names
 from vsync.errors import VsyncError
 from vsync.node.bodies import UNREADABLE, decoder_of
 from vsync.node.events import T
@@ -149,6 +148,3 @@ class CallMachine:
         if not self.awaited[member]:
             del self.awaited[member]
         return True
-
-
-keep_old_names(__name__)

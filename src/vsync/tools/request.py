@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Generic, Literal
 
-from vsync.compat import keep_old_names
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process, validated_route
 from vsync.node.events import Refused, T
@@ -110,6 +109,3 @@ class Request(Generic[T]):
             )
             self._post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True
-
-
-keep_old_names(__name__)

@@ -10,7 +10,6 @@ import contextlib
 from collections.abc import Callable
 from typing import Any, Self, TypeVar, overload
 
-from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import Group, Node, Refused, View
 from vsync.node.events import State
@@ -280,6 +279,3 @@ class Service(Client):
     async def _caller(self) -> Caller:
         self._member.check_not_excluded()
         return self._member.caller if hasattr(self._member, "caller") else await super()._caller()
-
-
-keep_old_names(__name__)

@@ -16,7 +16,6 @@ from collections import ChainMap, defaultdict
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
 
-from vsync.compat import keep_old_names
 from vsync.node import Excluded, Refused
 from vsync.node.bodies import BODY_BYTES_MAX, decoder_of, encoded
 from vsync.node.events import T
@@ -389,6 +388,3 @@ class Transaction(Generic[T]):
         data = stored(key, value, self._store._decode)
         await self._store._lock(self, key, writes=True)
         self._work.writes[self._store._name, key] = data
-
-
-keep_old_names(__name__)

@@ -28,12 +28,12 @@ from typing import Any, BinaryIO, ClassVar, Final, NoReturn
 import attrs
 import msgspec
 
-from vsync import __version__
 from vsync.errors import InputError
 from vsync.locate import remedy_for
 from vsync.traces.decoding import as_utf8
 from vsync.traces.files import meant_by, mistyped, plain
 from vsync.traces.json_lines import SHOWN_MAX, JsonLines, quoted
+from vsync.version import __version__
 
 FORMAT: Final = "vsync-trace"
 VERSION: Final = 1

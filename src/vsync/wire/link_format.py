@@ -40,7 +40,6 @@ from typing import Any
 
 from msgspec import Struct
 
-from vsync.compat import keep_old_names
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.types import Address, Kind
 
@@ -182,6 +181,3 @@ def _site(data: bytes) -> Address:
     if address.kind is not Kind.SITE or address.incarnation == 0:
         raise RemoteProtocolError(f"the ends of a link are sites of incarnation 1 or more, not {address}")
     return address
-
-
-keep_old_names(__name__)

@@ -13,7 +13,7 @@ from vsync.types import Address
 SOURCE = Path(vsync.__file__).parent
 
 LAYERS = [
-    *("compat", "public", "errors", "locate", "jobs"),
+    *("compat", "public", "errors", "version", "locate", "jobs"),
     *("types", "actions", "symbol_table", "messages", "effects", "requests", "wire"),
     *("protocols", "site"),
     *("traces", "check", "show"),

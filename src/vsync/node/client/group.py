@@ -10,7 +10,6 @@ from collections.abc import AsyncIterator, Mapping
 from types import MappingProxyType
 from typing import Generic, get_args
 
-from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import calls
 from vsync.node.client.membership import Membership
@@ -193,6 +192,3 @@ class Group(Generic[T]):
         self._process.raise_if_ended()
         if self._membership.is_leaving:
             raise Refused(f"this process has left {self.name!r}: join the group again")
-
-
-keep_old_names(__name__)

@@ -16,7 +16,6 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec.structs import replace
 
-from vsync.compat import keep_old_names
 from vsync.messages import (
     AddMember,
     Configure,
@@ -176,6 +175,3 @@ def _changed_group(
 def _among(group: Group, view: View) -> Group:
     """The group with this view."""
     return replace(group, view=view, sharing=group.sharing & frozenset(view.members))
-
-
-keep_old_names(__name__)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from vsync.compat import keep_old_names
 from vsync.effects import (
     CallFlush,
     CorrectCache,
@@ -410,6 +409,3 @@ class GroupsMachine(GroupsActions):
     def _require_running(self, process: Address) -> None:
         if process not in self.running:
             raise LocalProtocolError(f"no process {process} at site {self.who}; there are {sorted(self.running)}")
-
-
-keep_old_names(__name__)

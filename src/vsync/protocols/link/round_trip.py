@@ -13,8 +13,6 @@ from __future__ import annotations
 
 from attrs import define
 
-from vsync.compat import keep_old_names
-
 TIMEOUT_MS_FIRST = 1000
 TIMEOUT_MS_MIN = 100
 TIMEOUT_MS_MAX = 8000
@@ -60,6 +58,3 @@ class RoundTrip:
     def undo_back_off(self) -> None:
         """Undo one doubling, because an acknowledgement has arrived."""
         self.doubled = max(self.doubled - 1, 0)
-
-
-keep_old_names(__name__)

@@ -18,8 +18,6 @@ from collections.abc import Iterable
 from typing import assert_never
 
 from vsync.actions import action
-from vsync.compat import keep_old_names
-from vsync.compat.values import keep_old_signatures
 from vsync.effects import SendToSite, SetTimer, SiteViewsEffect
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
@@ -393,7 +391,3 @@ class SiteViewsMachine(Agreement):
             else:
                 break
         return effects
-
-
-keep_old_names(__name__)
-keep_old_signatures(SiteViewsMachine)

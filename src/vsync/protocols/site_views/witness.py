@@ -14,7 +14,6 @@ from typing import Any, Final
 from msgspec import Struct
 
 from vsync.actions import action, as_json
-from vsync.compat import keep_old_names
 from vsync.effects import SendToSite, SiteViewsEffect
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Accepted, Commitment, Interrogation, Proposal, Refusal, Response, ViewProposal
@@ -78,6 +77,3 @@ class WitnessMachine:
         """The variables under their TLA+ names. Of ``known``, only the last view is given."""
         votes = self.votes
         return {"known": as_json(votes.known[-1]), "promised": votes.promised, "accepted": as_json(votes.accepted)}
-
-
-keep_old_names(__name__)

@@ -15,8 +15,6 @@ from typing import Any
 from attrs import evolve, frozen
 
 from vsync.actions import action
-from vsync.compat import keep_old_names
-from vsync.compat.values import keep_old_signatures
 from vsync.effects import Deliver, ForProcess, GiveState, OpenBulk, SendToSite, StateLost, TakeState, TransferEffect
 from vsync.messages import (
     BlockReceived,
@@ -466,7 +464,3 @@ class MemberMachine:
 
     def _send(self, to: Address, packet: TransferPacket) -> list[TransferEffect]:
         return [SendToSite(to=to.at, payload=packet)]
-
-
-keep_old_names(__name__)
-keep_old_signatures(MemberMachine)

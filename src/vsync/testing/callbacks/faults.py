@@ -15,7 +15,6 @@ from typing import TypeVar
 from attrs import evolve, frozen
 from hypothesis import strategies as st
 
-from vsync.compat import keep_old_names
 from vsync.testing.callbacks.application import Call, plain
 from vsync.testing.callbacks.group import SimulatedGroup
 from vsync.testing.states import brief
@@ -281,6 +280,3 @@ def scenarios(calls: st.SearchStrategy[Call], most: int = 30) -> st.SearchStrate
     """Draw whole runs: lists of at most ``most`` steps of all kinds."""
     step = st.one_of(asks(calls), arrivals(), asks(calls), arrivals(), changes(), faults())
     return st.lists(step, max_size=most)
-
-
-keep_old_names(__name__)

@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from vsync.check.checker import GuaranteeViolated
 from vsync.check.live import LiveChecker
-from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.protocols.state_transfer import Limits
 from vsync.sim import moves
@@ -359,6 +358,3 @@ class SimulatedGroup(Generic[A]):
         self.lines.append(line)
         if violations := [each for each in self._checker.observe(line) if each.guarantee != "StateAtJoin"]:
             raise GuaranteeViolated(violations)
-
-
-keep_old_names(__name__)
