@@ -82,7 +82,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 @functools.cache
 def _why_no_tlc() -> str | None:
-    from vsync.engines.tlc import find_jar, find_java
+    from vsync.modelcheck.tlc.tlc import find_jar, find_java
 
     try:
         find_java()

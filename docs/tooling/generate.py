@@ -24,24 +24,24 @@ import griffe
 import msgspec
 
 from vsync import Settings
-from vsync.campaign.progress import PROGRESS
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.cli.layout import counted
 from vsync.cli.parser import Command, all_commands
-from vsync.course.assignments import ASSIGNMENTS
-from vsync.course.stages import Budget, Search, StoreRuns
-from vsync.dev.evidence import Evidence
-from vsync.dev.mutants.by_rule.results import Store
-from vsync.dev.mutants.by_rule.survey import Survey
-from vsync.dev.mutants.matrix import markdown_table
-from vsync.dev.tools.table1 import table1
-from vsync.engines.models import load_models
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.stages import Budget, Search, StoreRuns
 from vsync.locate import spec_directory
-from vsync.node.metrics import COUNTERS, GAUGES, HISTOGRAMS
+from vsync.modelcheck.catalog.models import load_models
+from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS
 from vsync.public import APPLICATIONS, PROTOCOLS, public_names
 from vsync.symbol_table import FieldType, SymbolTable
+from vsync.testing.campaign.progress import PROGRESS
 from vsync.types import WireStruct
 from vsync.wire.codec import Packets
+from vsync_dev.evidence import Evidence
+from vsync_dev.mutants.by_rule.results import Store
+from vsync_dev.mutants.by_rule.survey import Survey
+from vsync_dev.mutants.matrix import markdown_table
+from vsync_dev.tools.table1 import table1
 
 DOCS = Path(__file__).resolve().parents[1]
 PART = re.compile(r"(<!-- generated: ([^\n]+) -->\n).*?(<!-- end -->)", re.DOTALL)
@@ -133,7 +133,7 @@ def _test_of(test: Search | Budget | StoreRuns) -> str:
 
 def typical_mistakes() -> str:
     """The wrong solutions of the assignments that the tests grade."""
-    planted = tomllib.loads((DOCS.parent / "tests/properties/course/solutions/mistakes.toml").read_text("utf-8"))
+    planted = tomllib.loads((DOCS.parent / "tests/properties/learn/course/solutions/mistakes.toml").read_text("utf-8"))
     rows = (
         (f"`{assignment}`", name.replace("_", " "), " and ".join(map(str, mistake["fails"])), mistake["points"])
         for assignment, mistakes in planted.items()

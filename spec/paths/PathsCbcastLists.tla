@@ -4,7 +4,7 @@
 (* StepsOfFlush.                                                            *)
 (*                                                                          *)
 (* The steps are those of MCCbcastLists, no more (StepsProp).               *)
-(* Python: src/vsync/dev/paths/lists.py                                     *)
+(* Python: src/vsync_dev/paths/lists.py                                     *)
 (****************************************************************************)
 EXTENDS MCCbcastLists, StepsOfLists
 

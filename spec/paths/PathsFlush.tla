@@ -3,7 +3,7 @@
 (* Flush as `vsync dev paths` follows it: see StepsOfFlush.                 *)
 (*                                                                          *)
 (* The steps are those of MCFlush, no more (StepsProp).                     *)
-(* Python: src/vsync/dev/paths/flush.py                                     *)
+(* Python: src/vsync_dev/paths/flush.py                                     *)
 (****************************************************************************)
 EXTENDS MCFlush, StepsOfFlush
 

@@ -4,7 +4,7 @@
 (* it: see StepsOfFlush.                                                    *)
 (*                                                                          *)
 (* The steps are those of MCGbcast, no more (StepsProp).                    *)
-(* Python: src/vsync/dev/paths/gbcast.py                                    *)
+(* Python: src/vsync_dev/paths/gbcast.py                                    *)
 (****************************************************************************)
 EXTENDS MCGbcast, StepsOfAbcast
 

@@ -5,7 +5,7 @@
 (*                                                                          *)
 (* The steps are those of MCSiteViews, no more (StepsProp), where Eager is  *)
 (* FALSE.  There is no fault of the network among them.                     *)
-(* Python: src/vsync/dev/paths/site_views.py                                *)
+(* Python: src/vsync_dev/paths/site_views.py                                *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

@@ -1,14 +1,14 @@
 ------------------------------ MODULE PRAbcast -------------------------------
 (****************************************************************************)
-(* The transition system `total_order` of src/vsync/prove, which proves     *)
-(* total order (VSProperties!WeakTotalOrder): there is one order of the     *)
-(* ABCASTs of all views, in which each process has delivered those of the   *)
-(* views that it has left; and all processes, even crashed or excluded      *)
-(* ones, deliver the uniform ABCASTs in one order; what one of them         *)
-(* delivers, all do that continue. It is a projection of PRMulticasts. It   *)
-(* leaves out: the packets that note and release a uniform message (it may  *)
-(* be delivered once it is released). Written by `vsync dev prove           *)
-(* --write`.                                                                *)
+(* The transition system `total_order` of src/vsync/modelcheck/proofs,      *)
+(* which proves total order (VSProperties!WeakTotalOrder): there is one     *)
+(* order of the ABCASTs of all views, in which each process has delivered   *)
+(* those of the views that it has left; and all processes, even crashed or  *)
+(* excluded ones, deliver the uniform ABCASTs in one order; what one of     *)
+(* them delivers, all do that continue. It is a projection of               *)
+(* PRMulticasts. It leaves out: the packets that note and release a         *)
+(* uniform message (it may be delivered once it is released). Written by    *)
+(* `vsync dev prove --write`.                                               *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

@@ -1,12 +1,12 @@
 ---------------------------- MODULE PRCbcastLists ----------------------------
 (****************************************************************************)
-(* The transition system `causal_order` of src/vsync/prove, which proves    *)
-(* causal order (VSProperties!CausalAcrossPrimitives): no process delivers  *)
-(* a message before one in its causal past; for any number of processes,    *)
-(* messages, destination lists and views, and for CBCAST and ABCAST         *)
-(* together. It is a projection of PRMulticasts. It leaves out: the         *)
-(* counters in `time` (only whether each message is delivered). Written by  *)
-(* `vsync dev prove --write`.                                               *)
+(* The transition system `causal_order` of src/vsync/modelcheck/proofs,     *)
+(* which proves causal order (VSProperties!CausalAcrossPrimitives): no      *)
+(* process delivers a message before one in its causal past; for any        *)
+(* number of processes, messages, destination lists and views, and for      *)
+(* CBCAST and ABCAST together. It is a projection of PRMulticasts. It       *)
+(* leaves out: the counters in `time` (only whether each message is         *)
+(* delivered). Written by `vsync dev prove --write`.                        *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

@@ -1,14 +1,14 @@
 ------------------------------- MODULE PRFlush -------------------------------
 (****************************************************************************)
-(* The transition system `flush` of src/vsync/prove, which proves that      *)
-(* members that complete a flush have got the same messages of the old      *)
-(* views, except for stable ones; for any number of processes, messages,    *)
-(* destination lists, joiners and overlapping view changes, and any wrong   *)
-(* suspicions. It is a projection of PRMulticasts. It leaves out: the       *)
-(* network (a packet that was sent may arrive at any time, and any number   *)
-(* of times); acknowledgements (a process may forget a message once all     *)
-(* its destinations have delivered it). Written by `vsync dev prove         *)
-(* --write`.                                                                *)
+(* The transition system `flush` of src/vsync/modelcheck/proofs, which      *)
+(* proves that members that complete a flush have got the same messages of  *)
+(* the old views, except for stable ones; for any number of processes,      *)
+(* messages, destination lists, joiners and overlapping view changes, and   *)
+(* any wrong suspicions. It is a projection of PRMulticasts. It leaves      *)
+(* out: the network (a packet that was sent may arrive at any time, and     *)
+(* any number of times); acknowledgements (a process may forget a message   *)
+(* once all its destinations have delivered it). Written by `vsync dev      *)
+(* prove --write`.                                                          *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

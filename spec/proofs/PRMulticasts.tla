@@ -1,10 +1,10 @@
 ---------------------------- MODULE PRMulticasts -----------------------------
 (****************************************************************************)
-(* The transition system `multicasts` of src/vsync/prove, which proves      *)
-(* nothing by itself: the links from `flush` on are about its projections.  *)
-(* It leaves out: the network, and the counters and acknowledgements that   *)
-(* tell a process what is delivered or stable. Written by `vsync dev prove  *)
-(* --write`.                                                                *)
+(* The transition system `multicasts` of src/vsync/modelcheck/proofs,       *)
+(* which proves nothing by itself: the links from `flush` on are about its  *)
+(* projections. It leaves out: the network, and the counters and            *)
+(* acknowledgements that tell a process what is delivered or stable.        *)
+(* Written by `vsync dev prove --write`.                                    *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

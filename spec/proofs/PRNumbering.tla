@@ -1,12 +1,12 @@
 ----------------------------- MODULE PRNumbering -----------------------------
 (****************************************************************************)
-(* The transition system `numbering` of src/vsync/prove, which proves that  *)
-(* until a flush is complete, each process delivers ABCASTs in the order    *)
-(* of their numbers, and that the numbers agree with causal order; for any  *)
-(* number of processes, messages, destination lists and views. It is a      *)
-(* projection of PRMulticasts. It leaves out: the packets with proposals    *)
-(* (a sender may give a number once all destinations have proposed one).    *)
-(* Written by `vsync dev prove --write`.                                    *)
+(* The transition system `numbering` of src/vsync/modelcheck/proofs, which  *)
+(* proves that until a flush is complete, each process delivers ABCASTs in  *)
+(* the order of their numbers, and that the numbers agree with causal       *)
+(* order; for any number of processes, messages, destination lists and      *)
+(* views. It is a projection of PRMulticasts. It leaves out: the packets    *)
+(* with proposals (a sender may give a number once all destinations have    *)
+(* proposed one). Written by `vsync dev prove --write`.                     *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

@@ -1,12 +1,12 @@
 ---------------------------- MODULE PRSameNumbers ----------------------------
 (****************************************************************************)
-(* The transition system `same_numbers` of src/vsync/prove, which proves    *)
-(* that members that complete a flush know the same numbers of the ABCASTs  *)
-(* that they have yet to deliver, whether they learned them from the        *)
-(* sender, from piggybacked copies or from messages that wait for them. It  *)
-(* is a projection of PRMulticasts. It leaves out: which numbers the        *)
-(* `after` of a message has (any that its sender has learned). Written by   *)
-(* `vsync dev prove --write`.                                               *)
+(* The transition system `same_numbers` of src/vsync/modelcheck/proofs,     *)
+(* which proves that members that complete a flush know the same numbers    *)
+(* of the ABCASTs that they have yet to deliver, whether they learned them  *)
+(* from the sender, from piggybacked copies or from messages that wait for  *)
+(* them. It is a projection of PRMulticasts. It leaves out: which numbers   *)
+(* the `after` of a message has (any that its sender has learned). Written  *)
+(* by `vsync dev prove --write`.                                            *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

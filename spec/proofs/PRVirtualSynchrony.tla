@@ -1,13 +1,13 @@
 ------------------------- MODULE PRVirtualSynchrony --------------------------
 (****************************************************************************)
-(* The transition system `virtual_synchrony` of src/vsync/prove, which      *)
-(* proves virtual synchrony (ListProperties!VirtualSynchronyInv):           *)
-(* processes that leave a view have delivered the same messages of it       *)
-(* among those addressed to both, including all that one of them            *)
-(* multicast; and a destination skips no cause of what it delivers, even    *)
-(* one of an earlier view. It is a projection of PRMulticasts. It leaves    *)
-(* out: nothing beyond `flush` and `causal_order`. Written by `vsync dev    *)
-(* prove --write`.                                                          *)
+(* The transition system `virtual_synchrony` of                             *)
+(* src/vsync/modelcheck/proofs, which proves virtual synchrony              *)
+(* (ListProperties!VirtualSynchronyInv): processes that leave a view have   *)
+(* delivered the same messages of it among those addressed to both,         *)
+(* including all that one of them multicast; and a destination skips no     *)
+(* cause of what it delivers, even one of an earlier view. It is a          *)
+(* projection of PRMulticasts. It leaves out: nothing beyond `flush` and    *)
+(* `causal_order`. Written by `vsync dev prove --write`.                    *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,

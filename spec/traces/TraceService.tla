@@ -15,7 +15,7 @@
 (* that it can be told whether a verdict is complete. The formulas of       *)
 (* Survivors are evaluated once, on the whole trace.                        *)
 (*                                                                          *)
-(* Python: src/vsync/engines/service.py, which merges the traces by causality *)
+(* Python: src/vsync/modelcheck/validation/service.py, which merges the traces by causality *)
 (* (src/vsync/traces/merge.py) and writes them down, in place of the module  *)
 (* RecordedTraces, as Traces: a trace is a record of                        *)
 (*   groups     the groups, as numbers that are not those of processes      *)

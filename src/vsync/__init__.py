@@ -55,6 +55,7 @@ _finder.install()
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from vsync.check.show.notebook import Trace
     from vsync.node import (
         Address,
         Admin,
@@ -92,10 +93,9 @@ if TYPE_CHECKING:
         WrongCredentials,
         run,
     )
-    from vsync.show.notebook import Trace
     from vsync.traces.recorder import Recorder
 else:  # a type checker that saw __getattr__ would accept any misspelt name
-    _MODULES = {"Recorder": "vsync.traces.recorder", "Trace": "vsync.show.notebook"}
+    _MODULES = {"Recorder": "vsync.traces.recorder", "Trace": "vsync.check.show.notebook"}
 
     def __getattr__(name: str) -> object:
         if name not in __all__:

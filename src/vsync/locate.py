@@ -1,4 +1,4 @@
-"""Finds the specification, traces, manual and stateful tests, and says how to install missing packages.
+"""Finds the specification, the traces and the manual, and says how to install missing packages.
 
 A wheel contains copies of these directories, so `pip install` is all that is needed. A checkout uses the originals.
 """
@@ -65,7 +65,12 @@ def docs_directory() -> Path:
 
 def examples_directory() -> Path:
     """Return the directory of the small applications that `vsync examples` writes beside the traces."""
-    return PACKAGE / "examples"
+    return PACKAGE / "learn" / "examples"
+
+
+def source_files() -> list[Path]:
+    """Return the Python files of `vsync`, and of `vsync_dev`, which is installed beside it."""
+    return [path for package in (PACKAGE, PACKAGE.with_name("vsync_dev")) for path in sorted(package.rglob("*.py"))]
 
 
 def remedy_for(missing: Path | str) -> str:
@@ -76,14 +81,6 @@ def remedy_for(missing: Path | str) -> str:
     except EngineError:
         known = False
     return "run `vsync examples DIR` to get the samples, then work in DIR" if known else "check the path"
-
-
-def tests_directory() -> Path:
-    """Return the directory with the tests' state machines, which contains the package `models`.
-
-    Raises EngineError if the installation has none.
-    """
-    return _locate("tests")
 
 
 def how_to_install(*packages: str) -> str:

@@ -16,11 +16,11 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from vsync.dev.driven import DrivenSites
-from vsync.dev.metered import MeteredRun
 from vsync.protocols.failure_detector import Pace
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.types import Address
+from vsync_dev.driven import DrivenSites
+from vsync_dev.metered import MeteredRun
 
 KINDS = ("cbcast", "abcast", "uniform", "gbcast")
 GROUP_SIZE = 8

@@ -23,22 +23,22 @@ import msgspec
 from attrs import frozen
 
 from vsync.actions import ACTIONS
-from vsync.campaign.configuration import LARGE, NodeConfiguration
-from vsync.campaign.run import run_nodes
-from vsync.dev.mutants.whole_view import WholeViewRun
-from vsync.dev.recorded.catalogue import recipes
-from vsync.dev.recorded.recipes import RUNS, write
-from vsync.dev.statements import Statement, StatementCoverage
-from vsync.engines.exercised import Exercised, Expression
 from vsync.errors import InputError
 from vsync.locate import spec_file, traces_directory
 from vsync.sim.campaign import base_configuration_for, configuration_for
-from vsync.sim.replay import replay
+from vsync.sim.replaying.replay import replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import record_bundled_scenarios, run_scenario
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line
+from vsync.testing.campaign.configuration import LARGE, NodeConfiguration
+from vsync.testing.campaign.run import run_nodes
 from vsync.traces.format import open_trace
+from vsync_dev.exercised import Exercised, Expression
+from vsync_dev.mutants.whole_view import WholeViewRun
+from vsync_dev.recorded.catalogue import recipes
+from vsync_dev.recorded.recipes import RUNS, write
+from vsync_dev.statements import Statement, StatementCoverage
 
 EXPLANATIONS: Final = "spec/traces/coverage.toml"
 RUNS_PER_ROUND: Final = 10

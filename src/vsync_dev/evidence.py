@@ -14,16 +14,16 @@ from typing import Final
 
 import attrs
 
-from vsync.engines.configurations import constants_of, read_config
-from vsync.engines.models import Model, load_models
-from vsync.engines.symbolic_models import SymbolicModel
-from vsync.engines.tla_source import Module, modules_used, resolve, without_comments
-from vsync.engines.twins import StoredTwins
 from vsync.errors import InputError
 from vsync.locate import module_folders
-from vsync.prove.language import Proof
-from vsync.prove.proofs import PROOFS
-from vsync.prove.wrappers import proof_models
+from vsync.modelcheck.apalache.symbolic_models import SymbolicModel
+from vsync.modelcheck.catalog.models import Model, load_models
+from vsync.modelcheck.catalog.twins import StoredTwins
+from vsync.modelcheck.proofs.language import Proof
+from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.wrappers import proof_models
+from vsync.modelcheck.tla.configurations import constants_of, read_config
+from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve, without_comments
 
 COMPOSED: Final = "System"
 """The module that composes the others."""

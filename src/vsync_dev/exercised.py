@@ -20,8 +20,8 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.engines.tlc_output import Evaluated
 from vsync.locate import parts_of
+from vsync.modelcheck.tlc.tlc_output import Evaluated
 
 _DEFINITION: Final = re.compile(r"^(\w+)(?:\([^)]*\))? *==")
 _Place = tuple[int, int, int, int]

@@ -14,8 +14,8 @@ from typing import Any, Final
 
 from attrs import asdict, frozen
 
-from vsync.dev.driven import DrivenSites
 from vsync.types import Address, Group
+from vsync_dev.driven import DrivenSites
 
 ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 ADA, EVE = ONE.process(1), TWO.process(1)

@@ -15,8 +15,8 @@ from typing import Any
 from attrs import Factory, define, frozen
 
 from vsync.messages import Data, Payload
-from vsync.sim.agenda import FixedAgenda
-from vsync.sim.network import Network
+from vsync.sim.environment.network import Network
+from vsync.sim.seeded.agenda import FixedAgenda
 from vsync.sim.world import Line, World
 from vsync.types import Address
 from vsync.wire.codec import encode

@@ -20,7 +20,7 @@ import attrs
 
 from vsync.check.checker import check_file
 from vsync.check.results import CheckResult
-from vsync.engines.agreement import SpecCheckResult, check_by_spec
+from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.traces.format import (
     ABCAST,
     UNIFORM,

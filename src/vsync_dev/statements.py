@@ -11,13 +11,12 @@ import contextlib
 import importlib
 import importlib.util
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any, Final
 
 from attrs import frozen
 
 from vsync.errors import EngineError
-from vsync.locate import how_to_install
+from vsync.locate import PACKAGE, how_to_install
 
 PACKAGES: Final = ("protocols", "site")
 """Every module of these packages of vsync is measured."""
@@ -45,11 +44,10 @@ class StatementCoverage:
     def __init__(self) -> None:
         if importlib.util.find_spec("coverage") is None:
             raise EngineError(f"counting statements needs the package coverage, but {how_to_install('coverage')}")
-        root = Path(__file__).parents[1]
         self._files = {
-            ".".join(path.relative_to(root).with_suffix("").parts): path
+            ".".join(path.relative_to(PACKAGE).with_suffix("").parts): path
             for package in PACKAGES
-            for path in sorted((root / package).rglob("*.py"))
+            for path in sorted((PACKAGE / package).rglob("*.py"))
         }
         self._tracer: Any = importlib.import_module("coverage").Coverage(
             data_file=None, config_file=False, include=[str(path) for path in self._files.values()]

@@ -9,9 +9,9 @@ from collections.abc import Iterable
 
 from support.drivers import DELAY_MS, Timed
 from vsync.protocols.failure_detector import Pace
-from vsync.sim import moves
-from vsync.sim.moves import Move
-from vsync.sim.network import Channel
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
+from vsync.sim.environment.network import Channel
 from vsync.sim.world import World
 from vsync.types import Address
 

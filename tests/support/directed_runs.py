@@ -11,8 +11,8 @@ from itertools import count
 from random import Random
 
 from vsync.check.live import LiveChecker
-from vsync.sim import moves
-from vsync.sim.network import Channel
+from vsync.sim.environment import moves
+from vsync.sim.environment.network import Channel
 from vsync.sim.observations import kind_of
 from vsync.sim.world import Line, World
 from vsync.traces.format import PROMISED, Header

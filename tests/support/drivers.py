@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import heapq
 
-from vsync.sim import moves
-from vsync.sim.moves import Move
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
 from vsync.sim.world import Sent, TimerSet, World
 from vsync.types import Address
 

@@ -6,7 +6,7 @@ import sqlite3
 import apsw
 import pytest
 
-from vsync.node import database
+from vsync.node.storage import database
 
 
 @contextlib.contextmanager

@@ -14,10 +14,10 @@ import threading
 from pathlib import Path
 
 from vsync.cli import main
-from vsync.node.persistent_state import watermarks_in
-from vsync.tools.backup_format import BackupReader
-from vsync.tools.log import LogFile
-from vsync.tools.log_copies import logs_in
+from vsync.node.storage.persistent_state import watermarks_in
+from vsync.tools.logs.backup_format import BackupReader
+from vsync.tools.logs.log import LogFile
+from vsync.tools.logs.log_copies import logs_in
 
 CALLS = {"send", "write", "flush", "fsync", "replace", "rename", "mkdir", "rmdir", "execute", "executemany", "close"}
 STRIDE = int(os.environ.get("VSYNC_KILL_STRIDE", "5"))

@@ -13,10 +13,10 @@ import pytest
 import vsync
 from vsync.check.checker import check_file
 from vsync.node.daemon import Daemon
-from vsync.node.local import free_addresses
-from vsync.node.network import Network
-from vsync.node.settings import settings_of
+from vsync.node.net.network import Network
+from vsync.node.values.settings import settings_of
 from vsync.testing.cluster import joined_by_run
+from vsync.testing.local import free_addresses
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Plug, Wires
 from vsync.types import ListedNode, NodeList

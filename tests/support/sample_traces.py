@@ -6,12 +6,12 @@ from pathlib import Path
 
 import attrs
 
-from vsync.dev.bench.long_trace import events_of_run
 from vsync.locate import traces_directory
 from vsync.sim.campaign import configuration_for
 from vsync.traces.format import Header, Moved, ServiceEvent, Stepped, TraceReader, open_trace
 from vsync.traces.merge import merge
 from vsync.traces.writer import TraceWriter, encoded, header_fields
+from vsync_dev.bench.long_trace import events_of_run
 
 GOOD = [path for part in ("good", "scenarios") for path in sorted((traces_directory() / part).rglob("*.jsonl"))]
 

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from vsync.sim import moves
-from vsync.sim.moves import Move
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
 from vsync.sim.world import World
 from vsync.types import Address
 

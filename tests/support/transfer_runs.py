@@ -12,9 +12,9 @@ from functools import partial
 from random import Random
 
 from support.random_steps import run_to_the_end
-from support.state_transfer_search import StateTransferSearch
 from vsync.effects import ForProcess, GiveState, OpenBulk, SendToSite, StateLost, TakeState
 from vsync.messages import BlockReceived, StateAsked, StateBlock, StateDeclined, TransferDone
+from vsync_dev.machines.state_transfer_search import StateTransferSearch
 
 STEPS_MAX = 3000
 

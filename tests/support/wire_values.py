@@ -4,8 +4,8 @@ from typing import get_args
 
 from hypothesis import strategies as st
 
-from vsync.dev.fuzz.samples import Sampler
 from vsync.wire.codec import Packets
+from vsync_dev.fuzz.samples import Sampler
 
 CLASSES = get_args(Packets)
 

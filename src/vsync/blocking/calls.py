@@ -10,8 +10,8 @@ from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.node import Node
 from vsync.messages import Primitive
-from vsync.node.events import Refused, T
-from vsync.tools.client import ANY
+from vsync.node.values.events import Refused, T
+from vsync.tools.rpc.client import ANY
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

@@ -17,8 +17,8 @@ from typing import Any, Final, Generic, Self, Unpack
 
 from vsync import node as asynchronous
 from vsync.errors import InputError
-from vsync.node.events import Excluded, Refused, T
-from vsync.node.settings import Settings, SettingsArguments, settings_of
+from vsync.node.values.events import Excluded, Refused, T
+from vsync.node.values.settings import Settings, SettingsArguments, settings_of
 
 Read = Callable[[], Awaitable[T]]
 Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]

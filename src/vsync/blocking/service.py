@@ -15,10 +15,10 @@ from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.calls import Client, Guard, Handle
 from vsync.blocking.node import Node
-from vsync.node.events import Excluded, Refused, T
 from vsync.node.running import served
-from vsync.tools.background import in_background
-from vsync.tools.entries import synchronous
+from vsync.node.values.events import Excluded, Refused, T
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.entries import synchronous
 
 Setup = Callable[[tools.Service], object]
 

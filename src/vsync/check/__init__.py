@@ -6,8 +6,8 @@ three give a `CheckResult`. Only the names that `vsync.public` lists are public.
 
 from vsync.check import guarantees  # noqa: F401 (first, because it registers the checkers in their order)
 from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events, check_file
+from vsync.check.guarantees.properties import Violation
 from vsync.check.live import LiveChecker
-from vsync.check.properties import Violation
 from vsync.check.results import CheckResult, Counts, Finding, Status
 
 __all__ = [

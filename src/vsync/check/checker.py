@@ -18,10 +18,10 @@ from pathlib import Path
 
 import attrs
 
-from vsync.check.custom import custom_violation
-from vsync.check.histories import Histories, Observation
+from vsync.check.guarantees.custom import custom_violation
+from vsync.check.guarantees.histories import Histories, Observation
+from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
 from vsync.check.profiles import CheckOptions
-from vsync.check.properties import GUARANTEES, Checker, Violation
 from vsync.check.results import (
     CheckResult,
     Counts,

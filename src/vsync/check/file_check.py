@@ -27,14 +27,14 @@ import attrs
 
 from vsync.check import gaps
 from vsync.check.checker import check_without
-from vsync.check.histories import Histories
+from vsync.check.guarantees.histories import Histories
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.normalized import NEED_ALL_INSTALLS, VIEW_UNKNOWN, NormalizedTrace
 from vsync.check.origins import located, origin_of
 from vsync.check.prefilter import COVERED, find_suspects
 from vsync.check.prefilter.membership import OrderlyGroup, orderly_groups
 from vsync.check.prefilter.suspects import KEPT_MAX, Suspects
 from vsync.check.profiles import PRIMARY, CheckOptions, CheckPlan, plan_for
-from vsync.check.properties import GUARANTEES
 from vsync.check.results import CheckResult, Counts, Finding, Status, in_order, lacking, unbroken
 from vsync.traces.compact import CompactTrace
 from vsync.traces.format import DEFAULT_GROUP, JoinAsked, Marked, ServiceEvent, failure_of, open_trace

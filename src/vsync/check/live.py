@@ -9,7 +9,7 @@ from typing import Any
 import attrs
 
 from vsync.check.checker import TraceChecker
-from vsync.check.properties import Violation
+from vsync.check.guarantees.properties import Violation
 from vsync.check.results import CheckResult
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, TraceReader

@@ -8,7 +8,7 @@ request it, or if it was never exercised (a single process cannot break Virtual 
 
 *Only the weakest guarantee is reported.* One event often breaks several guarantees, because a weaker one cannot fail
 without the stronger ones. Then the weaker one is reported as violated, and the stronger ones as following from it. The
-table `FOLLOWS` in `vsync.check.properties` says which follow from which.
+table `FOLLOWS` in `vsync.check.guarantees.properties` says which follow from which.
 
 *A conflict at the end is never "holds".* If nothing is violated, but the logs are legal only if a process that looks
 alive has failed (`vsync.check.survivors`), that is a violation in complete logs. Otherwise the guarantee is undecided.
@@ -24,7 +24,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.check.properties import FOLLOWS, GUARANTEES, Violation
+from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES, Violation
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP
 
@@ -244,7 +244,7 @@ def selected(
     asked = None if asked is None else tuple(asked)
     for name in asked or ():
         if ":" in name and name not in GUARANTEES:
-            from vsync.check.custom import register
+            from vsync.check.guarantees.custom import register
 
             register(name)
     excluded |= {

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final, TypeVar
 
-from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.traces.format import (
     ABCAST,
     CBCAST,

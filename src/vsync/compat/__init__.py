@@ -18,9 +18,9 @@ The other modules are tables, each for one part of the tree. Module names in the
 
 from __future__ import annotations
 
-from vsync.compat import check, cli, dev, node, sim, site, testing, tools, values
+from vsync.compat import check, cli, dev, layout, node, sim, site, testing, tools, values
 
-_TABLES = (check, cli, dev, node, sim, site, testing, tools, values)
+_TABLES = (check, cli, dev, layout, node, sim, site, testing, tools, values)
 
 
 def full_name(module: str) -> str:

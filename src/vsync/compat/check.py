@@ -54,8 +54,8 @@ NAMES: dict[str, dict[str, object]] = {
         "judge_events": "check_events",
         "judge_without": "check_without",
     },
-    "check.properties": {
-        name: f"check.{module}:{name}"
+    "check.guarantees.properties": {
+        name: f"check.guarantees.{module}:{name}"
         for module, names in {
             "membership": "SelfInclusion LocalMonotonicity InitialViewEvent PrimaryComponentMembership "
             "AgreementOnSuccessors TransitionalSet RankAgreement StateAtJoin",
@@ -66,6 +66,6 @@ NAMES: dict[str, dict[str, object]] = {
         for name in names.split()
     },
     "check.live": {"LiveJudge": "LiveChecker", "LiveChecker.judgement": "result"},
-    "show.notebook": {"Trace.judgement": "check_result"},
+    "check.show.notebook": {"Trace.judgement": "check_result"},
     "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult", "Status.NOT_JUDGED": "NOT_CHECKED"},
 }

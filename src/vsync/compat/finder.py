@@ -25,8 +25,12 @@ else:
 
 COMMANDS: Final = {"runtime.fuzz": ("dev", "fuzz")}
 """Modules that were programs and are commands now: `python -m` runs the command."""
-DISSOLVED: Final = frozenset({"vsync.runtime"})
-"""Packages that exist only as prefixes of old names."""
+DISSOLVED: Final = frozenset({"vsync.engines", "vsync.runtime"})
+"""Packages that exist only as prefixes of old names.
+
+`vsync.engines` cannot stand for `vsync.modelcheck`: importing its module `tlc` would replace the subpackage `tlc`
+there.
+"""
 
 
 class OldNames:
@@ -97,7 +101,8 @@ class _Nothing(Loader):
         """Lets Python make an empty module."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """Leaves the module empty."""
+        """Gives the module nothing but the old names of its submodules."""
+        add_old_members(module)
 
 
 def install() -> None:

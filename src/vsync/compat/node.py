@@ -14,6 +14,6 @@ MODULES: dict[str, str] = {
 
 NAMES: dict[str, dict[str, object]] = {
     "node.client.group": {"Group.came": "_event_count", "Group.process": "_process"},
-    "node.network": {"in_words": "describe_error"},
+    "node.net.network": {"in_words": "describe_error"},
     "node.node": {"Node.begin_anew": "acknowledge_exclusion", "Node.process": "_sending_process"},
 }

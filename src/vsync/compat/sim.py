@@ -15,8 +15,8 @@ MODULES: dict[str, str] = {
 }
 
 NAMES: dict[str, dict[str, object]] = {
-    "sim.moves": {"Found": "Bootstrap", "StartFounder": "StartInitialSite"},
-    "sim.network": {"Datagram.__attrs_attrs__": ATTRS_FIELDS},
+    "sim.environment.moves": {"Found": "Bootstrap", "StartFounder": "StartInitialSite"},
+    "sim.environment.network": {"Datagram.__attrs_attrs__": ATTRS_FIELDS},
     "sim.scenario": {"Numbered": "NumberedStep"},
     "sim.simulation": {"Simulation.storm": "fault_phase"},
     "sim.scenario_runner": {

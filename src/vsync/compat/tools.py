@@ -12,7 +12,7 @@ def _among_members(self: Any, name: str, routine: Any, kind: str = "abcast") -> 
 
 
 def _chunks(self: Any) -> Any:
-    from vsync.node.bodies import decoder_of
+    from vsync.node.values.bodies import decoder_of
 
     return decoder_of(list[bytes])(self._replica.save())
 
@@ -26,16 +26,16 @@ def _restore(self: Any, chunks: list[bytes], changes: Any = ()) -> None:
 MODULES: dict[str, str] = {}
 
 NAMES: dict[str, dict[str, object]] = {
-    "tools.client": {"Client.way_to": "_resolve"},
-    "tools.replicated": {
+    "tools.rpc.client": {"Client.way_to": "_resolve"},
+    "tools.data.replicated": {
         "Replicated.chunks": _chunks,
         "Replicated.restore": _restore,
         "Replicated.save": lambda self: self._replica.save(),
         "Replicated.load": lambda self, data: self._replica.load(data),
     },
-    "tools.replies": {"Replies.passed": "skipped"},
-    "tools.request": {"Request.pass_over": "skip", "Request.finish": "_finish", "Request.speak_for": "_speak_for"},
-    "tools.service": {
+    "tools.rpc.replies": {"Replies.passed": "skipped"},
+    "tools.rpc.request": {"Request.pass_over": "skip", "Request.finish": "_finish", "Request.speak_for": "_speak_for"},
+    "tools.members.service": {
         "Service.add_entry": _add_entry,
         "Service.among_members": _among_members,
         "Service.join": lambda self, create: self._member.join(create),
@@ -43,7 +43,7 @@ NAMES: dict[str, dict[str, object]] = {
         "Service.must_be_open": lambda self: self._member.check_open(),
         "Service.rank_anew": lambda self: self._member.update_ranks(),
     },
-    "tools.transactions": {
+    "tools.locking.transactions": {
         "Store.decode": "_decode",
         "Store.lock": "_lock",
         "Store.table": "_table",

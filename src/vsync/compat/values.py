@@ -123,7 +123,7 @@ NAMES: dict[str, dict[str, object]] = {
         "RecordTogether": "compat.batch_effects:RecordTogether",
     },
     "wire.link_format": {"Fragment.__attrs_attrs__": ATTRS_FIELDS, "LinkPacket.__attrs_attrs__": ATTRS_FIELDS},
-    "prove.induction": {"judge": "check_proof"},
+    "modelcheck.proofs.induction": {"judge": "check_proof"},
     "protocols.failure_detector": {
         "FailureDetectorMachine.deaf": "unresponsive",
         "FailureDetectorMachine.time_out": "timeout_for",
@@ -195,7 +195,7 @@ def _hear_end(method: Method, member: Any, view: Any = None, *, k: int | None = 
     return method(member, View(id=view if k is None else k, members=()))
 
 
-SIGNATURES: dict[str, dict[str, Method]] = {
+SIGNATURES: dict[str, dict[str, Any]] = {
     "protocols.site_views.machine": {
         "SiteViewsMachine.__init__": renamed_argument("founding", "initial_view"),
         "SiteViewsMachine.count_on": renamed_argument("written_off", "evicted"),

@@ -10,8 +10,11 @@ from typing import Any, Final
 import attrs
 import msgspec
 
-from vsync.check.explain import Explanation, explanations
+from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
+from vsync.check.show.layout import laid_out
+from vsync.check.show.page import Sheet, as_page
+from vsync.check.show.selection import Part, rows_of
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Join, Multicast, Scenario, Suspect
 from vsync.conform.packets import mechanism_of
@@ -20,9 +23,6 @@ from vsync.conform.repeatability import output_line
 from vsync.conform.results import RunResult, trace_file
 from vsync.conform.run import Step
 from vsync.errors import InputError
-from vsync.show.layout import laid_out
-from vsync.show.page import Sheet, as_page
-from vsync.show.selection import Part, rows_of
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, Header
 from vsync.traces.writer import whole_file
 

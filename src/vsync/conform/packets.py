@@ -11,9 +11,9 @@ from typing import Any, Final
 import attrs
 import msgspec
 
+from vsync.check.show.mechanism import Fate, Hold, Mechanism, Note, Packet
 from vsync.conform.network import LATENCY_MS
 from vsync.conform.protocol import HARNESS, View
-from vsync.show.mechanism import Fate, Hold, Mechanism, Note, Packet
 from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Multicasted, Stated, ToldSafe
 from vsync.traces.record import Record
 

@@ -14,12 +14,11 @@ import threading
 import time
 from collections.abc import Callable, Generator, Iterable
 from itertools import islice
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.workers import BACKLOG, WorkersLost, until
-from vsync.locate import how_to_install
+from vsync.locate import PACKAGE, how_to_install, source_files
 
 if TYPE_CHECKING:
     from distributed import Client
@@ -83,10 +82,9 @@ def is_cancelled() -> bool:
 
 def fingerprint() -> str:
     """Returns a digest of the source files, which differs even between installations of the same version."""
-    root = Path(__file__).parents[1]
     digest = hashlib.sha256()
-    for file in sorted(root.rglob("*.py")):
-        digest.update(str(file.relative_to(root)).encode() + b"\0" + file.read_bytes() + b"\0")
+    for file in source_files():
+        digest.update(str(file.relative_to(PACKAGE.parent)).encode() + b"\0" + file.read_bytes() + b"\0")
     return digest.hexdigest()
 
 

@@ -15,14 +15,14 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.checker import check_file
-from vsync.check.explain import explanations
-from vsync.engines.behaviours import Behaviour, service_events
-from vsync.engines.changes import describe
+from vsync.check.explanations.explain import explanations
+from vsync.check.show.layout import laid_out
+from vsync.check.show.mechanism import Mechanism, Note, Packet
+from vsync.check.show.svg import drawn
 from vsync.learn.frames import NARROW, WIDE
 from vsync.learn.run import FIRST_LINE
-from vsync.show.layout import laid_out
-from vsync.show.mechanism import Mechanism, Note, Packet
-from vsync.show.svg import drawn
+from vsync.modelcheck.tla.behaviours import Behaviour, service_events
+from vsync.modelcheck.tla.changes import describe
 from vsync.traces.format import Header
 from vsync.traces.record import record_of
 from vsync.traces.writer import TraceWriter

@@ -6,8 +6,8 @@ from typing import Final
 
 import attrs
 
-from vsync.show.mechanism import Packet
-from vsync.sim.narrator import Narrator
+from vsync.check.show.mechanism import Packet
+from vsync.sim.replaying.narrator import Narrator
 
 DISK: Final = "disk"
 

@@ -16,10 +16,10 @@ from typing import Any, Final
 import attrs
 from msgspec.structs import replace
 
+from vsync.check.show.mechanism import Packet
 from vsync.effects import Send
 from vsync.learn.facts import causes_in, views_of
 from vsync.learn.mistakes import remember_each_delivery
-from vsync.learn.mutants.planting import Planting
 from vsync.learn.run import LessonRun, Setting
 from vsync.learn.schedules import violated_in
 from vsync.learn.world import name_of
@@ -28,7 +28,7 @@ from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import agreement
-from vsync.show.mechanism import Packet
+from vsync.sim.mutants.planting import Planting
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address, MessageId
 

@@ -9,13 +9,13 @@ from typing import Any, Final
 import attrs
 
 from vsync import messages as packets
+from vsync.check.show.svg import drawn
 from vsync.check.wording import told
 from vsync.learn.facts import delivered_by, trace_of, views_of
 from vsync.learn.pictures import clocks_of, in_flight, picture_of
 from vsync.learn.run import LessonRun, link
 from vsync.learn.world import name_of
 from vsync.messages.content import multicasts_in
-from vsync.show.svg import drawn
 
 NARROW: Final = 384
 """The width of the picture on a telephone, or beside another one."""

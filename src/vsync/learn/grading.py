@@ -25,9 +25,9 @@ from vsync.learn.frames import frame_of
 from vsync.learn.lesson import Lab, lessons_in
 from vsync.learn.loop_limit import EndlessLoop, limited_function
 from vsync.learn.mistakes import planted, protocol, right
-from vsync.learn.mutants.planting import Patch
 from vsync.learn.run import SENDS, LessonRun, Setting
 from vsync.learn.schedules import play, played, random_run, shrunk, violated_in
+from vsync.sim.mutants.planting import Patch
 
 FILE: Final = "your code"
 PRINTED_MAX: Final = 2000

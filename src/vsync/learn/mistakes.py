@@ -11,8 +11,6 @@ from typing import Any, Final
 
 from vsync.effects import ForProcess, InstallView, TakeState
 from vsync.errors import InputError
-from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
-from vsync.learn.mutants.planting import MUTANTS, Patch, Planting
 from vsync.learn.world import LessonWorld
 from vsync.messages import Message, NumberGiven
 from vsync.protocols.abcast import AbcastMachine, numbered
@@ -21,9 +19,11 @@ from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.groups import changes
 from vsync.protocols.site_views import agreement
-from vsync.sim import moves
-from vsync.sim.application import Blocks
-from vsync.sim.processes import Processes
+from vsync.sim.environment import moves
+from vsync.sim.environment.application import Blocks
+from vsync.sim.environment.processes import Processes
+from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
+from vsync.sim.mutants.planting import MUTANTS, Patch, Planting
 from vsync.types import Address, Group, MessageId, View
 
 RIGHT: Final = "right"

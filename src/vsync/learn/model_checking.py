@@ -13,16 +13,16 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.engines.findings import described_steps
-from vsync.engines.models import Model, ModelResult, load_models, select
-from vsync.engines.pruned import definitions_in
-from vsync.engines.tlc import Verdict, run_tlc
-from vsync.engines.values import read_state
 from vsync.errors import EngineTimeout
 from vsync.learn.counterexamples import pictured
 from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.findings import described_steps
+from vsync.modelcheck.catalog.models import Model, ModelResult, load_models, select
+from vsync.modelcheck.tla.pruned import definitions_in
+from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 
 SECONDS_MAX: Final = 60
 _REPLACEMENT: Final = re.compile(r"\w+\s*<-\s*(\w+)")

@@ -19,7 +19,9 @@ from typing import Any, Final
 import attrs
 
 from vsync.actions import ACTIONS
-from vsync.engines.pruned import definitions_in
+from vsync.check.show.markup import escape
+from vsync.check.show.page import PLAYER
+from vsync.check.show.svg import STYLE, as_file
 from vsync.errors import InputError
 from vsync.learn.cluster import cluster
 from vsync.learn.exercises import EXERCISES
@@ -31,9 +33,7 @@ from vsync.learn.pictures import picture_of
 from vsync.learn.rules import Rule, recorded_in
 from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_text
-from vsync.show.markup import escape
-from vsync.show.page import PLAYER
-from vsync.show.svg import STYLE, as_file
+from vsync.modelcheck.tla.pruned import definitions_in
 
 PAGE: Final = Path(__file__).parent / "page"
 EDITOR: Final = ("ace.js", "mode-python.js")

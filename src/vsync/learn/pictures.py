@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 
 import attrs
 
-from vsync.check.explain import Explanation, explanations
+from vsync.check.explanations.explain import Explanation, explanations
+from vsync.check.show.diagram import Diagram
+from vsync.check.show.layout import laid_out
+from vsync.check.show.mechanism import Mechanism, Note, Packet, Step
 from vsync.learn.facts import causes_in, record_of, views_of
 from vsync.learn.run import FAST, FIRST_LINE, SLOW, LessonRun
-from vsync.show.diagram import Diagram
-from vsync.show.layout import laid_out
-from vsync.show.mechanism import Mechanism, Note, Packet, Step
-from vsync.sim.network import Channel
+from vsync.sim.environment.network import Channel
 from vsync.traces.format import Multicasted
 from vsync.traces.record import Record
 

@@ -13,10 +13,10 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.engines.pruned import definitions_in
 from vsync.errors import InputError
 from vsync.learn.lesson import ARROW, Section, errors_at
 from vsync.locate import spec_directory
+from vsync.modelcheck.tla.pruned import definitions_in
 
 RECORDED: Final = "recorded.json"
 FORMAT: Final = {"format": "vsync-recorded-checks", "version": 1}

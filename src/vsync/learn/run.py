@@ -16,16 +16,16 @@ from typing import Final
 
 import attrs
 
+from vsync.check.guarantees.properties import Violation
 from vsync.check.live import LiveChecker
-from vsync.check.properties import Violation
+from vsync.check.show.mechanism import Packet
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.learn.disk import Disk
 from vsync.learn.world import GROUP, LessonWorld, name_of
 from vsync.messages import Refusal
-from vsync.show.mechanism import Packet
-from vsync.sim import moves
-from vsync.sim.narrator import Narrator
-from vsync.sim.network import Channel
+from vsync.sim.environment import moves
+from vsync.sim.environment.network import Channel
+from vsync.sim.replaying.narrator import Narrator
 from vsync.sim.world import SITES, Line
 from vsync.traces.format import Header
 from vsync.types import Address

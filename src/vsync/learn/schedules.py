@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable, Sequence
 from random import Random
 from typing import Final
 
-from vsync.check.minimise import reduced
+from vsync.check.explanations.minimise import reduced
 from vsync.learn.mistakes import planted
-from vsync.learn.mutants.planting import Patch
 from vsync.learn.run import SENDS, LessonRun, Setting
+from vsync.sim.mutants.planting import Patch
 
 #: How often a search takes each kind of move; others count 1.
 WEIGHTS: Final = {"arrive": 5, "hold": 4, "settle": 3, "lose": 3, "suspects": 2, "crash": 2} | dict.fromkeys(SENDS, 5)

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from vsync.messages import ProcessMessage
-from vsync.sim import moves
-from vsync.sim.application import Applications, Blocks, State
+from vsync.sim.environment import moves
+from vsync.sim.environment.application import Applications, Blocks, State
 from vsync.sim.world import Pending, World
 from vsync.types import Address, View
 

@@ -15,10 +15,12 @@ from vsync.effects import (
     SiteRecovered,
 )
 from vsync.errors import InputError, VsyncError
-from vsync.node.admin import Admin, ChangeUnconfirmed, NodeInfo
 from vsync.node.client.group import Group
-from vsync.node.database import StorageError
-from vsync.node.events import (
+from vsync.node.node import Destinations, Node
+from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
+from vsync.node.running import Main, run
+from vsync.node.storage.database import StorageError
+from vsync.node.values.events import (
     Configured,
     Event,
     Excluded,
@@ -33,9 +35,7 @@ from vsync.node.events import (
     View,
     WrongCredentials,
 )
-from vsync.node.node import Destinations, Node
-from vsync.node.running import Main, run
-from vsync.node.settings import Settings, SettingsArguments
+from vsync.node.values.settings import Settings, SettingsArguments
 from vsync.types import Address
 
 __all__ = [

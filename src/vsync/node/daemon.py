@@ -13,11 +13,11 @@ import asyncio
 from collections.abc import Callable
 from typing import Self
 
-from vsync.node.client_connection import AboutCache, ClientConnection
-from vsync.node.embedded import Embedded
-from vsync.node.network import Network
-from vsync.node.settings import Settings
-from vsync.node.unix import UnixConnection, UnixNetwork
+from vsync.node.net.network import Network
+from vsync.node.net.unix import UnixConnection, UnixNetwork
+from vsync.node.server.client_connection import AboutCache, ClientConnection
+from vsync.node.server.embedded import Embedded
+from vsync.node.values.settings import Settings
 
 
 class Daemon:

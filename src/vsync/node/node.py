@@ -16,7 +16,6 @@ from msgspec.structs import replace
 
 from vsync.effects import ProcessEvent, SiteEvent
 from vsync.messages import Primitive
-from vsync.node import calls
 from vsync.node.client.attached import Attached
 from vsync.node.client.group import Group
 from vsync.node.client.joining import join, member
@@ -27,11 +26,12 @@ from vsync.node.client.outbox import encode_body
 from vsync.node.client.process import Process, validated_route
 from vsync.node.client.state import transferable
 from vsync.node.client.stream import Stream
-from vsync.node.embedded import Embedded
-from vsync.node.events import Event, Excluded, Majority, Message, NoGroup, State, T, Unreadable, no_group
-from vsync.node.log import Log
-from vsync.node.network import Network
-from vsync.node.settings import Settings, SettingsArguments, settings_of
+from vsync.node.host.log import Log
+from vsync.node.net.network import Network
+from vsync.node.server.embedded import Embedded
+from vsync.node.values import calls
+from vsync.node.values.events import Event, Excluded, Majority, Message, NoGroup, State, T, Unreadable, no_group
+from vsync.node.values.settings import Settings, SettingsArguments, settings_of
 from vsync.types import Address
 
 if TYPE_CHECKING:

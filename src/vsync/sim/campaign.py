@@ -43,8 +43,8 @@ from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.jobs.runner import run_seeds
 from vsync.sim.configuration import Configuration
-from vsync.sim.faults import faults_of
-from vsync.sim.replay import describe_error, replay
+from vsync.sim.replaying.replay import describe_error, replay
+from vsync.sim.seeded.faults import faults_of
 from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, Header, open_trace

@@ -15,11 +15,11 @@ from pathlib import Path
 from typing import Final
 
 from vsync.errors import EngineError
-from vsync.locate import PACKAGE, traces_directory
+from vsync.locate import PACKAGE, source_files, traces_directory
 
 MANIFEST: Final = ".generated.json"
 """The file in `traces/` that lists the generated traces, with a digest of the code that made them."""
-UNRELATED: Final = frozenset({"check", "cli", "examples", "learn", "node", "prove", "show", "testing", "tools"})
+UNRELATED: Final = frozenset({"blocking", "check", "cli", "conform", "learn", "node", "testing", "tools"})
 """The packages whose code has no effect on the generated traces."""
 
 
@@ -47,8 +47,8 @@ def update_generated_traces() -> Path:
 
 def _digest_of_sources() -> str:
     digest = hashlib.sha256()
-    for path in sorted(PACKAGE.rglob("*.py")):
-        if path.relative_to(PACKAGE).parts[0] not in UNRELATED:
+    for path in source_files():
+        if path.relative_to(PACKAGE.parent).parts[1] not in UNRELATED:
             digest.update(path.read_bytes())
     return digest.hexdigest()
 

@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from vsync.protocols.failure_detector import Pace
-from vsync.sim.application import Applications
 from vsync.sim.configuration import limits_of
+from vsync.sim.environment.application import Applications
 from vsync.sim.world import Line, World
 
 

@@ -19,14 +19,14 @@ from attrs import field, frozen
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.errors import VsyncError
-from vsync.sim import moves
 from vsync.sim import scenario_steps as steps
 from vsync.sim.configuration import limits_of
-from vsync.sim.golden import service_events
-from vsync.sim.moves import Move
-from vsync.sim.network import Channel
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
+from vsync.sim.environment.network import Channel
 from vsync.sim.observations import Observations, kind_of
-from vsync.sim.replay import describe_error
+from vsync.sim.replaying.golden import service_events
+from vsync.sim.replaying.replay import describe_error
 from vsync.sim.scenario import PRIMITIVES, NumberedStep, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.scenario_steps import EVERYTHING, Expect, Fact, Hold
 from vsync.sim.world import Line, Sent, World

@@ -1,8 +1,8 @@
 """A simulation: one run of a system in a random environment and in virtual time.
 
-In the *fault phase*, processes multicast, join and leave, and all kinds of faults happen (`vsync.sim.faults`). In the
-*calm phase*, cuts are healed, crashed sites are suspected and running sites are trusted, until the system has settled.
-With links, datagrams are lost in both phases.
+In the *fault phase*, processes multicast, join and leave, and all kinds of faults happen (`vsync.sim.seeded.faults`).
+In the *calm phase*, cuts are healed, crashed sites are suspected and running sites are trusted, until the system has
+settled. With links, datagrams are lost in both phases.
 
 One random generator, seeded with the run's seed, chooses the moves. The world itself is deterministic, so the moves in
 the trace are enough to replay the run.
@@ -20,12 +20,13 @@ from random import Random
 import attrs
 from attrs import frozen
 
-from vsync.sim import moves, quiescence
-from vsync.sim.agenda import Agenda
+from vsync.sim import quiescence
 from vsync.sim.configuration import Configuration
-from vsync.sim.fault_phase import FaultPhase
-from vsync.sim.faults import Faults
+from vsync.sim.environment import moves
 from vsync.sim.initial_world import world_of
+from vsync.sim.seeded.agenda import Agenda
+from vsync.sim.seeded.fault_phase import FaultPhase
+from vsync.sim.seeded.faults import Faults
 from vsync.sim.world import Line
 from vsync.types import Address
 

@@ -2,7 +2,7 @@
 
 ``World.make`` carries out one move with its immediate consequences, and records them as lines of a trace. A world uses
 neither a clock nor random numbers, so the same moves give the same trace. What chooses the moves is separate: an agenda
-(`vsync.sim.agenda`), a scenario, a recorded trace, or a test.
+(`vsync.sim.seeded.agenda`), a scenario, a recorded trace, or a test.
 
 Spec: the environment of Flush, SiteViews and Groups.
 Paper: Birman and Joseph 1987, section 2.1.
@@ -38,13 +38,13 @@ from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import StateBlock
 from vsync.protocols.failure_detector import Pace
 from vsync.protocols.state_transfer import Limits
-from vsync.sim import moves
-from vsync.sim.application import Applications, Blocks
-from vsync.sim.crash_points import operations_in_progress
-from vsync.sim.moves import ImpossibleMove, Move, acting_site, move_as_json
-from vsync.sim.network import Channel, DatagramNetwork, Network
-from vsync.sim.processes import Membership, Processes
-from vsync.sim.wrong_calls import call_wrongly
+from vsync.sim.environment import moves
+from vsync.sim.environment.application import Applications, Blocks
+from vsync.sim.environment.crash_points import operations_in_progress
+from vsync.sim.environment.moves import ImpossibleMove, Move, acting_site, move_as_json
+from vsync.sim.environment.network import Channel, DatagramNetwork, Network
+from vsync.sim.environment.processes import Membership, Processes
+from vsync.sim.environment.wrong_calls import call_wrongly
 from vsync.site import Site
 from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.types import Address, Kind, SiteView
@@ -348,7 +348,7 @@ class World:
             case moves.CrashDuring(site=site, effects=count):
                 self.crash_after[self._site(site).who] = count
             case _:
-                raise ImpossibleMove(f"{move!r} is not a move: use a class of vsync.sim.moves")
+                raise ImpossibleMove(f"{move!r} is not a move: use a class of vsync.sim.environment.moves")
 
     def _bootstrap(self, starting: tuple[Address, ...], first_view: tuple[Address, ...]) -> None:
         view = SiteView(id=1, sites=first_view)

@@ -16,7 +16,7 @@ from typing import Any, Final, TypeVar
 
 import attrs
 
-from vsync.check.minimise import reduced
+from vsync.check.explanations.minimise import reduced
 from vsync.testing.states import ReplicasDiffer
 from vsync.traces.format import FAILURE, Header
 

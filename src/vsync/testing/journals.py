@@ -16,14 +16,14 @@ from typing import Any, Final, TypeVar
 from msgspec.structs import replace
 
 from vsync.errors import InputError, VsyncError
-from vsync.node import calls
-from vsync.node.bodies import count_of
 from vsync.node.client.journal import Entry, entries_of, redacted
 from vsync.node.client.outbox import BATCH_ID
+from vsync.node.host.waiters import Waiters
 from vsync.node.node import Node
 from vsync.node.running import Main, served
-from vsync.node.settings import Settings
-from vsync.node.waiters import Waiters
+from vsync.node.values import calls
+from vsync.node.values.bodies import count_of
+from vsync.node.values.settings import Settings
 from vsync.testing.virtual_loop import VirtualLoop
 
 REQUIRED_CALL_SECONDS: Final = 60

@@ -12,7 +12,7 @@ from random import SystemRandom
 from typing import Final, Self
 
 from vsync.errors import EngineError
-from vsync.node.settings import PREFIX
+from vsync.node.values.settings import PREFIX
 
 PYTHON: Final = (sys.executable, "-u", "-P")
 PORTS: Final = range(10_000, 32_000)

@@ -21,17 +21,17 @@ from vsync.errors import InputError
 from vsync.jobs.runner import first_failure
 from vsync.node.client.group import Group
 from vsync.node.client.state import run_synchronously, transferable
-from vsync.node.events import Event, Message, State, View
 from vsync.node.node import Node
 from vsync.node.running import Main
+from vsync.node.values.events import Event, Message, State, View
 from vsync.testing.cluster import Cluster
 from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure
 from vsync.testing.service_states import comparable, described_request, differing_part
 from vsync.testing.simulation import Simulated, simulate
 from vsync.testing.states import States, Trail, brief, compare
-from vsync.tools.envelopes import Ask
-from vsync.tools.member import Member
-from vsync.tools.states import ServiceState
+from vsync.tools.members.member import Member
+from vsync.tools.members.states import ServiceState
+from vsync.tools.rpc.envelopes import Ask
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import TraceWriter
 

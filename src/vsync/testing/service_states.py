@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from vsync.node.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.testing.states import ReplicasDiffer, brief
-from vsync.tools.envelopes import Ask
-from vsync.tools.member import Member
-from vsync.tools.replica import CHECKPOINT, ITEM
-from vsync.tools.replies import Replies
+from vsync.tools.members.member import Member
+from vsync.tools.members.replica import CHECKPOINT, ITEM
+from vsync.tools.rpc.envelopes import Ask
+from vsync.tools.rpc.replies import Replies
 
 RESULT_CHARACTERS: Final = 200
 ADVICE: Final = "Check that checkpoint() and restore() cover every field, and that update() is deterministic."

@@ -18,8 +18,8 @@ from vsync.testing.cluster import Cluster, Faults, joined_by_run
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
-from vsync.tools.replicated import ON_DIFFERENT_RESULTS
-from vsync.tools.replies import Replies
+from vsync.tools.data.replicated import ON_DIFFERENT_RESULTS
+from vsync.tools.rpc.replies import Replies
 
 
 @frozen(kw_only=True)

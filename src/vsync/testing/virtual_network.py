@@ -19,8 +19,8 @@ from enum import Enum
 from random import Random
 from typing import Any, Final, cast
 
-from vsync.node.keys import PEER_KEY, Keys
-from vsync.node.network import DIAL_SECONDS, PROBE_SECONDS, Connection, HandshakeFailed, Network
+from vsync.node.net.keys import PEER_KEY, Keys
+from vsync.node.net.network import DIAL_SECONDS, PROBE_SECONDS, Connection, HandshakeFailed, Network
 from vsync.testing.virtual_loop import PROCESS, VirtualLoop
 
 RETRY_SECONDS: Final = 0.05

@@ -15,37 +15,37 @@ The submodules are internal.
 """
 
 from vsync.messages import Primitive
-from vsync.node.database import StorageError
-from vsync.tools.backups import Contents, backup
-from vsync.tools.boards import Board
-from vsync.tools.client import Client
-from vsync.tools.clocks import Clock, Reading, Sensors
-from vsync.tools.cohorts import coordinated, external
-from vsync.tools.configuration import Configuration
-from vsync.tools.counters import Counter
-from vsync.tools.departure import LockLost
-from vsync.tools.destinations import Destinations
-from vsync.tools.elections import Election, Leader
-from vsync.tools.entries import Handler
-from vsync.tools.envelopes import Answer
-from vsync.tools.filters import Arrival, filtering
-from vsync.tools.launcher import Launched, Launcher, launch, start_program
-from vsync.tools.maps import Compacted, Map, Record, ScanResult
-from vsync.tools.migration import Migration
-from vsync.tools.monitors import watching
-from vsync.tools.news import News
-from vsync.tools.protection import check_joins, check_senders
-from vsync.tools.queues import Job, JobCounts, Queue
-from vsync.tools.recovery import Recovery, force_recovery
-from vsync.tools.replica import Snapshot
-from vsync.tools.replicated import Data, Item, ReadableData, Replicated
-from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
-from vsync.tools.request import Request
-from vsync.tools.restoring import restore
-from vsync.tools.scheduler import Scheduler
-from vsync.tools.semaphores import Abandoned, Deadlock, Semaphores
-from vsync.tools.service import Service
-from vsync.tools.transactions import Store, Transaction
+from vsync.node.storage.database import StorageError
+from vsync.tools.coordination.clocks import Clock, Reading, Sensors
+from vsync.tools.coordination.configuration import Configuration
+from vsync.tools.coordination.elections import Election, Leader
+from vsync.tools.coordination.launcher import Launched, Launcher, launch, start_program
+from vsync.tools.coordination.migration import Migration
+from vsync.tools.coordination.monitors import watching
+from vsync.tools.coordination.news import News
+from vsync.tools.coordination.scheduler import Scheduler
+from vsync.tools.data.boards import Board
+from vsync.tools.data.counters import Counter
+from vsync.tools.data.maps import Compacted, Map, Record, ScanResult
+from vsync.tools.data.queues import Job, JobCounts, Queue
+from vsync.tools.data.replicated import Data, Item, ReadableData, Replicated
+from vsync.tools.durability.backups import Contents, backup
+from vsync.tools.durability.recovery import Recovery, force_recovery
+from vsync.tools.durability.restoring import restore
+from vsync.tools.locking.semaphores import Abandoned, Deadlock, Semaphores
+from vsync.tools.locking.transactions import Store, Transaction
+from vsync.tools.members.cohorts import coordinated, external
+from vsync.tools.members.departure import LockLost
+from vsync.tools.members.protection import check_joins, check_senders
+from vsync.tools.members.replica import Snapshot
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.destinations import Destinations
+from vsync.tools.rpc.entries import Handler
+from vsync.tools.rpc.envelopes import Answer
+from vsync.tools.rpc.filters import Arrival, filtering
+from vsync.tools.rpc.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
+from vsync.tools.rpc.request import Request
 
 __all__ = [
     "ALL",

@@ -1,4 +1,4 @@
-"""Measures the checker in a separate process, to see its memory: `python -m vsync.dev.bench.alone WHAT FILE`.
+"""Measures the checker in a separate process, to see its memory: `python -m vsync_dev.bench.alone WHAT FILE`.
 
 It prints a JSON object with the number of `events`, `cpu_seconds`, `peak_mb` (of the whole process, interpreter
 included) and `accepted` (null if the trace was only decoded).
@@ -45,7 +45,7 @@ class ProcessCost:
 
 def measure_in_subprocess(what: str, path: Path, python: Path | None = None) -> ProcessCost:
     """Decodes or checks a trace in a separate process. Raises EngineError if that fails."""
-    command = [sys.executable, "-m", "vsync.dev.bench.alone", what, str(path)]
+    command = [sys.executable, "-m", "vsync_dev.bench.alone", what, str(path)]
     if python:
         command = [str(python), "-I", "-c", IN_ANY_VERSION, what, str(path)]
     try:

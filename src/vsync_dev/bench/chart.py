@@ -10,7 +10,7 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.show.markup import escape
+from vsync.check.show.markup import escape
 
 WIDTH: Final = 420
 HEIGHT: Final = 260

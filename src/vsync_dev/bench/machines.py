@@ -15,8 +15,8 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.dev.bench import carried
 from vsync.errors import EngineError
+from vsync_dev.bench import carried
 
 KINDS: Final = ("abcast", "cbcast", "uniform")
 SENDERS: Final = (1, carried.SITES)

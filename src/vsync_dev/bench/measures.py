@@ -4,7 +4,6 @@ Speeds are per second of processor time, which other programs disturb least. Whe
 is measured, too.
 """
 
-import importlib
 import os
 import sys
 import tempfile
@@ -16,16 +15,15 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.dev.bench.alone import CHECK, DECODE, ProcessCost, measure_in_subprocess
-from vsync.dev.bench.long_trace import events_of_run, write_long_trace
-from vsync.dev.mutants import state_machines
-from vsync.engines.service import check_with_tlc
 from vsync.errors import EngineError
+from vsync.modelcheck.validation.service import check_with_tlc
 from vsync.sim.configuration import Configuration
 from vsync.sim.simulation import Simulation
 from vsync.traces.format import Header, ServiceEvent, open_trace
 from vsync.traces.merge import merge
 from vsync.traces.writer import TraceWriter
+from vsync_dev.bench.alone import CHECK, DECODE, ProcessCost, measure_in_subprocess
+from vsync_dev.bench.long_trace import events_of_run, write_long_trace
 
 ROUNDS: Final = 2
 """How often a trace is decoded and checked in turn; the fastest time of each counts."""
@@ -159,16 +157,15 @@ def simulated(recording: bool, runs: int) -> Rate:
 
 
 def hypothesis_steps(examples: int) -> Rate:
-    """Measures how fast Hypothesis takes steps with the tests' state machine of CBCAST.
+    """Measures how fast Hypothesis takes steps with the state machine of CBCAST."""
+    import hypothesis  # the small installation has none, and runs the other benchmarks
+    from hypothesis.stateful import run_state_machine_as_test
 
-    Raises EngineError if the tests or Hypothesis are missing.
-    """
-    search: Any = state_machines.module("protocols.test_cbcast").CbcastSearch
-    hypothesis = importlib.import_module("hypothesis")
-    run = importlib.import_module("hypothesis.stateful").run_state_machine_as_test
+    from vsync_dev.machines.multicast_models import CbcastSearch
+
     steps = count()
 
-    class Counted(search):  # type: ignore[misc]
+    class Counted(CbcastSearch):
         """The state machine, with a counter of its steps."""
 
         def check_invariants(self, *arguments: Any, **named: Any) -> None:
@@ -179,7 +176,7 @@ def hypothesis_steps(examples: int) -> Rate:
         max_examples=examples, deadline=None, database=None, derandomize=True, phases=(hypothesis.Phase.generate,)
     )
     start = time.process_time()
-    run(Counted, settings=chosen)
+    run_state_machine_as_test(Counted, settings=chosen)
     return Rate(count=next(steps), cpu_seconds=time.process_time() - start)
 
 

@@ -20,15 +20,15 @@
   failover. That needs `etcd` and `go` on the path, and `pysyncobj` in this Python or in the folder.
 
 With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`, `machines`
-and `live`. For `live` they alternate in short pairs (`vsync.dev.live.paired`), which takes about six minutes.
+and `live`. For `live` they alternate in short pairs (`vsync_dev.live.paired`), which takes about six minutes.
 
 Real nodes are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU time. A low speed
 is not a violation. If a part cannot be measured, the others still are.
 
 JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis`, `conform` and `machines`, as far as they
-were measured: objects with the fields of the classes in `vsync.dev.bench`, and their ratios and rates; of `conform`,
+were measured: objects with the fields of the classes in `vsync_dev.bench`, and their ratios and rates; of `conform`,
 one for `playing` and one for `search`; of `machines`, a list of them.
-`live` and `transfer` have lists, too, of the classes in `vsync.dev.live`, and `map` one object.
+`live` and `transfer` have lists, too, of the classes in `vsync_dev.live`, and `map` one object.
 With `--beside`, each entry of `live` has the
 median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
 rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each. With `--peers`,
@@ -55,11 +55,12 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.conform.levels import LEVELS
-from vsync.dev.bench import machines
-from vsync.dev.bench.alone import ProcessCost
-from vsync.dev.bench.conform import harness_speeds
-from vsync.dev.bench.host import this_host
-from vsync.dev.bench.measures import (
+from vsync.errors import EngineError
+from vsync_dev.bench import machines
+from vsync_dev.bench.alone import ProcessCost
+from vsync_dev.bench.conform import harness_speeds
+from vsync_dev.bench.host import this_host
+from vsync_dev.bench.measures import (
     Batch,
     CheckerSpeed,
     Rate,
@@ -68,16 +69,15 @@ from vsync.dev.bench.measures import (
     simulated,
     tlc_in_batch,
 )
-from vsync.dev.conformance.survey import REFERENCE
-from vsync.dev.live import peers
-from vsync.dev.live import table as tables
-from vsync.dev.live.compared import FIGURES, Figures, compare, overall_ratios
-from vsync.dev.live.large_map import measure_large_map
-from vsync.dev.live.paired import Ratio
-from vsync.dev.live.transfer import describe, measure_transfer
-from vsync.dev.live.transfer_member import FORMS
-from vsync.dev.tools.live import AT_ONCE, rates
-from vsync.errors import EngineError
+from vsync_dev.conformance.survey import REFERENCE
+from vsync_dev.live import peers
+from vsync_dev.live import table as tables
+from vsync_dev.live.compared import FIGURES, Figures, compare, overall_ratios
+from vsync_dev.live.large_map import measure_large_map
+from vsync_dev.live.paired import Ratio
+from vsync_dev.live.transfer import describe, measure_transfer
+from vsync_dev.live.transfer_member import FORMS
+from vsync_dev.tools.live import AT_ONCE, rates
 
 DESCRIPTION = (
     "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of the "

@@ -6,8 +6,8 @@ some time the faults stop. Then the system must settle, or block if its majority
 The samples are also replayed, and checked by TLC. Some runs are made twice, and must be the same line by line. The
 traces of failing runs are kept.
 
-With `--nodes`, each run is one of whole nodes with a workload (`vsync.campaign`); the JSON object then has `kinds`,
-the numbers of runs by cluster, workload and scenario.
+With `--nodes`, each run is one of whole nodes with a workload (`vsync.testing.campaign`); the JSON object then has
+`kinds`, the numbers of runs by cluster, workload and scenario.
 
 With `--dask ADDRESS`, the workers of a Dask cluster make the runs. The results are the same, and all traces are written
 here, where TLC checks the samples.
@@ -29,11 +29,18 @@ from rich.table import Table
 from rich.text import Text
 
 from vsync.cli import layout
-from vsync.cli.campaigns import Campaign, add_campaign_arguments, as_json, problems, run_and_check, runs_by_kind
-from vsync.cli.failures import paragraphs
 from vsync.cli.layout import ROWS_MAX, counted, suggested
 from vsync.cli.options import at_least, refuse_beside
 from vsync.cli.outcome import Outcome
+from vsync.cli.simulation.campaigns import (
+    Campaign,
+    add_campaign_arguments,
+    as_json,
+    problems,
+    run_and_check,
+    runs_by_kind,
+)
+from vsync.cli.simulation.failures import paragraphs
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.sim.campaign import MakeRun, Report
@@ -103,8 +110,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _on_nodes(mutant: str, workload: str, fault: str) -> MakeRun:
     """Returns what makes a run on whole nodes."""
-    from vsync.campaign.configuration import node_configuration_for
-    from vsync.campaign.seeds import campaign_run
+    from vsync.testing.campaign.configuration import node_configuration_for
+    from vsync.testing.campaign.seeds import campaign_run
 
     node_configuration_for(0, workload, fault)  # refuses an unknown name before any run begins
     return partial(campaign_run, mutant=mutant, workload=workload, fault=fault)

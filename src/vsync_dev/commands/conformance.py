@@ -1,6 +1,6 @@
 """`vsync dev conformance`: tests the conformance harness on the reference, and on its mutants.
 
-JSON: `rows`, a list of objects with the fields of `vsync.dev.conformance.survey.Row`.
+JSON: `rows`, a list of objects with the fields of `vsync_dev.conformance.survey.Row`.
 """
 
 import argparse
@@ -15,9 +15,9 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.levels import LEVELS
 from vsync.conform.search import RUNS
-from vsync.dev.conformance.survey import Row, mutants, surveyed
-from vsync.dev.mutants.catalogue import MUTANTS
 from vsync.errors import InputError
+from vsync_dev.conformance.survey import Row, mutants, surveyed
+from vsync_dev.mutants.catalogue import MUTANTS
 
 DESCRIPTION = (
     "Run vsync conform on this project's own site, which must pass every level, and on each mutant that violates a "

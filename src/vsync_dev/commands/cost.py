@@ -4,7 +4,7 @@ The first table has one multicast of each kind in a group with a member at each 
 number of message delays until the last remote delivery, and the total number of messages between sites. The second
 table has systems with more and more sites; `-o` draws it as an SVG.
 
-JSON: `primitives` and `growth`, lists of objects, see `vsync.dev.cost`.
+JSON: `primitives` and `growth`, lists of objects, see `vsync_dev.cost`.
 
 Paper: Birman and Joseph 1987, section 7, Table I and Figure 2.
 """
@@ -18,11 +18,11 @@ from rich.table import Table
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.bench.chart import Panel, chart
-from vsync.dev.cost import Growth, PrimitiveCost, growth, primitives
-from vsync.dev.tools.table1 import table1
 from vsync.errors import InputError
 from vsync.traces.writer import write_whole
+from vsync_dev.bench.chart import Panel, chart
+from vsync_dev.cost import Growth, PrimitiveCost, growth, primitives
+from vsync_dev.tools.table1 import table1
 
 DESCRIPTION = (
     "Count in simulated runs how many messages between sites each kind of multicast takes, and measure how messages, "

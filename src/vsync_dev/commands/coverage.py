@@ -25,10 +25,10 @@ from rich.text import Text
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.coverage import RunCoverage, all_actions, gaps_of_traces, load_explained, write_traces_for_tlc
-from vsync.engines.agreement import check_by_spec
 from vsync.errors import EngineError
+from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.sim.campaign import configuration_for, written_run
+from vsync_dev.coverage import RunCoverage, all_actions, gaps_of_traces, load_explained, write_traces_for_tlc
 
 DESCRIPTION = (
     "Run the scenarios and make seeded runs. List the actions that no run takes, the statements of the protocols that "

@@ -1,6 +1,6 @@
 """`vsync dev faults`: kills, stops and partitions real nodes on this host, and checks what they record.
 
-JSON: `gaps`, `events`, `wrong`, `slow` and `operations`, see `vsync.dev.live.faults.Report`; `network` is `namespaces`,
+JSON: `gaps`, `events`, `wrong`, `slow` and `operations`, see `vsync_dev.live.faults.Report`; `network` is `namespaces`,
 `proxies` or null.
 
 Spec: VSProperties.
@@ -18,14 +18,14 @@ import attrs
 from rich.table import Table
 from rich.text import Text
 
-from vsync.campaign.workloads import WORKLOADS
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.live.faults import Report, inject_faults
-from vsync.dev.live.hosts import Hosts
-from vsync.dev.live.proxies import Proxies
 from vsync.errors import EngineError
+from vsync.testing.campaign.workloads import WORKLOADS
+from vsync_dev.live.faults import Report, inject_faults
+from vsync_dev.live.hosts import Hosts
+from vsync_dev.live.proxies import Proxies
 
 DESCRIPTION = (
     "Run three nodes as processes of this host, with workloads on the tools, and kill or stop one, two or all of them. "

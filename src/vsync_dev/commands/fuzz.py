@@ -3,7 +3,7 @@
     vsync dev fuzz --inputs 1000000 --seed 1
 
 An input follows from seed and number alone: `--first N --inputs 1` repeats a finding. `--planted BUG` breaks the
-decoder first, in one of the ways of `vsync.dev.fuzz.planted`, to see that it is found.
+decoder first, in one of the ways of `vsync_dev.fuzz.planted`, to see that it is found.
 
 JSON: `inputs` (how many were given: it stops after 100 findings), `seed`, `first`, `planted`, `seconds`, `accepted`,
 `refused`, `findings` (how many by symptom, and the first ones with decoder, number, way, symptom, sentence and input in
@@ -21,8 +21,8 @@ from rich.text import Text
 from vsync.cli.options import at_least
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.fuzz.fuzzer import STEP, TIMEOUT_MS, Finding, Report, fuzz
-from vsync.dev.fuzz.planted import BUGS
+from vsync_dev.fuzz.fuzzer import STEP, TIMEOUT_MS, Finding, Report, fuzz
+from vsync_dev.fuzz.planted import BUGS
 
 DESCRIPTION = "Give the decoders of messages and packets random and mutated inputs."
 EXIT_CODES = {

@@ -1,6 +1,6 @@
 """`vsync dev links`: runs real nodes under load on slow, distant or lossy links.
 
-JSON: `links` and `wrong`, see `vsync.dev.live.links.Report`.
+JSON: `links` and `wrong`, see `vsync_dev.live.links.Report`.
 """
 
 import argparse
@@ -12,8 +12,8 @@ from rich.text import Text
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.live.links import OVERHEAD_MAX, Network, load_links
-from vsync.node.settings import settings_of
+from vsync.node.values.settings import settings_of
+from vsync_dev.live.links import OVERHEAD_MAX, Network, load_links
 
 DESCRIPTION = (
     "Run three nodes in network namespaces with a limited rate, delay and loss, and multicast messages of all sizes up "

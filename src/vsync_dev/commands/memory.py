@@ -10,8 +10,8 @@ from rich.table import Table
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.memory import ROUNDS, SiteSize, grows, measured
 from vsync.errors import InputError
+from vsync_dev.memory import ROUNDS, SiteSize, grows, measured
 
 DESCRIPTION = (
     "Let three sites repeat a workload, and measure the memory of one of them, which must not grow. The workloads are "

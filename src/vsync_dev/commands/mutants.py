@@ -1,6 +1,6 @@
 """`vsync dev mutants`: plants bugs in the code and in the specification, and shows which check finds each.
 
-For each mutant of the code, the checks in `vsync.dev.mutants.search` are tried one after the other until one finds the
+For each mutant of the code, the checks in `vsync_dev.mutants.search` are tried one after the other until one finds the
 bug: the trace checker with every guarantee, TLC with the actions of the specification, the assertions in the code,
 whether runs settle, the state machines of the tests, and the fuzzer. `--all-checks` tries all of them. A mutant of the
 specification is a model of kind *planted bug*; TLC must find the named property violated. The last table shows, for
@@ -8,10 +8,10 @@ each guarantee, the mutants that only this guarantee finds.
 
 Results are written to the file `--output` as they come; with `--write`, to `vsync-mutants.json` until they are
 complete. `--resume` continues after an interruption. `--write` stores which checks kill each mutant in the kill matrix
-(`vsync.dev.mutants.matrix`), which the tests verify. `--hints` only renews the runs that the tests try first.
+(`vsync_dev.mutants.matrix`), which the tests verify. `--hints` only renews the runs that the tests try first.
 
 With `--by-rule`, the mutants are not these hand-written ones, but one for each guard and update of the protocols
-(`vsync.dev.mutants.by_rule`). Only those without a current result are tried, so the command always resumes.
+(`vsync_dev.mutants.by_rule`). Only those without a current result are tried, so the command always resumes.
 
 JSON: `code`, a list of objects: `mutant`, `machine`, `broken`, `killed_by` (names), `judge` (the check), `run`, `runs`,
 `seconds`, `sentence`, `guarantees` (in how many runs each is violated), `judged` (runs), `sightings` (one for each
@@ -38,22 +38,21 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.dev import mutants_by_rule
-from vsync.cli.models import add_spec_directory, check_models, exit_of, select_models
+from vsync.cli.modelcheck.models import add_spec_directory, check_models, exit_of, select_models
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.mutants import only_killers
-from vsync.dev.mutants.catalogue import CODE, chosen
-from vsync.dev.mutants.matrix import MATRIX, Row, read_matrix, with_new_hints, write_matrix
-from vsync.dev.mutants.search import CHECKS, RUNS, STATE_MACHINE, MutantResult, search
-from vsync.dev.mutants.state_machines import missing
-from vsync.dev.mutants.unseen import UNSEEN
-from vsync.engines.models import Model, ModelResult, results_json
 from vsync.errors import EngineError, InputError
 from vsync.jobs.runner import run_seeds
-from vsync.learn.mutants.planting import Mutant
+from vsync.modelcheck.catalog.models import Model, ModelResult, results_json
+from vsync.sim.mutants.planting import Mutant
 from vsync.traces.writer import write_whole
+from vsync_dev.commands import mutants_by_rule
+from vsync_dev.mutants import only_killers
+from vsync_dev.mutants.catalogue import CODE, chosen
+from vsync_dev.mutants.matrix import MATRIX, Row, read_matrix, with_new_hints, write_matrix
+from vsync_dev.mutants.search import CHECKS, RUNS, STATE_MACHINE, MutantResult, search, why_no_state_machines
+from vsync_dev.mutants.unseen import UNSEEN
 
 DESCRIPTION = (
     "Plant bugs in the code and run it with seeded faults; plant bugs in the specification and check its models. Show "
@@ -143,11 +142,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             Path(UNFINISHED).unlink(missing_ok=True)
         terminal.say(f"written: {MATRIX}")
     survivors = [each.mutant for each in found if not _as_expected(each)]
-    undecided = [name for name in survivors if CODE[name].search] if missing() else []
+    missing = why_no_state_machines()
+    undecided = [name for name in survivors if CODE[name].search] if missing else []
     exits = [Exit.VIOLATED if len(survivors) > len(undecided) else Exit.HOLDS, exit_of(results)]
     if not undecided:
         return Outcome(exit=Exit.worst(exits), fields=fields)
-    sentence = f"no verdict on {', '.join(undecided)}, because their state machines could not run: {missing()}"
+    sentence = f"no verdict on {', '.join(undecided)}, because their state machines could not run: {missing}"
     terminal.say(sentence)
     return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error=sentence)
 
@@ -182,9 +182,10 @@ def _cores(arguments: argparse.Namespace) -> int:
 
 def _search_all(mutants: Sequence[Mutant], arguments: argparse.Namespace, terminal: Terminal) -> list[MutantResult]:
     """Searches for each mutant, writes the results as they come, and returns them in the order of the mutants."""
-    checks = tuple(check for check in CHECKS if check != STATE_MACHINE or not missing())
+    missing = why_no_state_machines()
+    checks = tuple(check for check in CHECKS if check != STATE_MACHINE or not missing)
     if len(checks) < len(CHECKS) and mutants:
-        terminal.say(f"The state machines of the tests cannot run: {missing()}")
+        terminal.say(f"The state machines cannot run: {missing}")
     output: Path | None = arguments.output or (Path(UNFINISHED) if arguments.write or arguments.resume else None)
     found = _read_results(output) if arguments.resume and output and output.is_file() else {}
 

@@ -20,13 +20,13 @@ from rich.text import Text
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.mutants.by_rule import results
-from vsync.dev.mutants.by_rule.mutant import RuleMutant, Side
 from vsync.errors import EngineError, InputError
 from vsync.locate import how_to_install, spec_directory
+from vsync_dev.mutants.by_rule import results
+from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 
 if TYPE_CHECKING:
-    from vsync.dev.mutants.by_rule.survey import Survey
+    from vsync_dev.mutants.by_rule.survey import Survey
 
 NEEDED = {
     "hypothesis": "hypothesis", "jpype": "JPype1", "pytest": "pytest",
@@ -68,7 +68,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         refuse_beside(arguments, option, ["--effort", "--only", "--again"], why="it makes no new search")
     if absent := [package for module, package in NEEDED.items() if importlib.util.find_spec(module) is None]:
         raise EngineError(how_to_install(*absent))
-    from vsync.dev.mutants.by_rule.survey import NOT_RUN, UNEXPLAINED, Survey
+    from vsync_dev.mutants.by_rule.survey import NOT_RUN, UNEXPLAINED, Survey
 
     directory = (arguments.spec_directory or spec_directory()).resolve()
     survey = Survey(directory, results.Store(arguments.results or results.DATA))
@@ -103,8 +103,8 @@ def _selected(survey: Survey, arguments: argparse.Namespace) -> dict[Side, list[
 def _search(
     survey: Survey, side: Side, mutants: Sequence[RuleMutant], arguments: argparse.Namespace, terminal: Terminal
 ) -> None:
-    from vsync.dev.mutants.by_rule.run import run_code, run_spec
-    from vsync.dev.mutants.by_rule.survey import KILLERS
+    from vsync_dev.mutants.by_rule.run import run_code, run_spec
+    from vsync_dev.mutants.by_rule.survey import KILLERS
 
     effort = arguments.effort or 1
     if arguments.again:
@@ -124,8 +124,8 @@ def _sample(
     survey: Survey, chosen: dict[Side, list[RuleMutant]], arguments: argparse.Namespace, terminal: Terminal
 ) -> Outcome:
     """Repeats some kills. Those by numbered runs are left out: any change of the simulator gives other runs."""
-    from vsync.dev.mutants.by_rule.run import repeat_kills
-    from vsync.dev.mutants.by_rule.survey import KILLERS
+    from vsync_dev.mutants.by_rule.run import repeat_kills
+    from vsync_dev.mutants.by_rule.survey import KILLERS
 
     def place(mutant: RuleMutant) -> list[float]:
         """A random one; but the kills of a model stay together, because it takes long to load."""

@@ -26,10 +26,10 @@ from vsync.check.checker import check_file
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, Negative, check_negatives, negatives_of
 from vsync.errors import InputError
 from vsync.sim.generated_traces import update_generated_traces
 from vsync.traces.record import record_of
+from vsync_dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, Negative, check_negatives, negatives_of
 
 DESCRIPTION = (
     "Make one change in an accepted trace: swap two events, drop or repeat one, move it to another view, or change its "

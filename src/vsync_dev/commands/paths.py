@@ -3,7 +3,7 @@
 TLC computes the state graph of each model. The command chooses *schedules*, lists of actions that together take every
 step of the graph, and runs them on the code, one action at a time. After each action, every variable of the
 specification and every packet in flight must have TLC's value, and the code must offer exactly the steps that the
-specification allows. With `--mutants`, the schedules also run on code with planted bugs, those of `vsync.dev.mutants`.
+specification allows. With `--mutants`, the schedules also run on code with planted bugs, those of `vsync_dev.mutants`.
 
 JSON: `models`, a list of objects: `model`, `checks`, `note`, `states`, `edges`, `covered` (edges that the
 schedules take), `schedules`, `steps`, `seconds`, and `difference`, null or an object with `schedule`, `step` (a
@@ -28,7 +28,8 @@ from vsync.cli.layout import counted
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
-from vsync.dev.paths.conformance import (
+from vsync.errors import InputError
+from vsync_dev.paths.conformance import (
     UNSEEN,
     Divergence,
     Schedules,
@@ -37,9 +38,8 @@ from vsync.dev.paths.conformance import (
     mutants_of,
     schedules_of,
 )
-from vsync.dev.paths.harness import step_text
-from vsync.dev.paths.models import MODELS, PathModel
-from vsync.errors import InputError
+from vsync_dev.paths.harness import step_text
+from vsync_dev.paths.models import MODELS, PathModel
 
 DESCRIPTION = (
     "Let TLC compute the state graph of small models, run paths that cover it on the implementation, and compare each "

@@ -8,8 +8,8 @@ from typing import Any
 
 from rich.text import Text
 
-from vsync.prove.language import Proof
-from vsync.prove.proofs import NOT_PROVED, TRUSTED
+from vsync.modelcheck.proofs.language import Proof
+from vsync.modelcheck.proofs.proofs import NOT_PROVED, TRUSTED
 
 
 def described(proofs: Sequence[Proof]) -> Iterator[Text]:

@@ -12,18 +12,18 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.dev.proof_descriptions import about, described, rests_on
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.prove.induction import Answer, Kind, Question, Report, Verdict, check_proof, refute
-from vsync.prove.language import Proof
-from vsync.prove.proofs import MULTICASTS, NOT_PROVED, PROOFS, TRUSTED
-from vsync.prove.questions import number_of_questions
-from vsync.prove.second_solver import Opinion, is_installed
-from vsync.prove.tla import module_name, write
+from vsync.modelcheck.proofs.induction import Answer, Kind, Question, Report, Verdict, check_proof, refute
+from vsync.modelcheck.proofs.language import Proof
+from vsync.modelcheck.proofs.proofs import MULTICASTS, NOT_PROVED, PROOFS, TRUSTED
+from vsync.modelcheck.proofs.questions import number_of_questions
+from vsync.modelcheck.proofs.second_solver import Opinion, is_installed
+from vsync.modelcheck.proofs.tla import module_name, write
+from vsync_dev.commands.proof_descriptions import about, described, rests_on
 
 MORE_EFFORT = 4
 """The `--effort` that the command suggests if z3 has reached its bound."""

@@ -12,7 +12,7 @@ JSON: `proofs`, a list of objects: `proof`, `title`, `proves`, `abstracts`, `act
 `refuted`, `action`, `broken`, `seconds` and `picture`, lines of text. With `--list` there are also `trusted` and
 `not_proved`, lists of sentences.
 
-z3 is imported only when the command runs, by `vsync.cli.dev.proof_reports`.
+z3 is imported only when the command runs, by `vsync_dev.commands.proof_reports`.
 
 Spec: `spec/proofs/PR*.tla`.
 """
@@ -62,7 +62,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     for option in ("--list", "--write"):
         refuse_beside(arguments, option, ["--all", "--effort"], why="it does not run z3")
     with deferred_signals():  # code that uses z3 calls `deliver_deferred` where Ctrl-C is safe
-        reports = import_module("vsync.cli.dev.proof_reports")
+        reports = import_module("vsync_dev.commands.proof_reports")
         deliver_deferred()
         outcome: Outcome = reports.run(arguments, terminal)
         return outcome

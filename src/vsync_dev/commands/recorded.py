@@ -1,6 +1,6 @@
 """`vsync dev recorded`: regenerates the recorded traces, and compares them with the files or replaces these.
 
-The recipes in `vsync.dev.recorded` make the traces in `traces/good` and `traces/forbidden` that have protocol events.
+The recipes in `vsync_dev.recorded` make the traces in `traces/good` and `traces/forbidden` that have protocol events.
 After a change of a protocol, `--write` brings all of them up to date. TLC does not take part; `vsync check --spec`
 checks the files.
 
@@ -20,10 +20,10 @@ from vsync.cli.layout import counted
 from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.recorded.catalogue import recipes
-from vsync.dev.recorded.recipes import Recipe, state_of, write
 from vsync.errors import InputError
 from vsync.locate import traces_directory
+from vsync_dev.recorded.catalogue import recipes
+from vsync_dev.recorded.recipes import Recipe, state_of, write
 
 DESCRIPTION = (
     "Regenerate the recorded traces of this package, and compare them with the files. All traces are made, or those "

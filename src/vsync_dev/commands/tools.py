@@ -16,9 +16,9 @@ from rich.text import Text
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.tools.campaign import LIVE, SIMULATED, WorkloadRun, forbidden, run_workload
 from vsync.errors import InputError
 from vsync.jobs.runner import run_seeds
+from vsync_dev.tools.campaign import LIVE, SIMULATED, WorkloadRun, forbidden, run_workload
 
 DESCRIPTION = (
     "Run workloads on the tools, twenty questions and the chip fabrication, on simulated nodes that crash. Each run is "

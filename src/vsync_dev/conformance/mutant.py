@@ -1,4 +1,4 @@
-"""A program for `vsync conform` with one mutant planted: `python -m vsync.dev.conformance.mutant NAME`.
+"""A program for `vsync conform` with one mutant planted: `python -m vsync_dev.conformance.mutant NAME`.
 
 The name `textbook` stands for that program without a mutant.
 """
@@ -10,8 +10,8 @@ import sys
 from collections.abc import Callable
 
 from vsync.conform import reference
-from vsync.dev.conformance.textbook import TextbookNode
-from vsync.dev.mutants.catalogue import CODE
+from vsync_dev.conformance.textbook import TextbookNode
+from vsync_dev.mutants.catalogue import CODE
 
 TEXTBOOK = "textbook"
 

@@ -10,8 +10,8 @@ import attrs
 
 from vsync.conform.levels import LEVELS, Settings
 from vsync.conform.search import check_program
-from vsync.dev.mutants.catalogue import CODE
-from vsync.dev.mutants.matrix import read_matrix
+from vsync_dev.mutants.catalogue import CODE
+from vsync_dev.mutants.matrix import read_matrix
 
 REFERENCE: Final = (sys.executable, "-m", "vsync.conform.reference")
 LEVEL_OF: Final = {"Flush": "views", "CbcastLists": "views", "Abcast": "views", "Gbcast": "views"}
@@ -49,7 +49,7 @@ def surveyed(name: str, *, runs: int | None = None, seed: int = 0) -> Row:
     """Test the reference at the level of this name, or the mutant of this name."""
     if name in LEVELS:
         return _row(name, REFERENCE, Settings(level=name), runs, seed)
-    command, machine = (sys.executable, "-m", "vsync.dev.conformance.mutant", name), CODE[name].machine
+    command, machine = (sys.executable, "-m", "vsync_dev.conformance.mutant", name), CODE[name].machine
     if machine == "Cbcast":
         return _row(name, command, Settings(level="state", primitives=("cbcast",)), runs, seed)
     row = _row(name, command, Settings(level=LEVEL_OF.get(machine, "state")), runs, seed)

@@ -18,12 +18,12 @@ from typing import Any
 
 from attrs import define, field, frozen
 
-from vsync.dev.fuzz import samples
-from vsync.dev.fuzz.mutations import Material, choose_mutation
-from vsync.dev.fuzz.planted import ACCEPTS, ALLOCATES, CRASHES, HANGS
 from vsync.errors import RemoteProtocolError
 from vsync.jobs.time_limit import TimedOut, time_limit
 from vsync.wire import codec, link_format
+from vsync_dev.fuzz import samples
+from vsync_dev.fuzz.mutations import Material, choose_mutation
+from vsync_dev.fuzz.planted import ACCEPTS, ALLOCATES, CRASHES, HANGS
 
 MEMORY_PER_BYTE = 128
 """How many bytes a decoder may allocate for one byte of its input."""

@@ -13,11 +13,11 @@ from typing import Final
 
 from attrs import evolve, field, frozen
 
-from vsync.dev.live.hosts import Hosts
-from vsync.dev.live.paired import Pair, Ratio, measure_pairs
-from vsync.dev.live.peers import BASELINE
-from vsync.dev.live.speed import VSYNC, Gap, System
-from vsync.node.keys import write_key
+from vsync.node.net.keys import write_key
+from vsync_dev.live.hosts import Hosts
+from vsync_dev.live.paired import Pair, Ratio, measure_pairs
+from vsync_dev.live.peers import BASELINE
+from vsync_dev.live.speed import VSYNC, Gap, System
 
 KINDS: Final = ("abcast", "cbcast", "uniform")
 SIZES: Final = (64, 1000)
@@ -71,7 +71,7 @@ def compare(
         seconds: How long each load lasts; beside another release, a fifth of this.
         note: Called with a description of each measurement before it begins.
         rounds: How often each cluster is started and measured. The figures are medians.
-        beside: A Python with another release of vsync, which takes turns with this one (`vsync.dev.live.paired`).
+        beside: A Python with another release of vsync, which takes turns with this one (`vsync_dev.live.paired`).
 
     Raises:
         EngineError: A system does not run.

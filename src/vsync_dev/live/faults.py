@@ -24,17 +24,17 @@ from typing import Final
 
 from attrs import Factory, define
 
-from vsync.campaign.workloads import WORKLOADS, Fault, Workload
 from vsync.check.checker import check_file
-from vsync.dev.live import faults_member
-from vsync.dev.live.hosts import Hosts
-from vsync.dev.live.proxies import Proxies
 from vsync.errors import EngineError
 from vsync.jobs.runner import run_seeds
-from vsync.node.keys import write_key
-from vsync.node.local import LocalCluster
+from vsync.node.net.keys import write_key
 from vsync.testing import History
+from vsync.testing.campaign.workloads import WORKLOADS, Fault, Workload
 from vsync.testing.cluster import joined_by_run
+from vsync.testing.local import LocalCluster
+from vsync_dev.live import faults_member
+from vsync_dev.live.hosts import Hosts
+from vsync_dev.live.proxies import Proxies
 
 ROUND_FAULTS: Final = 25
 RECOVERY_SECONDS: Final = 30

@@ -21,12 +21,12 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from vsync.campaign.workloads import WORKLOADS, Workload
-from vsync.dev.live.member import end_with_the_parent
-from vsync.dev.live.proxies import ProxiedLoop
 from vsync.node import Message, Node
 from vsync.node.running import served
 from vsync.testing import History
+from vsync.testing.campaign.workloads import WORKLOADS, Workload
+from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.proxies import ProxiedLoop
 
 CHAIN_SECONDS: Final = 0.03
 """The pause between two messages of a member."""

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from typing import Final, Self
 
 from vsync.errors import EngineError
-from vsync.node.local import LocalCluster
+from vsync.testing.local import LocalCluster
 
 SWITCH: Final = 0
 PORT: Final = 7000

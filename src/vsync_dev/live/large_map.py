@@ -1,6 +1,6 @@
 """A large logged map on three real nodes: its pauses and memory during a checkpoint, and while a member joins again.
 
-`python -m vsync.dev.live.large_map` is a member. Each line of its input is a command, and is answered by numbers.
+`python -m vsync_dev.live.large_map` is a member. Each line of its input is a command, and is answered by numbers.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from typing import Final
 from attrs import frozen
 
 from vsync import tools
-from vsync.dev.live.table import MEMBERS, ask, started
-from vsync.dev.live.table_member import VALUE, commands
-from vsync.dev.live.transfer import peak_megabytes
 from vsync.node import Node, run
-from vsync.node.bodies import encoded
-from vsync.node.local import LocalCluster
-from vsync.tools.map_data import Put
+from vsync.node.values.bodies import encoded
+from vsync.testing.local import LocalCluster
+from vsync.tools.data.map_data import Put
+from vsync_dev.live.table import MEMBERS, ask, started
+from vsync_dev.live.table_member import VALUE, commands
+from vsync_dev.live.transfer import peak_megabytes
 
 KEYS_AT_ONCE: Final = 2000
 TICK_SECONDS: Final = 0.002

@@ -10,10 +10,10 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.dev.live import delay_line, links_member
-from vsync.dev.live.hosts import SWITCH, Hosts, ip_of
 from vsync.errors import EngineError
-from vsync.node.local import PYTHON, LocalCluster
+from vsync.testing.local import PYTHON, LocalCluster
+from vsync_dev.live import delay_line, links_member
+from vsync_dev.live.hosts import SWITCH, Hosts, ip_of
 
 DRAIN_SECONDS: Final = 240
 """How long the nodes may take to start, and to deliver what is in flight when the load ends."""

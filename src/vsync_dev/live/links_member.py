@@ -12,8 +12,8 @@ import time
 from random import Random
 from typing import Final
 
-from vsync.dev.live.member import end_with_the_parent
 from vsync.node import Excluded, Message, Node
+from vsync_dev.live.member import end_with_the_parent
 
 NODES: Final = 3
 SIZES: Final = (64, 20_000, 300_000, (1 << 20) - 100)

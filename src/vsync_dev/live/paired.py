@@ -18,8 +18,8 @@ from typing import Any, Final
 
 from attrs import evolve, frozen
 
-from vsync.dev.live.speed import System, percentiles
-from vsync.node.local import LocalCluster
+from vsync.testing.local import LocalCluster
+from vsync_dev.live.speed import System, percentiles
 
 PAIRS_PER_ROUND: Final = 4
 """An even number, so that each release goes first equally often."""

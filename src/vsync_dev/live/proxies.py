@@ -17,7 +17,7 @@ from collections.abc import Iterable
 from random import Random
 from typing import Any, Final, Self
 
-from vsync.node.local import LocalCluster
+from vsync.testing.local import LocalCluster
 
 LOOPBACK: Final = "127.0.0.1"
 CONNECTED, REFUSED = b"+", b"-"

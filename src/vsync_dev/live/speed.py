@@ -15,10 +15,10 @@ from typing import Any, Final
 
 from attrs import evolve, frozen
 
-from vsync.dev.live import member
-from vsync.dev.live.hosts import PORT, Hosts
 from vsync.errors import EngineError
-from vsync.node.local import PYTHON, LocalCluster
+from vsync.testing.local import PYTHON, LocalCluster
+from vsync_dev.live import member
+from vsync_dev.live.hosts import PORT, Hosts
 
 LATENCY_MESSAGES: Final = 500
 STEADY_MESSAGES: Final = 600

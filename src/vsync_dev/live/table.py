@@ -19,9 +19,9 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from vsync.dev.live.peers import HERE
 from vsync.errors import EngineError
-from vsync.node.local import LocalCluster, free_addresses
+from vsync.testing.local import LocalCluster, free_addresses
+from vsync_dev.live.peers import HERE
 
 WORKLOADS: Final = {
     "put": ("logged puts", (1, 32, 512)),
@@ -54,7 +54,7 @@ class System(NamedTuple):
 
 def _vsync(folder: Path) -> LocalCluster:
     """A refused connection does not count as a failure, as between hosts: the others wait for the lease to end."""
-    arguments = "-m", "vsync.dev.live.table_member"
+    arguments = "-m", "vsync_dev.live.table_member"
     return LocalCluster(arguments, len(MEMBERS), directory=f"{folder}/{{number}}", trust_refusals="false")
 
 

@@ -1,4 +1,4 @@
-"""A member of the replicated table that `vsync.dev.live.table` measures.
+"""A member of the replicated table that `vsync_dev.live.table` measures.
 
 Each line of the input is "NODE WORKLOAD IN_FLIGHT SECONDS", and is answered by a line with one number: the operations
 per second of a workload; for "leader", the node of the oldest member; for "gap", the longest time between two puts.
@@ -13,9 +13,9 @@ from random import random
 from typing import Final
 
 from vsync import tools
-from vsync.dev.live.member import end_with_the_parent
 from vsync.node import Node, run
-from vsync.tools.boards import Table
+from vsync.tools.data.boards import Table
+from vsync_dev.live.member import end_with_the_parent
 
 MEMBERS: Final = 3
 KEYS: Final = [f"key {number}" for number in range(1000)]

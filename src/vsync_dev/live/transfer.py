@@ -17,10 +17,10 @@ from typing import Any, Final
 
 from attrs import frozen
 
-from vsync.dev.live import transfer_member
-from vsync.dev.live.transfer_member import DONOR, JOINER
 from vsync.errors import EngineError
-from vsync.node.local import LocalCluster
+from vsync.testing.local import LocalCluster
+from vsync_dev.live import transfer_member
+from vsync_dev.live.transfer_member import DONOR, JOINER
 
 ROLES: Final = {DONOR: "donor", JOINER: "joiner", 3: "third"}
 QUIET_SECONDS: Final = 1.0

@@ -13,11 +13,11 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from support.oracle import Oracle
-from support.state_machine import Channels, Search
-from support.strategies import BUSY, FOUNDERS, one_of, some, some_of
 from vsync.messages import Packet
 from vsync.types import Address, Kind, View
+from vsync_dev.machines.oracle import Oracle
+from vsync_dev.machines.state_machine import Channels, Search
+from vsync_dev.machines.strategies import BUSY, FOUNDERS, one_of, some, some_of
 
 PROCESSES_MAX = 7
 

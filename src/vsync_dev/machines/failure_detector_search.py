@@ -19,11 +19,11 @@ from attrs import define, field
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from support.state_machine import Search
-from support.strategies import one_of, some
 from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, Trust
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
 from vsync.types import Address
+from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.strategies import one_of, some
 
 PACE = Pace(period_ms=100, floor_ms=400, cap_ms=1600, slack_ms=50)
 #: In how many of its own heartbeats a site that runs on time can measure a silence of the floor, at least.

@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from itertools import pairwise
 
-from support.oracle import Demands
+from vsync_dev.machines.oracle import Demands
 
 #: The rules of processes and groups that are no formula of VSProperties and no rule of ``oracle``.
 GROUP_RULES = {

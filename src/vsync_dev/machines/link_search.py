@@ -5,7 +5,7 @@ corrupts; sites crash and restart, and suspect each other.  What is delivered is
 was sent, and in the end, when the network is good, all of it has arrived.
 
 Spec: Link (SequenceInv, BoundedInv, PrefixInv, DeliveryProp, RoomProp).
-Mutants: ``vsync.dev.mutants.link``; MCLink_Bugs.
+Mutants: ``vsync_dev.mutants.link``; MCLink_Bugs.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from support.state_machine import Search
-from support.strategies import one_of, some
 from vsync.actions import ActionTaken
 from vsync.effects import DeliverPayload, EndLink, LinkEffect, ResumeSending, SendDatagram, SetTimer
 from vsync.protocols.link import Links
 from vsync.types import Address
+from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.strategies import one_of, some
 
 WINDOW = 3
 QUEUE_MAX = 5

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 
-from support.oracle import Oracle
+from vsync_dev.machines.oracle import Oracle
 
 #: The kinds of multicasts that have a total order among them.
 ORDERED = ("abcast", "uniform")

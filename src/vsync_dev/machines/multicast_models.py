@@ -8,16 +8,16 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from support.agreed_views import AgreedViews
-from support.list_oracle import ListOracle
-from support.strategies import held_up, one_of, some_of
 from vsync.actions import ActionTaken
 from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, Send, SetTimer
-from vsync.messages import Message
+from vsync.messages import Message, Primitive
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address, View
+from vsync_dev.machines.agreed_views import AgreedViews
+from vsync_dev.machines.list_oracle import ListOracle
+from vsync_dev.machines.strategies import held_up, one_of, some_of
 
 
 class CbcastSearch(AgreedViews):
@@ -222,7 +222,7 @@ class OrderingSearch(CbcastSearch):
     def multicast_from(self, p: Address) -> None:
         self.multicast_to(p, None, "cbcast")
 
-    def multicast_to(self, p: Address, to: tuple[Address, ...] | None, kind: str) -> None:
+    def multicast_to(self, p: Address, to: tuple[Address, ...] | None, kind: Primitive) -> None:
         self.payloads += 1
         payload = f"m{self.payloads}"
         self.oracle.asks(str(p), payload)

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from support.failure_detector_search import FailureDetectorSearch
-from support.link_search import LinkSearch
-from support.multicast_models import CbcastSearch, FewKinds, OrderingSearch
-from support.mutant_search import Kill, first_kill
-from support.site_model import SystemSearch
-from support.site_views_search import SiteViewsSearch
-from support.state_machine import Search
-from support.state_transfer_search import StateTransferSearch
-from vsync.learn.mutants.planting import Mutant
+from vsync.sim.mutants.planting import Mutant
+from vsync_dev.machines.failure_detector_search import FailureDetectorSearch
+from vsync_dev.machines.link_search import LinkSearch
+from vsync_dev.machines.multicast_models import CbcastSearch, FewKinds, OrderingSearch
+from vsync_dev.machines.mutant_search import Kill, first_kill
+from vsync_dev.machines.site_model import SystemSearch
+from vsync_dev.machines.site_views_search import SiteViewsSearch
+from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.state_transfer_search import StateTransferSearch
 
 #: The state machines, by the names that mutants have for them, each with the steps of a run.
 KILLERS: dict[str, tuple[type[Search], int]] = {

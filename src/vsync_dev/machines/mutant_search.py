@@ -16,8 +16,8 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis.internal.conjecture.providers import AVAILABLE_PROVIDERS, PrimitiveProvider
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.oracle import Broken
-from support.state_machine import Search
+from vsync_dev.machines.oracle import Broken
+from vsync_dev.machines.state_machine import Search
 
 BACKEND = "numbered runs"
 

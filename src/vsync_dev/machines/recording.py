@@ -10,22 +10,21 @@ import io
 from pathlib import Path
 from typing import Any
 
-from support.groups_oracle import GroupsOracle
-from support.oracle import Broken
-from support.paths import ROOT
 from vsync.check.checker import TraceChecker
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.protocols.state_transfer import Limits
-from vsync.sim.moves import AddMember, CallFlush, CreateGroup, JoinGroup, LeaveGroup, Move, Multicast
+from vsync.sim.environment.moves import AddMember, CallFlush, CreateGroup, JoinGroup, LeaveGroup, Move, Multicast
 from vsync.sim.world import Line, Pending, World
 from vsync.traces.format import Header, TraceReader
 from vsync.traces.writer import TraceWriter, encoded, header_fields
 from vsync.types import Address
+from vsync_dev.machines.groups_oracle import GroupsOracle
+from vsync_dev.machines.oracle import Broken
 
 #: Of state transfers: small ones, so that some states go through a channel of their own and others do not.
 LIMITS = Limits(window=2, bulk_bytes_min=30)
 HEADER = Header(source="hypothesis")
-TRACES = ROOT / ".hypothesis" / "traces"
+TRACES = Path(".hypothesis", "traces").absolute()
 
 
 class Observer:

@@ -22,9 +22,12 @@ from hypothesis.stateful import (
     rule,
 )
 
-from support.recording import WatchedWorld, write_trace
-from support.state_machine import Search
-from support.strategies import (
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
+from vsync.types import Address, Kind
+from vsync_dev.machines.recording import WatchedWorld, write_trace
+from vsync_dev.machines.state_machine import Search
+from vsync_dev.machines.strategies import (
     BUSY,
     FOUNDING_PROCESSES,
     FOUNDING_SITES,
@@ -34,9 +37,6 @@ from support.strategies import (
     some,
     some_of,
 )
-from vsync.sim import moves
-from vsync.sim.moves import Move
-from vsync.types import Address, Kind
 
 SITES_MAX = 6
 NAMES = ("one", "two")

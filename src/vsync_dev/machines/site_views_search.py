@@ -11,18 +11,18 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Literal
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from support.state_machine import Channels, Search
-from support.strategies import FOUNDING_SITES, MAJORITY_MAY_BE_LOST, held_up, one_of, some, some_of
 from vsync.actions import ActionTaken
 from vsync.effects import Cease, InstallSiteView, SendToSite, SetTimer, SiteViewsEffect
 from vsync.messages import Change, Commitment, JoinRequest, SiteMessage
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.types import Address, SiteView
+from vsync_dev.machines.state_machine import Channels, Search
+from vsync_dev.machines.strategies import FOUNDING_SITES, MAJORITY_MAY_BE_LOST, held_up, one_of, some, some_of
 
 
 class SiteViewsSearch(Search):
@@ -228,7 +228,7 @@ class SiteViewsSearch(Search):
         site = one_of(data, self.members(), "site")
         own = [x for x in self.running() if (x.site, x.incarnation) == (site.site, site.incarnation)]
         who = one_of(data, [*own, site.process(self.numbers[site] + 1)], "process")
-        kind = "stop" if who in own else "start"
+        kind: Literal["start", "stop"] = "stop" if who in own else "start"
         self.numbers[site] += who not in own
         (self.stopped if who in own else self.started).add(who)
         self.step(site, lambda: self.sites[site].ask(Change(change=kind, who=who)))

@@ -8,8 +8,8 @@ from typing import ClassVar, Generic, TypeVar
 
 from hypothesis.stateful import RuleBasedStateMachine
 
-from support.oracle import Broken, Demands
 from vsync.types import Address
+from vsync_dev.machines.oracle import Broken, Demands
 
 P = TypeVar("P")
 

@@ -17,8 +17,6 @@ from attrs import define, field
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from support.state_machine import Channels, Search
-from support.strategies import one_of, some, some_of
 from vsync.effects import (
     Deliver,
     ForProcess,
@@ -35,6 +33,8 @@ from vsync.messages import ProcessMessage, StateBlock, TransferPacket
 from vsync.protocols.state_transfer import Limits, StateTransferMachine
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address, Kind, MessageId, View
+from vsync_dev.machines.state_machine import Channels, Search
+from vsync_dev.machines.strategies import one_of, some, some_of
 
 Membership = tuple[Address, Address]  # a process and a group
 
@@ -148,8 +148,8 @@ class StateTransferSearch(Search):
                     self.founded[group, origin] = self.place_of(group, view)
                     self.begin(process, group, origin, [])
                 case OpenBulk(to=to, process=process, group=group, blocks=sent) if to in self.sites:
-                    others = [each for each in self.bulk.get((process, group), ()) if each[0] != site]
-                    self.bulk[process, group] = deque([*others, *((site, block) for block in sent)])
+                    from_others = [each for each in self.bulk.get((process, group), ()) if each[0] != site]
+                    self.bulk[process, group] = deque([*from_others, *((site, block) for block in sent)])
                 case _:
                     pass
 

@@ -64,7 +64,7 @@ def some_of(data: Any, options: Collection[T], what: str = "which", most: int | 
     return tuple(sorted(drawn, key=str))
 
 
-def _shared(strategy, options, *arguments):
+def _shared(strategy: Any, options: Collection[object], *arguments: int) -> Any:
     """Hypothesis validates each new strategy, which takes longer than a draw. Options that are values can share one."""
     listed = tuple(sorted(options, key=str))
     are_values = all(isinstance(x, Address | str) for each in listed for x in (each if type(each) is tuple else [each]))
@@ -72,10 +72,10 @@ def _shared(strategy, options, *arguments):
 
 
 @lru_cache(4096)
-def _any_of(options):
+def _any_of(options: tuple[object, ...]) -> st.SearchStrategy[object]:
     return st.sampled_from(options)
 
 
 @lru_cache(4096)
-def _subsets_of(options, most):
+def _subsets_of(options: tuple[object, ...], most: int) -> st.SearchStrategy[set[object]]:
     return st.sets(st.sampled_from(options), max_size=most)

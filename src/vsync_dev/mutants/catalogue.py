@@ -1,13 +1,13 @@
-"""All mutants of the code: those here, those of `vsync.learn.mutants`, and the broken decoders of the fuzzer."""
+"""All mutants of the code: those here, those of `vsync.sim.mutants`, and the broken decoders of the fuzzer."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from vsync.dev.fuzz.planted import BUGS, Bug
-from vsync.dev.mutants import cbcast, failure_detector, link
-from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer
-from vsync.learn.mutants.planting import MUTANTS, Mutant, Patch, Planting
+from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer
+from vsync.sim.mutants.planting import MUTANTS, Mutant, Patch, Planting
+from vsync_dev.fuzz.planted import BUGS, Bug
+from vsync_dev.mutants import cbcast, failure_detector, link
 
 __all__ = ["CODE", "MODULES", "MUTANTS", "chosen"]
 

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 
 import vsync.protocols.cbcast
 from vsync.effects import CompleteFlush, Deliver, ProcessEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Flush, Message, Packet
 from vsync.protocols.cbcast import CbcastMachine
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address, View
 
 

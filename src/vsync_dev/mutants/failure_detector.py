@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from vsync.effects import FailureDetectorEffect, SendToSite
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.protocols.failure_detector import FailureDetectorMachine, Record
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address
 
 

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 
 import vsync.wire.link_format
 from vsync.effects import LinkEffect, ResumeSending, SendDatagram
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.protocols.link import LinkMachine, Links, links
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.site.linked_site import LinkedSite
 from vsync.types import Address
 from vsync.wire.link_format import LinkPacket

@@ -17,8 +17,12 @@ from typing import Final
 
 import msgspec
 
-from vsync.dev.mutants.catalogue import CODE
-from vsync.dev.mutants.search import (
+from vsync.errors import InputError
+from vsync.locate import spec_directory
+from vsync.modelcheck.catalog.models import load_models
+from vsync.traces.writer import write_whole
+from vsync_dev.mutants.catalogue import CODE
+from vsync_dev.mutants.search import (
     ASSERTIONS,
     CHECKS,
     GUARANTEES,
@@ -29,10 +33,6 @@ from vsync.dev.mutants.search import (
     kill_by_state_machine,
     killing_run,
 )
-from vsync.engines.models import load_models
-from vsync.errors import InputError
-from vsync.locate import spec_directory
-from vsync.traces.writer import write_whole
 
 MATRIX: Final = Path(__file__).with_name("matrix.json")
 

@@ -1,7 +1,7 @@
 """For each guarantee, the mutants that only this guarantee notices: they show that none is redundant.
 
 A mutant of the code counts if its runs violate this guarantee and no other. Violations that necessarily follow from it
-(``vsync.check.properties.FOLLOWS``) are ignored. The small bad traces in `traces/bad` count in the same way.
+(``vsync.check.guarantees.properties.FOLLOWS``) are ignored. The small bad traces in `traces/bad` count in the same way.
 
 Spec: VSProperties.
 """
@@ -16,9 +16,9 @@ from rich.table import Table
 from rich.text import Text
 
 from vsync.check.checker import check_file
-from vsync.check.properties import GUARANTEES
-from vsync.dev.mutants.matrix import Row
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.locate import traces_directory
+from vsync_dev.mutants.matrix import Row
 
 NOT_IN_CODE: Final[dict[str, str]] = {
     "DeliveryIntegrity": "the simulator stops with an error if a message is delivered that no process multicast",

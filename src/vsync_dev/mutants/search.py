@@ -24,6 +24,7 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from contextlib import nullcontext
 from functools import partial
+from importlib.util import find_spec
 from threading import Event
 from typing import Final
 
@@ -32,17 +33,17 @@ from msgspec import Struct, field
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult, Status
-from vsync.dev.mutants import state_machines
-from vsync.dev.mutants.whole_view import WholeViewRun
-from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.jobs.runner import first_failure, run_seeds
 from vsync.jobs.time_limit import TimedOut, time_limit
-from vsync.learn.mutants.planting import Mutant
+from vsync.locate import how_to_install
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.sim.campaign import base_configuration_for, checked_run, header_of
 from vsync.sim.configuration import Configuration
-from vsync.sim.replay import describe_error
+from vsync.sim.mutants.planting import Mutant
+from vsync.sim.replaying.replay import describe_error
 from vsync.sim.world import Line
+from vsync_dev.mutants.whole_view import WholeViewRun
 
 GUARANTEES: Final = "guarantees"
 SPECIFICATION: Final = "specification"
@@ -181,11 +182,18 @@ def killing_run(mutant: Mutant, checks: Collection[str], hint: int | None = None
     return found[1] if found else None
 
 
+def why_no_state_machines() -> str:
+    """Return why the state machines cannot run, and what to do; empty if they can."""
+    return "" if find_spec("hypothesis") else how_to_install("hypothesis")
+
+
 def kill_by_state_machine(mutant: Mutant, hint: int | None = None) -> Kill | None:
-    """Search for the mutant with the state machine of the tests that it names, trying the run `hint` first."""
+    """Search for the mutant with the state machine that it names, trying the run `hint` first."""
+    from vsync_dev.machines.mutant_killers import search_for  # the small installation has no Hypothesis
+
     began = time.monotonic()
-    found = state_machines.search_for(mutant, max(hint, 1), 2) if hint is not None else None
-    found = found or state_machines.search_for(mutant)
+    found = search_for(mutant, max(hint, 1), 2) if hint is not None else None
+    found = found or search_for(mutant)
     if found is None:
         return None
     return _kill(STATE_MACHINE, (found.broken.guarantee,), str(found.broken), found.run, found.run, began)
@@ -312,8 +320,8 @@ def _fuzz(mutant: Mutant) -> Kill | None:
 
     Other symptoms may come first: the depth of recursion, for example, depends on the version of Python.
     """
-    from vsync.dev.fuzz import fuzzer as fuzz
-    from vsync.dev.fuzz.planted import HANGS
+    from vsync_dev.fuzz import fuzzer as fuzz
+    from vsync_dev.fuzz.planted import HANGS
 
     began = time.monotonic()
     timeout_ms = 100 if mutant.killer == HANGS else fuzz.TIMEOUT_MS

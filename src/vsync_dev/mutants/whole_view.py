@@ -15,12 +15,12 @@ from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, Final
 
-from vsync.dev.recorded.draft import Line
-from vsync.dev.recorded.machine_network import ROUNDS_MAX, Effect, MachineNetwork
 from vsync.effects import CompleteFlush, Deliver, InstallView, RecordMulticast
 from vsync.messages import Message
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.types import Address, View
+from vsync_dev.recorded.draft import Line
+from vsync_dev.recorded.machine_network import ROUNDS_MAX, Effect, MachineNetwork
 
 PROCESSES_MAX: Final = 7
 MOVES: Final = 80

@@ -12,11 +12,11 @@ from typing import Any
 
 from attrs import frozen
 
-from vsync.dev.mutants.catalogue import MUTANTS
-from vsync.dev.paths.graph import Graph, Walk, cover
-from vsync.dev.paths.harness import Difference, follow
-from vsync.dev.paths.models import PathModel
-from vsync.learn.mutants.planting import Mutant
+from vsync.sim.mutants.planting import Mutant
+from vsync_dev.mutants.catalogue import MUTANTS
+from vsync_dev.paths.graph import Graph, Walk, cover
+from vsync_dev.paths.harness import Difference, follow
+from vsync_dev.paths.models import PathModel
 
 TOO_SMALL = "no schedule within these bounds takes the steps that would show it"
 

@@ -15,13 +15,13 @@ from typing import ClassVar
 
 from attrs import frozen
 
-from vsync.dev.paths.graph import State, Step
-from vsync.dev.paths.harness import Harness
-from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import ProcessEffect, Send
 from vsync.messages import Data, Flush, Message, Packet, Ready
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId, View
+from vsync_dev.paths.graph import State, Step
+from vsync_dev.paths.harness import Harness
+from vsync_dev.paths.values import Function, Value, function, record
 
 Sent = tuple[Packet, Value]
 

@@ -16,8 +16,8 @@ from pathlib import Path
 
 from attrs import frozen
 
-from vsync.dev.paths.values import Value, parse
 from vsync.errors import EngineError
+from vsync_dev.paths.values import Value, parse
 
 State = dict[str, Value]
 Step = tuple[Value, ...]

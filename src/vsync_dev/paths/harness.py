@@ -15,9 +15,9 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
-from vsync.dev.paths.graph import Graph, State, Step, Walk
-from vsync.dev.paths.values import Function, Value, as_text
 from vsync.errors import VsyncError
+from vsync_dev.paths.graph import Graph, State, Step, Walk
+from vsync_dev.paths.values import Function, Value, as_text
 
 OFFERED = "the steps that can be taken"
 TAKEN = "the step itself"

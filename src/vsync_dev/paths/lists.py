@@ -16,15 +16,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar
 
-from vsync.dev.paths.flush import Bounds, FlushHarness
-from vsync.dev.paths.graph import State, Step
-from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import Deliver, InstallView, ProcessEffect, RecordMulticast
 from vsync.messages import Delivered, Message, NumberGiven, NumberNoted, NumberProposed, Packet, Primitive, Released
 from vsync.protocols.abcast import AbcastMachine, ordered
 from vsync.protocols.cbcast_lists import CbcastListsMachine, Predecessors
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId
+from vsync_dev.paths.flush import Bounds, FlushHarness
+from vsync_dev.paths.graph import State, Step
+from vsync_dev.paths.values import Function, Value, function, record
 
 
 def held_once(value: Value) -> Value:

@@ -13,21 +13,21 @@ from typing import Any
 
 from attrs import frozen
 
-from vsync.dev.paths.flush import Bounds, FlushHarness
-from vsync.dev.paths.gbcast import GbcastHarness, LargeGbcastHarness
-from vsync.dev.paths.graph import Graph, read_graph
-from vsync.dev.paths.harness import Harness
-from vsync.dev.paths.lists import AbcastHarness, ListsHarness, held_once
-from vsync.dev.paths.site_views import SiteViewsHarness
-from vsync.dev.paths.values import Value
-from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.site_views import SiteViewsMachine
+from vsync_dev.paths.flush import Bounds, FlushHarness
+from vsync_dev.paths.gbcast import GbcastHarness, LargeGbcastHarness
+from vsync_dev.paths.graph import Graph, read_graph
+from vsync_dev.paths.harness import Harness
+from vsync_dev.paths.lists import AbcastHarness, ListsHarness, held_once
+from vsync_dev.paths.site_views import SiteViewsHarness
+from vsync_dev.paths.values import Value
 
 
 def _unchanged(value: Value) -> Value:

@@ -19,9 +19,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import ClassVar
 
 from vsync.actions import ActionTaken
-from vsync.dev.paths.graph import State, Step
-from vsync.dev.paths.harness import Harness
-from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import Cease, InstallSiteView, SendToSite, SiteViewsEffect
 from vsync.messages import (
     Accepted,
@@ -37,6 +34,9 @@ from vsync.messages import (
 )
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.types import Address, SiteView
+from vsync_dev.paths.graph import State, Step
+from vsync_dev.paths.harness import Harness
+from vsync_dev.paths.values import Function, Value, function, record
 
 HANDLES = (
     *("Install", "Cease", "ReceiveReport", "Inform", "Respond", "Acknowledge", "Refuse"),

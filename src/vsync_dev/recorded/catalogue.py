@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import vsync.dev.recorded.cbcast
-import vsync.dev.recorded.failure_detector
-import vsync.dev.recorded.gbcast
-import vsync.dev.recorded.groups
-import vsync.dev.recorded.link
-import vsync.dev.recorded.site_views
-import vsync.dev.recorded.state_transfer
-import vsync.dev.recorded.system  # noqa: F401 (each module registers its recipes)
-from vsync.dev.recorded.recipes import FORBIDDEN, RUNS, Recipe
+import vsync_dev.recorded.cbcast
+import vsync_dev.recorded.failure_detector
+import vsync_dev.recorded.gbcast
+import vsync_dev.recorded.groups
+import vsync_dev.recorded.link
+import vsync_dev.recorded.site_views
+import vsync_dev.recorded.state_transfer
+import vsync_dev.recorded.system  # noqa: F401 (each module registers its recipes)
+from vsync_dev.recorded.recipes import FORBIDDEN, RUNS, Recipe
 
 
 def recipes() -> dict[str, Recipe]:

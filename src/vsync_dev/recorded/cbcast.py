@@ -5,15 +5,15 @@ Spec: TraceCbcast.
 
 from __future__ import annotations
 
-from vsync.dev.recorded.draft import Draft, Line
-from vsync.dev.recorded.one_group import OneGroup
-from vsync.dev.recorded.recipes import recorded, tampered
-from vsync.dev.recorded.site_views import ONE, THREE, TWO, coordinator_crashes
+from vsync_dev.recorded.draft import Draft, Line
+from vsync_dev.recorded.one_group import OneGroup
+from vsync_dev.recorded.recipes import recorded, tampered
+from vsync_dev.recorded.site_views import ONE, THREE, TWO, coordinator_crashes
 
 
 @recorded(
     "cbcast/join_leave_crash",
-    "vsync.dev.recorded.one_group: processes join a group, one leaves and one crashes, while others multicast",
+    "vsync_dev.recorded.one_group: processes join a group, one leaves and one crashes, while others multicast",
     sites=3,
 )
 def join_leave_crash() -> list[Line]:

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from vsync.dev.recorded.draft import Draft, Line, module
-from vsync.dev.recorded.recipes import Part, recorded, tampered
-from vsync.dev.recorded.scripted import ScriptedRun
 from vsync.protocols.failure_detector import Pace
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.types import Address
+from vsync_dev.recorded.draft import Draft, Line, module
+from vsync_dev.recorded.recipes import Part, recorded, tampered
+from vsync_dev.recorded.scripted import ScriptedRun
 
 ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 ALL_STEPS: Final[dict[str, Any]] = {"all_steps": True, "detector": True, "links": False}

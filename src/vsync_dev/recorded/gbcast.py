@@ -5,10 +5,10 @@ Spec: TraceGbcast.
 
 from __future__ import annotations
 
-from vsync.dev.recorded.draft import Draft, Line, actor
-from vsync.dev.recorded.multicasts import Multicasts
-from vsync.dev.recorded.recipes import BEGINNING, recorded, tampered
 from vsync.types import Address
+from vsync_dev.recorded.draft import Draft, Line, actor
+from vsync_dev.recorded.multicasts import Multicasts
+from vsync_dev.recorded.recipes import BEGINNING, recorded, tampered
 
 ONE, TWO, THREE, FOUR, FIVE, SIX = (Address.of_site(number) for number in range(1, 7))
 
@@ -18,7 +18,7 @@ ONE, TWO, THREE, FOUR, FIVE, SIX = (Address.of_site(number) for number in range(
 
 @recorded(
     "gbcast/crash_join_exclusion",
-    "vsync.dev.recorded.multicasts: a site crashes after a GBCAST, another one joins, and is excluded though it works",
+    "vsync_dev.recorded.multicasts: a site crashes after a GBCAST, another one joins, and is excluded though it works",
     sites=3,
 )
 def crash_join_exclusion() -> list[Line]:
@@ -54,7 +54,7 @@ def crash_join_exclusion() -> list[Line]:
 
 @recorded(
     "gbcast/crash_after_the_first_view",
-    "vsync.dev.recorded.multicasts: two sites crash, one of them during the flush, and another one joins",
+    "vsync_dev.recorded.multicasts: two sites crash, one of them during the flush, and another one joins",
     sites=3,
 )
 def crash_after_the_first_view() -> list[Line]:
@@ -82,7 +82,7 @@ def crash_after_the_first_view() -> list[Line]:
 
 @recorded(
     "gbcast/three_joins",
-    "vsync.dev.recorded.multicasts: three sites join one after the other, while the first two are excluded",
+    "vsync_dev.recorded.multicasts: three sites join one after the other, while the first two are excluded",
     sites=3,
 )
 def three_joins() -> list[Line]:
@@ -112,7 +112,7 @@ def three_joins() -> list[Line]:
 
 @recorded(
     "gbcast/large_view",
-    "vsync.dev.recorded.multicasts: among nine sites, the notice that a message is stable follows its copies",
+    "vsync_dev.recorded.multicasts: among nine sites, the notice that a message is stable follows its copies",
     sites=9,
 )
 def large_view() -> list[Line]:
@@ -127,7 +127,7 @@ def large_view() -> list[Line]:
 
 @recorded(
     "gbcast/gathered_epoch",
-    "vsync.dev.recorded.multicasts: among nine sites, the oldest ends an epoch when all handovers are taken",
+    "vsync_dev.recorded.multicasts: among nine sites, the oldest ends an epoch when all handovers are taken",
     sites=9,
 )
 def gathered_epoch() -> list[Line]:
@@ -142,7 +142,7 @@ def gathered_epoch() -> list[Line]:
 
 @recorded(
     "gbcast/own_message_comes_back",
-    "vsync.dev.recorded.multicasts: among nine sites, a flush brings one its own message of an epoch that it has ended",
+    "vsync_dev.recorded.multicasts: among nine sites, a flush brings one its own message of an epoch that it has ended",
     sites=9,
 )
 def own_message_comes_back() -> list[Line]:

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from vsync.dev.recorded.draft import Draft, Line
-from vsync.dev.recorded.recipes import recorded, tampered
-from vsync.dev.recorded.scripted import ScriptedRun
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.types import Address, Kind
+from vsync_dev.recorded.draft import Draft, Line
+from vsync_dev.recorded.recipes import recorded, tampered
+from vsync_dev.recorded.scripted import ScriptedRun
 
 ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 FIRST, SECOND, THIRD = (site.process(1) for site in (ONE, TWO, THREE))

@@ -12,11 +12,11 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from vsync.actions import ActionTaken
-from vsync.dev.recorded.draft import Line
 from vsync.effects import ProcessEffect, Send, SendToSite, SetTimer, SiteViewsEffect
-from vsync.sim.network import Network
+from vsync.sim.environment.network import Network
 from vsync.sim.world import action_line
 from vsync.types import Address
+from vsync_dev.recorded.draft import Line
 
 ROUNDS_MAX: Final = 300
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from vsync.dev.recorded.machine_network import Effect, MachineNetwork
 from vsync.effects import Deliver, InstallView, RecordMulticast
 from vsync.messages import Message, Primitive, ProcessMessage
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.types import Address, View
+from vsync_dev.recorded.machine_network import Effect, MachineNetwork
 
 
 class Multicasts(MachineNetwork):

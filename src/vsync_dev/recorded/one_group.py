@@ -12,13 +12,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from vsync.dev.recorded.machine_network import Effect, MachineNetwork
 from vsync.effects import Cease, CompleteFlush, Deliver, InstallSiteView, InstallView, RecordMulticast
 from vsync.messages import Message
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.site_views import SiteViewsMachine, start, stop
-from vsync.sim.moves import Bootstrap, move_as_json
+from vsync.sim.environment.moves import Bootstrap, move_as_json
 from vsync.types import Address, Kind, SiteView
+from vsync_dev.recorded.machine_network import Effect, MachineNetwork
 
 
 class OneGroup(MachineNetwork):

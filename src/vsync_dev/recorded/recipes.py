@@ -22,12 +22,12 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.dev.recorded.draft import Draft, Line
-from vsync.engines.protocol import WRITERS
-from vsync.engines.recorded.writing import Steps
 from vsync.errors import InputError
+from vsync.modelcheck.validation.protocol import WRITERS
+from vsync.modelcheck.validation.recorded.writing import Steps
 from vsync.traces.format import Header
 from vsync.traces.writer import encoded, header_fields
+from vsync_dev.recorded.draft import Draft, Line
 
 MORE_LINES: Final = 6
 """How many lines a shortened trace has after the forbidden one."""

@@ -2,19 +2,19 @@
 
 So a run has only those faults that its recipe makes.
 
-See `vsync.sim.moves`.
+See `vsync.sim.environment.moves`.
 """
 
 from __future__ import annotations
 
 from typing import Any, Final
 
-from vsync.dev.recorded.draft import Line, actor
 from vsync.errors import InputError
-from vsync.sim import moves
-from vsync.sim.agenda import FixedAgenda
+from vsync.sim.environment import moves
 from vsync.sim.initial_world import world_of
+from vsync.sim.seeded.agenda import FixedAgenda
 from vsync.types import Address
+from vsync_dev.recorded.draft import Line, actor
 
 MS_MAX: Final = 10_000
 """How long `ScriptedRun.until` waits."""

@@ -5,19 +5,19 @@ Spec: TraceSiteViews.
 
 from __future__ import annotations
 
-from vsync.dev.recorded.draft import Draft, Line
-from vsync.dev.recorded.one_group import OneGroup
-from vsync.dev.recorded.recipes import BEGINNING, recorded, tampered
-from vsync.dev.recorded.scripted import ScriptedRun
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.types import Address
+from vsync_dev.recorded.draft import Draft, Line
+from vsync_dev.recorded.one_group import OneGroup
+from vsync_dev.recorded.recipes import BEGINNING, recorded, tampered
+from vsync_dev.recorded.scripted import ScriptedRun
 
 ONE, TWO, THREE, FOUR, FIVE = (Address.of_site(number) for number in range(1, 6))
 
 
 @recorded(
     "site_views/coordinator_crashes",
-    "vsync.dev.recorded.one_group: the coordinator crashes when its last multicast has reached one of two members",
+    "vsync_dev.recorded.one_group: the coordinator crashes when its last multicast has reached one of two members",
     sites=3,
 )
 def coordinator_crashes() -> list[Line]:
@@ -41,7 +41,7 @@ def coordinator_crashes() -> list[Line]:
 
 @recorded(
     "site_views/wrongly_suspected_site_returns",
-    "vsync.dev.recorded.one_group: a working site is suspected and excluded, and returns as a new incarnation",
+    "vsync_dev.recorded.one_group: a working site is suspected and excluded, and returns as a new incarnation",
     sites=3,
 )
 def wrongly_suspected_site_returns() -> list[Line]:

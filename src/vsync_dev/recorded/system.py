@@ -7,11 +7,11 @@ Spec: TraceSystem.
 
 from __future__ import annotations
 
-from vsync.dev.recorded.draft import Draft, Line
-from vsync.dev.recorded.groups import FIRST, GROUP, NAME, SECOND, WORD, killed, site_crashes_and_returns
-from vsync.dev.recorded.recipes import BEGINNING, recorded, tampered
-from vsync.dev.recorded.scripted import ScriptedRun
-from vsync.sim import moves
+from vsync.sim.environment import moves
+from vsync_dev.recorded.draft import Draft, Line
+from vsync_dev.recorded.groups import FIRST, GROUP, NAME, SECOND, WORD, killed, site_crashes_and_returns
+from vsync_dev.recorded.recipes import BEGINNING, recorded, tampered
+from vsync_dev.recorded.scripted import ScriptedRun
 
 
 @recorded(

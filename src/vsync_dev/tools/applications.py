@@ -14,17 +14,17 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from vsync.dev.tools.scripting import InjectFaults, require, wait_for_members
-from vsync.examples.demo_cluster import crash_nodes, simulated_cluster
-from vsync.examples.fab import floor
-from vsync.examples.fab.plant import WAFERS, Plant
-from vsync.examples.nodes import STEPS
-from vsync.examples.twenty.front_end import ask
-from vsync.examples.twenty.relation import NAME, Query
+from vsync.learn.examples.demo_cluster import crash_nodes, simulated_cluster
+from vsync.learn.examples.fab import floor
+from vsync.learn.examples.fab.plant import WAFERS, Plant
+from vsync.learn.examples.nodes import STEPS
+from vsync.learn.examples.twenty.front_end import ask
+from vsync.learn.examples.twenty.relation import NAME, Query
 from vsync.node import Node
 from vsync.testing import Cluster
 from vsync.tools import Client, Item, Launcher, Unanswered
-from vsync.tools.background import in_background
+from vsync.tools.rpc.background import in_background
+from vsync_dev.tools.scripting import InjectFaults, require, wait_for_members
 
 PAPER: Final = Query("*price >9000"), ["no", "sometimes", "sometimes", "sometimes", "yes"]
 

@@ -12,10 +12,10 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.dev.tools import applications, live, steps, workloads
-from vsync.dev.tools.scripting import partition_nodes
-from vsync.engines.protocol import check_protocol_with_tlc
-from vsync.examples.nodes import STEPS
+from vsync.learn.examples.nodes import STEPS
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync_dev.tools import applications, live, steps, workloads
+from vsync_dev.tools.scripting import partition_nodes
 
 SIMULATED: Final[dict[str, Callable[[int], Counter[str]]]] = {
     "cohorts": workloads.cohorts,

@@ -1,6 +1,6 @@
 """The tools on real processes of this host: twenty questions under SIGKILL, and rates on four nodes.
 
-`python -m vsync.dev.tools.live` is a node that is measured.
+`python -m vsync_dev.tools.live` is a node that is measured.
 
 Paper: Birman and Joseph 1987, sections 5 and 7.
 """
@@ -14,16 +14,16 @@ from random import Random
 from typing import Final
 
 from vsync import tools
-from vsync.dev.live.member import end_with_the_parent
-from vsync.dev.live.table_member import rate
-from vsync.dev.tools.applications import survives
-from vsync.dev.tools.scripting import wait_for_members
-from vsync.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_cluster
-from vsync.examples.nodes import STEPS
-from vsync.examples.twenty import front_end, relation
+from vsync.learn.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_cluster
+from vsync.learn.examples.nodes import STEPS
+from vsync.learn.examples.twenty import front_end, relation
 from vsync.node import Group, Message, Node, run
-from vsync.tools.background import in_background
-from vsync.tools.boards import Table
+from vsync.tools.data.boards import Table
+from vsync.tools.rpc.background import in_background
+from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.table_member import rate
+from vsync_dev.tools.applications import survives
+from vsync_dev.tools.scripting import wait_for_members
 
 NODES: Final = 4
 AT_ONCE: Final = 32

@@ -8,9 +8,13 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from vsync.learn.mutants.planting import Mutant, Planting, mutant
-from vsync.tools import claims, cohorts, locks, migration, recovery, replies
-from vsync.tools.log import Batch, LogFile
+from vsync.sim.mutants.planting import Mutant, Planting, mutant
+from vsync.tools.coordination import migration
+from vsync.tools.durability import recovery
+from vsync.tools.locking import claims, locks
+from vsync.tools.logs.log import Batch, LogFile
+from vsync.tools.members import cohorts
+from vsync.tools.rpc import replies
 
 MUTANTS: dict[str, Mutant] = {}
 _mutant = partial(mutant, catalogue=MUTANTS)

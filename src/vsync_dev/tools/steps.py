@@ -16,14 +16,14 @@ from collections.abc import Callable, Hashable, Iterator
 from itertools import count
 from typing import Any
 
-from vsync.learn.mutants.planting import Planting
-from vsync.tools import restart
-from vsync.tools.claims import Claim, SemaphoresMachine
-from vsync.tools.cohorts import CohortMachine
-from vsync.tools.lock_table import Lock
-from vsync.tools.locks import LocksMachine
-from vsync.tools.migration import Roster
-from vsync.tools.replies import CallMachine
+from vsync.sim.mutants.planting import Planting
+from vsync.tools.coordination.migration import Roster
+from vsync.tools.locking.claims import Claim, SemaphoresMachine
+from vsync.tools.locking.lock_table import Lock
+from vsync.tools.locking.locks import LocksMachine
+from vsync.tools.logs import restart
+from vsync.tools.members.cohorts import CohortMachine
+from vsync.tools.rpc.replies import CallMachine
 
 Step = tuple[str, dict[str, Any], dict[str, Any], dict[str, Any]]
 """An action, its arguments, and the variables before and after it."""

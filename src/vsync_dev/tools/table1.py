@@ -20,7 +20,7 @@ from vsync import tools
 from vsync.node import Node
 from vsync.testing import Cluster, simulate
 from vsync.testing.virtual_network import EPOCH
-from vsync.tools.boards import Table
+from vsync.tools.data.boards import Table
 
 WELCOME: Final = "an older member welcomes the new one, so that some member continues from each view to the next"
 PAPER: Final = {

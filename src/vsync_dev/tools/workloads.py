@@ -1,7 +1,7 @@
 """Workloads on single tools: each runs under faults drawn from a seed, and raises if a guarantee is violated.
 
-Unlike those of `vsync.campaign.workloads`, they look inside the tools, and check what no client history shows: the
-order in which cohorts act, fairness of semaphores, nested transactions, migration. Each returns counts of what
+Unlike those of `vsync.testing.campaign.workloads`, they look inside the tools, and check what no client history shows:
+the order in which cohorts act, fairness of semaphores, nested transactions, migration. Each returns counts of what
 happened, so that a campaign can show that it was not idle.
 
 Spec: CoordinatorCohort, Semaphores, Recovery, Transactions, Migration.
@@ -16,17 +16,17 @@ from collections import Counter, defaultdict
 from random import Random
 
 from vsync import tools
-from vsync.dev.tools.scripting import InjectFaults, require, wait_for_members, wait_until
-from vsync.examples.demo_cluster import crash_nodes, simulated_cluster
+from vsync.learn.examples.demo_cluster import crash_nodes, simulated_cluster
 from vsync.node import Node
-from vsync.node.bodies import decoder_of
-from vsync.node.events import StateLost
+from vsync.node.values.bodies import decoder_of
+from vsync.node.values.events import StateLost
 from vsync.testing import Cluster
 from vsync.tools import Client, Request, Service
-from vsync.tools.background import in_background
-from vsync.tools.caller import Caller
-from vsync.tools.envelopes import Envelope, is_envelope
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.envelopes import Envelope, is_envelope
 from vsync.types import Address
+from vsync_dev.tools.scripting import InjectFaults, require, wait_for_members, wait_until
 
 SERVERS = (1, 2, 3)
 

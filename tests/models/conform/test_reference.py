@@ -15,9 +15,9 @@ from vsync.conform.moves import Crash, Flush, Join, Leave, Multicast, Partition,
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
 from vsync.conform.strategies import Choices
-from vsync.dev.conformance.mutant import program_for
-from vsync.dev.conformance.textbook import TextbookNode
-from vsync.dev.mutants.catalogue import CODE
+from vsync_dev.conformance.mutant import program_for
+from vsync_dev.conformance.textbook import TextbookNode
+from vsync_dev.mutants.catalogue import CODE
 
 pytestmark = pytest.mark.slow
 

@@ -15,8 +15,8 @@ from vsync.conform.protocol import FEATURES, HARNESS, Packet
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play, trace_file
 from vsync.conform.slicing import sliced
-from vsync.dev.conformance.mutant import program_for
-from vsync.dev.mutants.catalogue import CODE
+from vsync_dev.conformance.mutant import program_for
+from vsync_dev.mutants.catalogue import CODE
 
 pytestmark = pytest.mark.slow
 

@@ -14,26 +14,26 @@ from typing import Any
 
 import pytest
 
-from models.mutant_killers import KILLERS
 from support import takeover
-from support.groups_oracle import GROUP_RULES
 from support.linked_sites import forgets, keeps_order
-from support.list_oracle import LIST_RULES
-from support.oracle import OWN_RULES
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.cli import main
-from vsync.cli.dev import mutants as cli_mutants
-from vsync.dev.mutants import matrix, only_killers, search
-from vsync.dev.mutants.catalogue import CODE, MODULES
-from vsync.dev.mutants.matrix import Row, kill_again, markdown_table, read_matrix, with_new_hints, write_matrix
-from vsync.dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
-from vsync.dev.mutants.unseen import UNSEEN
-from vsync.learn.mutants.planting import Mutant, Planting
 from vsync.locate import traces_directory
 from vsync.protocols.state_transfer import Limits, MemberMachine
+from vsync.sim.mutants.planting import Mutant, Planting
 from vsync.sim.scenario import read_scenario
 from vsync.sim.scenario_runner import run_scenario
 from vsync.types import Address, Kind, View
+from vsync_dev.commands import mutants as cli_mutants
+from vsync_dev.machines.groups_oracle import GROUP_RULES
+from vsync_dev.machines.list_oracle import LIST_RULES
+from vsync_dev.machines.mutant_killers import KILLERS
+from vsync_dev.machines.oracle import OWN_RULES
+from vsync_dev.mutants import matrix, only_killers, search
+from vsync_dev.mutants.catalogue import CODE, MODULES
+from vsync_dev.mutants.matrix import Row, kill_again, markdown_table, read_matrix, with_new_hints, write_matrix
+from vsync_dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
+from vsync_dev.mutants.unseen import UNSEEN
 
 #: Killers that are invariants of a specification and no guarantee of the service.
 INVARIANTS = {

@@ -12,15 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from vsync.dev.mutants.catalogue import MUTANTS
-from vsync.dev.paths.conformance import Schedules, first_difference, killed_by, mutants_of, schedules_of
-from vsync.dev.paths.graph import State, Step, Walk, cover, read_graph
-from vsync.dev.paths.harness import Harness
-from vsync.dev.paths.lists import held_once
-from vsync.dev.paths.models import MODELS, PathModel
-from vsync.dev.paths.values import Function, as_text, function, parse, record
 from vsync.errors import EngineError
 from vsync.protocols.flush import FlushMachine
+from vsync_dev.mutants.catalogue import MUTANTS
+from vsync_dev.paths.conformance import Schedules, first_difference, killed_by, mutants_of, schedules_of
+from vsync_dev.paths.graph import State, Step, Walk, cover, read_graph
+from vsync_dev.paths.harness import Harness
+from vsync_dev.paths.lists import held_once
+from vsync_dev.paths.models import MODELS, PathModel
+from vsync_dev.paths.values import Function, as_text, function, parse, record
 
 QUICK = ("PathsSiteViewsJoin", "PathsAbcastUniform", "PathsAbcastSurvivors", "PathsGbcast", "PathsFlushSmall")
 FEW = 60

@@ -7,7 +7,7 @@ import socket
 import pytest
 
 import vsync
-from vsync.examples import bank, chat, locks, seats
+from vsync.learn.examples import bank, chat, locks, seats
 from vsync.testing import ReplicasDiffer, search, simulate
 
 

@@ -16,8 +16,8 @@ import vsync
 from support.node_clusters import Live, Member, cluster_test, until
 from vsync.errors import InputError
 from vsync.locate import examples_directory
-from vsync.node.frames import framed
-from vsync.node.local import PYTHON, LocalCluster
+from vsync.node.values.frames import framed
+from vsync.testing.local import PYTHON, LocalCluster
 
 REAL = ("real daemons",)
 BOTH = ("virtual daemons", *REAL)

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 
 from support.node_clusters import node_list
-from vsync.node.discovery import DiscoveryMachine
+from vsync.node.lifecycle.discovery import DiscoveryMachine
 from vsync.types import SiteView
 
 NODES = (1, 2, 3)

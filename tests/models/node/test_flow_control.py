@@ -9,7 +9,7 @@ from support.node_clusters import Live, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.client.attached import SocketLine
-from vsync.node.operator_commands import evict
+from vsync.node.operations.operator_commands import evict
 from vsync.testing import simulate
 from vsync.types import Address
 

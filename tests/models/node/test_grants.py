@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vsync.node.discovery import DiscoveryMachine
+from vsync.node.lifecycle.discovery import DiscoveryMachine
 from vsync.testing import Cluster, simulate
 
 

@@ -13,11 +13,12 @@ from msgspec.structs import replace
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, node_list, until
-from vsync.node import majority_restart, restart_policy
-from vsync.node.discovery import DiscoveryMachine
-from vsync.node.frames import Record
-from vsync.node.persistent_state import PersistentState
-from vsync.node.roster import Roster
+from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.discovery import DiscoveryMachine
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.storage.persistent_state import PersistentState
+from vsync.node.supervision import restart_policy
+from vsync.node.values.frames import Record
 from vsync.types import Address, SiteView
 
 

@@ -11,7 +11,7 @@ import vsync
 from support.node_clusters import VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync import testing
 from vsync.effects import SiteFailed, SiteRecovered
-from vsync.node.network import Connection
+from vsync.node.net.network import Connection
 
 CUT = ("virtual", "real firewalls")
 

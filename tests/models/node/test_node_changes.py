@@ -10,14 +10,16 @@ import pytest
 import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync import tools
-from vsync.engines.agreement import _check_protocol
 from vsync.errors import InputError
-from vsync.node import discovery, frames, supervisor
-from vsync.node.force_quorum import find_quorum_loss
-from vsync.node.local import free_addresses
-from vsync.node.log import Log as NodeLog
+from vsync.modelcheck.validation.agreement import _check_protocol
+from vsync.node.host.log import Log as NodeLog
+from vsync.node.lifecycle import discovery
+from vsync.node.operations.force_quorum import find_quorum_loss
+from vsync.node.supervision import supervisor
+from vsync.node.values import frames
 from vsync.testing.cluster import joined_by_run
-from vsync.tools.log_writer import LogWriter
+from vsync.testing.local import free_addresses
+from vsync.tools.durability.log_writer import LogWriter
 from vsync.types import SITE_MAX, SiteView
 
 

@@ -9,9 +9,9 @@ import pytest
 from models.node.a663a14 import shop
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from support.previous_release import command_of_previous_release
-from vsync.node.local import PYTHON, LocalCluster
-from vsync.node.peers import Peers
+from vsync.node.net.peers import Peers
 from vsync.testing import replay, simulate
+from vsync.testing.local import PYTHON, LocalCluster
 
 FILES = Path(shop.__file__).parent
 

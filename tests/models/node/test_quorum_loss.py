@@ -9,13 +9,13 @@ import pytest
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, counting, until
-from vsync.engines.agreement import _check_protocol
 from vsync.errors import InputError
-from vsync.node.force_quorum import find_quorum_loss
-from vsync.node.network import Network
-from vsync.node.persistent_state import PersistentState
-from vsync.node.roster import Roster
-from vsync.node.settings import settings_of
+from vsync.modelcheck.validation.agreement import _check_protocol
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.net.network import Network
+from vsync.node.operations.force_quorum import find_quorum_loss
+from vsync.node.storage.persistent_state import PersistentState
+from vsync.node.values.settings import settings_of
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
 

@@ -8,8 +8,10 @@ import pytest
 
 from support.node_clusters import EMBEDDED, VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync.errors import InputError
-from vsync.node import discovery, frames, readiness
-from vsync.node.force_quorum import find_quorum_loss
+from vsync.node.lifecycle import discovery
+from vsync.node.operations.force_quorum import find_quorum_loss
+from vsync.node.supervision import readiness
+from vsync.node.values import frames
 from vsync.testing import block, simulate
 
 

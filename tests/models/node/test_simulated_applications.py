@@ -9,8 +9,8 @@ import pytest
 import vsync
 from support.node_clusters import counting
 from vsync.check.checker import GuaranteeViolated
-from vsync.dev.mutants.catalogue import CODE
 from vsync.testing import crashes, simulate
+from vsync_dev.mutants.catalogue import CODE
 
 
 @pytest.mark.slow

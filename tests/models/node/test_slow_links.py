@@ -6,7 +6,7 @@ import asyncio
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
-from vsync.node.bodies import BODY_BYTES_MAX
+from vsync.node.values.bodies import BODY_BYTES_MAX
 from vsync.testing import virtual_network
 
 TWO_MBIT = 250_000

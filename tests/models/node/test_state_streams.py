@@ -14,8 +14,8 @@ from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.client import state as client_state
-from vsync.node.operator_commands import evict
-from vsync.node.transfers import PIECE_BYTES, WINDOW
+from vsync.node.operations.operator_commands import evict
+from vsync.node.site.transfers import PIECE_BYTES, WINDOW
 from vsync.testing import block, simulate
 from vsync.testing.virtual_network import Plug
 from vsync.types import Address

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.multicast_models import CbcastSearch
+from vsync_dev.machines.multicast_models import CbcastSearch
 
 
 @pytest.mark.slow

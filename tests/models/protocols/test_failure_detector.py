@@ -7,11 +7,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.failure_detector_search import PACE, FailureDetectorSearch
 from vsync.effects import Suspect
 from vsync.errors import LocalProtocolError
 from vsync.protocols.failure_detector import BEAT, Estimator, FailureDetectorMachine, Pace
 from vsync.types import Address
+from vsync_dev.machines.failure_detector_search import PACE, FailureDetectorSearch
 
 
 @pytest.mark.slow

@@ -16,12 +16,12 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule, run_state_machine_as_test
 
-from support.agreed_views import AgreedViews
-from support.strategies import one_of, some
 from vsync.effects import ProcessEffect, Send
 from vsync.messages import Data, Flush, Message, Packet, Ready
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId, View
+from vsync_dev.machines.agreed_views import AgreedViews
+from vsync_dev.machines.strategies import one_of, some
 
 Ends = tuple[Address, Address]
 

@@ -12,12 +12,12 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.multicast_models import FewKinds, OrderingSearch
 from vsync.effects import Send
 from vsync.errors import InputError
 from vsync.messages import Delivered, Ready
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.types import Address, View
+from vsync_dev.machines.multicast_models import FewKinds, OrderingSearch
 
 
 @pytest.mark.slow

@@ -22,7 +22,7 @@ from vsync.messages import (
 )
 from vsync.protocols.groups import IS_MEMBER, GroupsMachine
 from vsync.requests import Joining
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.sim.world import World
 from vsync.types import Address, Kind, View
 

@@ -12,14 +12,14 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
 
-from vsync.dev.cost import heartbeats as idle_datagrams
-from vsync.dev.driven import DrivenSites
 from vsync.messages import Vouch
 from vsync.protocols import heartbeats
 from vsync.protocols.failure_detector import Pace
 from vsync.protocols.heartbeats import Heartbeats
 from vsync.protocols.link import LinkMachine
 from vsync.types import Address
+from vsync_dev.cost import heartbeats as idle_datagrams
+from vsync_dev.driven import DrivenSites
 
 SITES = [Address.of_site(number) for number in range(1, 11)]
 

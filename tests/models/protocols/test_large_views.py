@@ -15,16 +15,16 @@ from collections import Counter
 import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.multicast_models import OrderingSearch
-from vsync.campaign.configuration import node_configuration_for
-from vsync.campaign.run import run_nodes
-from vsync.dev.cost import growth, primitives
-from vsync.dev.recorded.multicasts import Multicasts
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.sim.campaign import checked_run, configuration_for
+from vsync.testing.campaign.configuration import node_configuration_for
+from vsync.testing.campaign.run import run_nodes
 from vsync.types import Address
+from vsync_dev.cost import growth, primitives
+from vsync_dev.machines.multicast_models import OrderingSearch
+from vsync_dev.recorded.multicasts import Multicasts
 
 ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
 

@@ -6,13 +6,13 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.link_search import LinkSearch
 from vsync.actions import ActionTaken
 from vsync.effects import LinkEffect, ResumeSending, SendDatagram, SetTimer
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.protocols.link import LinkMachine, Links
 from vsync.types import Address
 from vsync.wire.link_format import Fragment, LinkPacket, decode, encode
+from vsync_dev.machines.link_search import LinkSearch
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.groups.newcomers import Newcomers
 from vsync.protocols.state_transfer import Limits
 from vsync.requests import Changing, Joining, Multicasting
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
 from vsync.symbol_table import as_message
 from vsync.types import Address, Kind, MessageId, View

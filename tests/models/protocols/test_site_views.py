@@ -6,13 +6,13 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.site_views_search import SiteViewsSearch
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Change, Commitment, JoinRequest, ViewsMessage
 from vsync.protocols.site_views import SiteViewsMachine
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.sim.world import World
 from vsync.types import Address, SiteView
+from vsync_dev.machines.site_views_search import SiteViewsSearch
 
 
 def settle(world: World) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from support.takeover import THREE, TWO, check_takeover, played, second_views
-from vsync.engines.protocol import check_protocol_with_tlc
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.sim.world import World
 from vsync.types import SiteView

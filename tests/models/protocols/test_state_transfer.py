@@ -9,7 +9,6 @@ from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 from msgspec.structs import replace
 
-from support.state_transfer_search import Membership, StateTransferSearch
 from vsync.effects import (
     GiveState,
     SendToSite,
@@ -19,6 +18,7 @@ from vsync.errors import RemoteProtocolError
 from vsync.messages import BlockReceived, StateAsked, StateBlock, TransferDone
 from vsync.protocols.state_transfer import Limits, StateTransferMachine
 from vsync.types import Address, Kind, View
+from vsync_dev.machines.state_transfer_search import Membership, StateTransferSearch
 
 # -- Packets that come late, or from others -------------------------------------------------------
 

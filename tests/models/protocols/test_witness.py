@@ -9,12 +9,12 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule, run_state_machine_as_test
 
-from support.site_views_search import SiteViewsSearch
-from support.strategies import one_of, some_of
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Commitment, Interrogation, Proposal, Refusal, ViewProposal
 from vsync.protocols.site_views import SiteViewsMachine, Votes, WitnessMachine, votes_of
 from vsync.types import Address, SiteView
+from vsync_dev.machines.site_views_search import SiteViewsSearch
+from vsync_dev.machines.strategies import one_of, some_of
 
 ONE, TWO, THREE, FOUR = map(Address.of_site, range(1, 5))
 FIRST = SiteView(id=1, sites=(ONE, TWO, THREE))

@@ -12,9 +12,9 @@ from vsync.effects import ProcessEffect, Send
 from vsync.errors import LocalProtocolError
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, UNSTABLE_MAX, CbcastListsMachine
 from vsync.protocols.groups.request_queue import REQUESTS_BYTES_MIN, REQUESTS_MAX
-from vsync.sim import moves
 from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
+from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
 from vsync.site.batching import BATCH_MESSAGES_MAX
 from vsync.types import Address, View

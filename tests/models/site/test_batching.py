@@ -11,15 +11,15 @@ from typing import Any
 import pytest
 
 from support.drivers import settle
-from vsync.dev.bench import carried
-from vsync.dev.driven import LATENCY_MS, DrivenSites
 from vsync.effects import Deliver
 from vsync.errors import LocalProtocolError
 from vsync.messages import Data, MessageBatch
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.sim.world import World
 from vsync.site.batching import BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, LARGE_BYTES_MIN
 from vsync.types import Address
+from vsync_dev.bench import carried
+from vsync_dev.driven import LATENCY_MS, DrivenSites
 
 ADA, EVE, MAX = (Address.of_site(number).process(1) for number in (1, 2, 3))
 BOB = ADA.at.process(2)

@@ -13,7 +13,7 @@ from support.drivers import settle
 from vsync.effects import ForProcess, OpenBulk, Reconfigure
 from vsync.messages import StateBlock
 from vsync.protocols.state_transfer import Limits
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
 from vsync.site.flush_calls import FlushCalls
 from vsync.site.layers import Layers

@@ -15,7 +15,7 @@ from vsync.errors import LocalProtocolError
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.groups.request_queue import REQUESTS_BYTES_MIN, REQUESTS_MAX
 from vsync.protocols.state_transfer import Limits
-from vsync.sim import moves
+from vsync.sim.environment import moves
 from vsync.sim.world import Line, World
 from vsync.types import Address, Kind, View
 

@@ -14,12 +14,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vsync.dev.bench.carried import Sites
 from vsync.messages import AddMember, Configure, CreateGroup, EnrolProcess, FailProcess, LeaveGroup
 from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.groups.directory import changed, without_failed_sites
 from vsync.site.indexed_groups import IndexedGroups
 from vsync.types import Address, Kind, View
+from vsync_dev.bench.carried import Sites
 
 SITES = [Address.of_site(number) for number in (1, 2, 3)]
 PROCESSES = [site.process(number) for site in SITES for number in (1, 2)]

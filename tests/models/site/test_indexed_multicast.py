@@ -9,12 +9,12 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import run_state_machine_as_test
 
-from support.multicast_models import OrderingSearch
 from vsync.actions import ACTIONS
 from vsync.cli import main
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address, View
+from vsync_dev.machines.multicast_models import OrderingSearch
 
 
 class Diverged(AssertionError):

@@ -19,10 +19,10 @@ from support.linked_sites import NEW, OLD, OTHER, datagrams, forgets, heard_by, 
 from vsync.effects import Cease, RecordSiteView, SendToSite, SetTimerFor
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Bundle, Commitment, DeliveryAsked, Heartbeat, JoinRequest, StateBlock
-from vsync.sim import moves
 from vsync.sim.campaign import Run, checked_run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
-from vsync.sim.replay import replay
+from vsync.sim.environment import moves
+from vsync.sim.replaying.replay import replay
 from vsync.sim.world import World
 from vsync.site import Site
 from vsync.site.linked_site import LINK, LinkedSite

@@ -10,8 +10,6 @@ from typing import Any
 import pytest
 
 import vsync.wire.parts
-from vsync.dev.driven import DrivenSites
-from vsync.dev.memory import ROUNDS, grows, measured
 from vsync.effects import Deliver
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
 from vsync.messages import Data, Message, Omitted, Part, ProcessMessage
@@ -23,6 +21,8 @@ from vsync.types import Address, MessageId
 from vsync.wire.codec import BYTES_MAX, decode, encode
 from vsync.wire.parts import PART_BYTES, Parts, in_parts
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX
+from vsync_dev.driven import DrivenSites
+from vsync_dev.memory import ROUNDS, grows, measured
 
 
 class Sites(DrivenSites):

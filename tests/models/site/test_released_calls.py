@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vsync.dev.driven import DrivenSites
 from vsync.effects import Deliver, LackDestinations
 from vsync.errors import LocalProtocolError
 from vsync.site import Site
 from vsync.symbol_table import SymbolTable, stamped
 from vsync.types import Address, Kind, SiteView
+from vsync_dev.driven import DrivenSites
 
 MEMBERS = ADA, BOB, EVE = [Address.parse(name) for name in ("1.1.1", "1.1.2", "2.1.1")]
 LATE = Address.parse("2.1.2")

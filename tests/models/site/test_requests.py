@@ -15,8 +15,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from support.drivers import settle
-from vsync.sim import moves
-from vsync.sim.moves import Move
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
 from vsync.sim.world import Line, World
 from vsync.types import Address, Kind
 

@@ -12,14 +12,14 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from support.site_model import SystemSearch
 from vsync.actions import ACTIONS
-from vsync.campaign.configuration import NodeConfiguration
-from vsync.campaign.run import run_nodes
 from vsync.sim.configuration import Configuration
-from vsync.sim.moves import MOVES
+from vsync.sim.environment.moves import MOVES
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS
+from vsync.testing.campaign.configuration import NodeConfiguration
+from vsync.testing.campaign.run import run_nodes
+from vsync_dev.machines.site_model import SystemSearch
 
 OF_DATAGRAMS = {"arrive_datagram", "lose_datagram", "duplicate_datagram", "damage_datagram"}
 
@@ -40,7 +40,7 @@ def test_the_rules_are_the_moves() -> None:
     """The state machine has a rule for each move of the environment, with the same name.
 
     Bootstrapping comes first. Delays and pauses are the order of the arrivals. The moves of datagrams and partitions
-    belong to the simulator (``test_linked_site.py``), and those of whole nodes to ``vsync.campaign``.
+    belong to the simulator (``test_linked_site.py``), and those of whole nodes to ``vsync.testing.campaign``.
     """
     members = vars(SystemSearch).items()
     rules = {name for name, member in members if hasattr(member, "hypothesis_stateful_rule")}

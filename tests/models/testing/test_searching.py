@@ -11,7 +11,7 @@ import pytest
 import vsync
 from vsync.cli import main
 from vsync.errors import InputError
-from vsync.examples.cars import Sold
+from vsync.learn.examples.cars import Sold
 from vsync.testing import ReplicasDiffer, callbacks, search
 
 RUNS = int(os.environ.get("VSYNC_RUNS_OF_RIGHT_APPLICATIONS", "30"))

@@ -8,7 +8,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.tools import EntryFailed, Request, Service
-from vsync.tools.cohorts import coordinator_order
+from vsync.tools.members.cohorts import coordinator_order
 from vsync.types import Address
 
 

@@ -9,9 +9,9 @@ from random import Random
 import pytest
 from msgspec.structs import replace
 
-from vsync.tools.claims import Claim, SemaphoresMachine
-from vsync.tools.lock_table import Lock
-from vsync.tools.locks import LocksMachine
+from vsync.tools.locking.claims import Claim, SemaphoresMachine
+from vsync.tools.locking.lock_table import Lock
+from vsync.tools.locking.locks import LocksMachine
 from vsync.types import Address
 
 PROCESSES = [Address.of_site(1).process(number) for number in (1, 2)]

@@ -9,8 +9,8 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
-from vsync.tools import stores
-from vsync.tools.sessions import ATTACH
+from vsync.tools.locking import stores
+from vsync.tools.locking.sessions import ATTACH
 
 ONE_WORLD = ("virtual",)
 

@@ -18,12 +18,12 @@ from support.hooked_sqlite import hooked
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services
 from vsync import tools
-from vsync.node.bodies import decoder_of
+from vsync.node.values.bodies import decoder_of
 from vsync.testing import simulate
-from vsync.tools import log
-from vsync.tools.boards import Table
-from vsync.tools.caller import Caller
-from vsync.tools.log import LogFile
+from vsync.tools.data.boards import Table
+from vsync.tools.logs import log
+from vsync.tools.logs.log import LogFile
+from vsync.tools.rpc.caller import Caller
 
 
 class Total:

@@ -6,11 +6,11 @@ import pytest
 
 from vsync import Refused, tools
 from vsync.errors import InputError
-from vsync.node.operator_commands import force_restart, waiting_to_restart
+from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
-from vsync.tools.log import Mark
-from vsync.tools.restart import is_ahead
+from vsync.tools.logs.log import Mark
+from vsync.tools.logs.restart import is_ahead
 
 LOG = "till.log.*"
 

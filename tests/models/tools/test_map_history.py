@@ -2,8 +2,8 @@
 
 from random import Random
 
-from vsync.tools.map_data import Row
-from vsync.tools.map_history import History
+from vsync.tools.data.map_data import Row
+from vsync.tools.data.map_history import History
 
 
 def test_a_read_gives_exactly_the_later_changes_of_its_prefix() -> None:

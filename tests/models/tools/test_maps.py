@@ -8,8 +8,8 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
-from vsync.tools import hosted
-from vsync.tools.map_data import Put
+from vsync.tools.data import hosted
+from vsync.tools.data.map_data import Put
 
 
 def build(service: tools.Service) -> tools.Map:

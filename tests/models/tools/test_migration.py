@@ -9,7 +9,7 @@ from support.node_clusters import Live, Log, cluster_test, until
 from support.services import VIRTUAL, services
 from vsync import tools
 from vsync.tools import Service
-from vsync.tools.migration import Roster
+from vsync.tools.coordination.migration import Roster
 from vsync.types import Address
 
 

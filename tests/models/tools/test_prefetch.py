@@ -9,8 +9,8 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
-from vsync.tools import prefetch
-from vsync.tools.log import LogFile
+from vsync.tools.logs.log import LogFile
+from vsync.tools.members import prefetch
 
 ONE_WORLD = ("virtual",)
 

@@ -21,7 +21,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import serving
 from vsync import tools
 from vsync.testing import simulate
-from vsync.tools.log import LogFile
+from vsync.tools.logs.log import LogFile
 
 
 class Numbers(list):
@@ -124,7 +124,7 @@ async def test_all_nodes_are_killed_under_load(live: Live) -> None:
 def numbers_in(path) -> list[int]:
     with contextlib.closing(LogFile(path)) as file:
         batch = file.read()
-    changes = [vsync.node.bodies.decoder_of(int)(change[1:]) for _, change in batch.changes]
+    changes = [vsync.node.values.bodies.decoder_of(int)(change[1:]) for _, change in batch.changes]
     numbers = [*map(int, (batch.checkpoint or {}).get("numbers", ())[1:]), *changes]
     assert len(numbers) == batch.mark.updates
     return numbers

@@ -11,10 +11,10 @@ from msgspec.structs import replace
 
 from support.node_clusters import until
 from vsync import tools
-from vsync.node.peers import Peers
+from vsync.node.net.peers import Peers
 from vsync.testing import simulate
-from vsync.tools.log import CHANGES, LogFile, Mark
-from vsync.tools.restart import is_unacknowledged
+from vsync.tools.logs.log import CHANGES, LogFile, Mark
+from vsync.tools.logs.restart import is_unacknowledged
 
 RESTART_SECONDS = 9
 

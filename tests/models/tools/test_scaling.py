@@ -12,8 +12,8 @@ import pytest
 from vsync import tools
 from vsync.node.client import outbox
 from vsync.testing import simulate
-from vsync.tools.lock_table import Lock
-from vsync.tools.locks import LocksMachine
+from vsync.tools.locking.lock_table import Lock
+from vsync.tools.locking.locks import LocksMachine
 from vsync.types import Address
 
 pytestmark = pytest.mark.slow

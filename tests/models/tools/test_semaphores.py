@@ -16,7 +16,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.tools import Service
-from vsync.tools.claims import Claim, SemaphoresMachine
+from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.types import Address
 
 PERMITS = {"a": 1, "b": 1, "c": 2}

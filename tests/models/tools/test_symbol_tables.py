@@ -7,7 +7,7 @@ import vsync
 from support.node_clusters import Live, cluster_test
 from support.services import VIRTUAL, services
 from vsync import tools
-from vsync.node.bodies import TABLE_CODE, UNREADABLE, decoder_of, encoded
+from vsync.node.values.bodies import TABLE_CODE, UNREADABLE, decoder_of, encoded
 from vsync.symbol_table import SENDER, SymbolTable, stamped
 from vsync.types import Address
 

@@ -12,8 +12,8 @@ import vsync
 from support.node_clusters import Live, cluster_test
 from support.services import VIRTUAL, services
 from vsync import tools
-from vsync.tools.lock_table import Lock
-from vsync.tools.locks import LocksMachine
+from vsync.tools.locking.lock_table import Lock
+from vsync.tools.locking.locks import LocksMachine
 from vsync.types import Address
 
 

@@ -19,10 +19,11 @@ from hypothesis import strategies as st
 from support.formulas import OPTIONAL, first_false
 from support.random_histories import bent, disordered, failing, legal_of_groups
 from support.sample_traces import read
-from vsync.check import (
+from vsync.check import groups
+from vsync.check.checker import TraceChecker
+from vsync.check.guarantees import (
     clean_failure,
     failure_order,
-    groups,
     membership,
     multicasts,
     no_loss,
@@ -30,8 +31,7 @@ from vsync.check import (
     properties,
     total_order,
 )
-from vsync.check.checker import TraceChecker
-from vsync.check.histories import Delivery, Multicast
+from vsync.check.guarantees.histories import Delivery, Multicast
 from vsync.locate import traces_directory
 from vsync.traces.format import Multicasted, ServiceEvent
 from vsync.traces.groups import named_groups
@@ -252,7 +252,7 @@ def clients_must_be_members(patch: pytest.MonkeyPatch) -> None:
 
 @bug("Causal")
 def causes_of_causes_are_forgotten(patch: pytest.MonkeyPatch) -> None:
-    from vsync.check import histories
+    from vsync.check.guarantees import histories
 
     right = histories._include
 

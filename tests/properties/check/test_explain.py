@@ -15,12 +15,18 @@ from hypothesis import strategies as st
 
 from support.planted_violations import PLANTED, long_run
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
-from vsync.check import reasoning
 from vsync.check.checker import TraceChecker, check_events, check_file
-from vsync.check.explain import Explanation, contradicting, explanation, explanations
-from vsync.check.minimise import ViolationTest, minimised, write_minimised
-from vsync.check.order_constraints import _with_primitives, contradiction, delivering, merging, uniform_deliveries
-from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.explanations import reasoning
+from vsync.check.explanations.explain import Explanation, contradicting, explanation, explanations
+from vsync.check.explanations.minimise import ViolationTest, minimised, write_minimised
+from vsync.check.explanations.order_constraints import (
+    _with_primitives,
+    contradiction,
+    delivering,
+    merging,
+    uniform_deliveries,
+)
+from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.results import Status
 from vsync.cli import main
 from vsync.locate import traces_directory
@@ -112,7 +118,7 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
             if violation.guarantee == guarantee:
                 count += 1
                 found = explanation(record, violation)
-                assert found.because, f"the argument in src/vsync/check/reasoning.py does not fit {path}"
+                assert found.because, f"the argument in src/vsync/check/explanations/reasoning.py does not fit {path}"
                 told = [line for line in found.lines if f"line {line}" in found.short or f"lines {line}" in found.short]
                 assert told, "the argument, or else the checker's sentence, must name lines"
                 assert_smallest(record, found.lines, violation)

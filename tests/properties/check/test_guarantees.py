@@ -20,11 +20,11 @@ from support.random_histories import (
     noise,
 )
 from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events
-from vsync.check.histories import Histories
-from vsync.check.properties import FOLLOWS, GUARANTEES
+from vsync.check.guarantees.histories import Histories
+from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, Status, disagreement, lacking
-from vsync.engines.service import check_with_tlc
 from vsync.locate import spec_file
+from vsync.modelcheck.validation.service import check_with_tlc
 from vsync.traces.format import Delivered, ServiceEvent
 from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge

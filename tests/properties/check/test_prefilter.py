@@ -18,10 +18,10 @@ from support.sample_traces import BAD, GOOD, named, run_of, written
 from vsync.check import file_check, prefilter
 from vsync.check.checker import check_file
 from vsync.check.file_check import FileCheck
+from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
 from vsync.check.prefilter import Causes, TotalOrder, ViewDelivery
 from vsync.check.prefilter.membership import orderly_groups
 from vsync.check.profiles import PROFILES
-from vsync.check.properties import GUARANTEES, Checker, Violation
 from vsync.check.results import Status
 from vsync.jobs.time_limit import time_limit
 from vsync.traces import compact

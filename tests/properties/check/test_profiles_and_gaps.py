@@ -11,7 +11,7 @@ import pytest
 
 from support.short_logs import CASES, CROSSED, HEARSAY, trace
 from vsync.check.checker import check_file
-from vsync.check.explain import explanation
+from vsync.check.explanations.explain import explanation
 from vsync.check.file_check import FileCheck
 
 

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from vsync.check.checker import check_events, check_file
-from vsync.check.properties import FOLLOWS, GUARANTEES
+from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, Status, TlcCheckResult, disagreement
-from vsync.engines.service import check_files_with_tlc, check_with_tlc
 from vsync.errors import InputError
 from vsync.locate import traces_directory
+from vsync.modelcheck.validation.service import check_files_with_tlc, check_with_tlc
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, View, open_trace
 from vsync.traces.merge import merge
 

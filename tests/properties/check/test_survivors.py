@@ -19,7 +19,7 @@ from support.short_logs import CROSSED, trace
 from support.unfinished_histories import unfinished
 from vsync.check import LiveChecker, check_events, check_file, file_check
 from vsync.check.results import disagreement
-from vsync.engines.service import check_files_with_tlc
+from vsync.modelcheck.validation.service import check_files_with_tlc
 from vsync.traces.format import Delivered, Header, Installed, Multicasted, View
 
 CASES = [

@@ -107,7 +107,7 @@ def test_with_json_a_usage_error_is_an_object(vsync: CommandLine, words: tuple[s
 
 def test_with_json_an_internal_error_is_an_object(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """A program that reads the output gets an object, whatever goes wrong."""
-    monkeypatch.setattr("vsync.cli.explain.FileCheck", lambda *_: 1 // 0)
+    monkeypatch.setattr("vsync.cli.traces.explain.FileCheck", lambda *_: 1 // 0)
     assert vsync("explain", "run.jsonl", "--json") == 2
     assert vsync.json["verdict"] == "not judged"
     assert "ZeroDivisionError" in vsync.json["error"]

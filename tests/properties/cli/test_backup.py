@@ -8,7 +8,7 @@ import pytest
 
 from support import killed_commands, logged_numbers
 from vsync.cli import main
-from vsync.node.local import PYTHON, LocalCluster
+from vsync.testing.local import PYTHON, LocalCluster
 
 KILLS = range(4, 1000 // killed_commands.STRIDE - 1)
 

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from support.command_line import CommandLine
-from vsync.examples.twenty.relation import Query, read_file
+from vsync.learn.examples.twenty.relation import Query, read_file
 
 
 @pytest.mark.parametrize(

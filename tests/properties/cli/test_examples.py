@@ -9,7 +9,7 @@ import pytest
 
 import vsync as package
 from support.command_line import CommandLine, unwrapped
-from vsync.cli.examples import without_dangling_links
+from vsync.cli.start.examples import without_dangling_links
 
 
 @pytest.fixture

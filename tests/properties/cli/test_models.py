@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from support.command_line import HEADER, VIEW, CommandLine, needs_proc, stop_in_the_middle, written
-from vsync.cli.model_report import models_as_expected
-from vsync.engines.models import load_models
+from vsync.cli.modelcheck.model_report import models_as_expected
 from vsync.locate import spec_directory
+from vsync.modelcheck.catalog.models import load_models
 
 
 @pytest.mark.java

@@ -7,7 +7,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.errors import InputError
-from vsync.node.force_quorum import QuorumLoss
+from vsync.node.operations.force_quorum import QuorumLoss
 
 
 @pytest.mark.parametrize(("typed", "code"), [("", 2), ("y\n", 2), ("no\n", 2), ("Yes\n", 0)])
@@ -24,7 +24,7 @@ def test_a_quorum_is_forced_only_after_a_yes(
         forced.append(self)
         return True
 
-    monkeypatch.setattr("vsync.cli.force_quorum.find_quorum_loss", find)
+    monkeypatch.setattr("vsync.cli.cluster.force_quorum.find_quorum_loss", find)
     monkeypatch.setattr(QuorumLoss, "force_quorum", force)
     monkeypatch.setattr("sys.stdin", io.StringIO(typed))
     assert vsync("force-quorum", "127.0.0.1:7001") == code
@@ -51,7 +51,7 @@ def test_the_key_comes_from_the_option_or_else_the_environment(
         used.append(keys)
         raise InputError("no such key")
 
-    monkeypatch.setattr("vsync.cli.status.Network", network)
+    monkeypatch.setattr("vsync.cli.cluster.status.Network", network)
     monkeypatch.setenv("VSYNC_KEYS", "new.key, old.key")
     name, *rest = command.split()
     assert vsync(name, "127.0.0.1:7001", *rest) == vsync(name, "127.0.0.1:7001", *rest, "--key", "own.key") == 2
@@ -68,8 +68,8 @@ def test_a_remedy_repeats_the_key(vsync: CommandLine, monkeypatch: pytest.Monkey
             "queues": {}, "slows_senders": False, "rates": {"multicasts": 0, "deliveries": 0, "datagrams": 0},
         }  # fmt: skip
 
-    monkeypatch.setattr("vsync.cli.status.status_of", status_of)
-    monkeypatch.setattr("vsync.cli.status.Network", lambda keys: None)
+    monkeypatch.setattr("vsync.cli.cluster.status.status_of", status_of)
+    monkeypatch.setattr("vsync.cli.cluster.status.Network", lambda keys: None)
     assert vsync("status", "127.0.0.1:7001", "--key", "my key") == 1
     assert "`vsync force-recovery 127.0.0.1:7001 jobs --key 'my key'`" in " ".join(vsync.out.split())
     assert "jobs waits to restart from its logs: 1.1.1" in vsync.out
@@ -87,7 +87,7 @@ def test_a_daemon_logs_at_the_given_level(
     async def serve(settings: object) -> dict[str, object]:
         return {}
 
-    monkeypatch.setattr("vsync.cli.node._serve", serve)
+    monkeypatch.setattr("vsync.cli.cluster.node._serve", serve)
     monkeypatch.setattr("logging.basicConfig", configured.update)
     assert vsync("node", "--socket", "s", "--address", "127.0.0.1:7001", "--cluster", "127.0.0.1:7001", *options) == 0
     assert configured["level"] == level

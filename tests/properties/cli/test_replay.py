@@ -13,9 +13,9 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine, as_process, unwrapped
-from vsync.cli.replay_steps import describe_event, describe_move, shown
+from vsync.cli.simulation.replay_steps import describe_event, describe_move, shown
 from vsync.locate import traces_directory
-from vsync.sim.moves import MOVES, move_from_json
+from vsync.sim.environment.moves import MOVES, move_from_json
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
 from vsync.site import Site

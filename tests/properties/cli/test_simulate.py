@@ -22,7 +22,7 @@ from support.command_line import (
     needs_proc,
     stop_in_the_middle,
 )
-from vsync.cli.simulate import MEANINGS
+from vsync.cli.simulation.simulate import MEANINGS
 from vsync.sim.configuration import Configuration
 from vsync.sim.world import World
 

@@ -8,8 +8,8 @@ from z3 import Not
 
 from support.command_line import CommandLine
 from support.promises import missing_keys
-from vsync.prove.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
-from vsync.prove.proofs import PROOFS
+from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
+from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.sim.world import World
 
 pytestmark = [pytest.mark.java, pytest.mark.slow]

@@ -12,12 +12,12 @@ from support.sample_traces import read
 from vsync.check.checker import check_events, check_file
 from vsync.check.results import Status
 from vsync.cli import main
-from vsync.dev.bench.alone import CHECK, DECODE, measure_in_subprocess
-from vsync.dev.bench.long_trace import write_long_trace
-from vsync.dev.bench.measures import Batch, hypothesis_steps
 from vsync.errors import EngineError
 from vsync.traces.format import Header
 from vsync.traces.writer import TraceWriter
+from vsync_dev.bench.alone import CHECK, DECODE, measure_in_subprocess
+from vsync_dev.bench.long_trace import write_long_trace
+from vsync_dev.bench.measures import Batch, hypothesis_steps
 
 
 @pytest.fixture(scope="module")

@@ -16,12 +16,12 @@ from attrs import evolve
 
 import vsync
 from vsync.cli import main
-from vsync.dev.live import compared, paired, peers, speed, table, transfer, transfer_member
-from vsync.dev.live.hosts import Hosts
-from vsync.dev.live.large_map import measure_large_map
-from vsync.dev.live.paired import Ratio
-from vsync.dev.tools.live import rates
 from vsync.errors import EngineError, InputError
+from vsync_dev.live import compared, paired, peers, speed, table, transfer, transfer_member
+from vsync_dev.live.hosts import Hosts
+from vsync_dev.live.large_map import measure_large_map
+from vsync_dev.live.paired import Ratio
+from vsync_dev.tools.live import rates
 
 
 @pytest.fixture(autouse=True)

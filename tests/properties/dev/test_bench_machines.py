@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from vsync.cli import main
-from vsync.dev.bench import machines
-from vsync.dev.bench.machines import Load, measure_beside, measure_here
 from vsync.errors import EngineError
+from vsync_dev.bench import machines
+from vsync_dev.bench.machines import Load, measure_beside, measure_here
 
 
 @pytest.mark.slow

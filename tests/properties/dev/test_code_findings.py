@@ -5,12 +5,12 @@ from itertools import repeat
 
 import pytest
 
-from vsync.dev.mutants.by_rule.code_checks import _described, _raised
-from vsync.dev.mutants.by_rule.code_search import ENDLESS, _forked, _limit_time
-from vsync.dev.mutants.by_rule.results import Outcome
 from vsync.messages import Message
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId
+from vsync_dev.mutants.by_rule.code_checks import _described, _raised
+from vsync_dev.mutants.by_rule.code_search import ENDLESS, _forked, _limit_time
+from vsync_dev.mutants.by_rule.results import Outcome
 
 ONE = Address.of_site(1)
 MESSAGE = Message(id=MessageId(ONE, 1), view=1, payload="m")

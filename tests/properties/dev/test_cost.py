@@ -9,9 +9,9 @@ from xml.etree import ElementTree
 import pytest
 
 from vsync.cli import main
-from vsync.dev.cost import primitives
 from vsync.protocols.abcast import AbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
+from vsync_dev.cost import primitives
 
 
 def before() -> dict[tuple[str, bool], int]:

@@ -6,11 +6,11 @@ The tests of the scenarios check that TLC evaluates all of the specification, as
 import attrs
 import pytest
 
-from vsync.dev.coverage import Explanation, RunCoverage, gaps_of_traces, load_explained
-from vsync.dev.statements import Statement
-from vsync.engines.exercised import Exercised, Expression
-from vsync.engines.tlc_output import Evaluated
 from vsync.locate import spec_file
+from vsync.modelcheck.tlc.tlc_output import Evaluated
+from vsync_dev.coverage import Explanation, RunCoverage, gaps_of_traces, load_explained
+from vsync_dev.exercised import Exercised, Expression
+from vsync_dev.statements import Statement
 
 EXPLAINED = load_explained()
 

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from vsync.dev.evidence import COMPOSED, Evidence
-from vsync.engines.configurations import settings_of
-from vsync.engines.tla_source import without_comments
-from vsync.engines.twins import StoredTwins
 from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.prove.proofs import PROOFS
+from vsync.modelcheck.catalog.twins import StoredTwins
+from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.tla.configurations import settings_of
+from vsync.modelcheck.tla.tla_source import without_comments
+from vsync_dev.evidence import COMPOSED, Evidence
 
 pytestmark = pytest.mark.slow
 SERVICES = {"VirtualSynchrony", "MulticastService", COMPOSED}

@@ -11,11 +11,11 @@ import pytest
 
 from support.command_line import as_process
 from vsync.cli import main
-from vsync.dev.fuzz import fuzzer as fuzz
-from vsync.dev.fuzz.fuzzer import DECODERS, Decoder
-from vsync.dev.fuzz.mutations import MUTATIONS
-from vsync.dev.fuzz.planted import BUGS, HANGS, Bug
 from vsync.errors import RemoteProtocolError
+from vsync_dev.fuzz import fuzzer as fuzz
+from vsync_dev.fuzz.fuzzer import DECODERS, Decoder
+from vsync_dev.fuzz.mutations import MUTATIONS
+from vsync_dev.fuzz.planted import BUGS, HANGS, Bug
 
 ENOUGH = 20_000
 """Inputs in which each planted bug is found."""

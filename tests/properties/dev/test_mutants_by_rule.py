@@ -7,13 +7,13 @@ import subprocess
 import pytest
 
 from support.command_line import CommandLine, as_process
-from vsync.dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
-from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result, Store
-from vsync.dev.mutants.by_rule.spec_rules import spec_mutants
-from vsync.dev.mutants.by_rule.survey import KILLERS, NOT_RUN, UNEXPLAINED, Survey
-from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import InputError
 from vsync.locate import spec_directory
+from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
+from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
+from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
+from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, UNEXPLAINED, Survey
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="mutants of the code run in forks")
 

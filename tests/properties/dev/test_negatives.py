@@ -11,12 +11,12 @@ from typing import Any
 import attrs
 import pytest
 
-from vsync.check import membership, multicasts, no_loss, properties, total_order
 from vsync.check.checker import check_file
+from vsync.check.guarantees import membership, multicasts, no_loss, properties, total_order
 from vsync.cli import main
-from vsync.dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, applied, check_negatives, negatives_of, spread
 from vsync.locate import traces_directory
 from vsync.traces.record import record_of
+from vsync_dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, applied, check_negatives, negatives_of, spread
 
 SERVICE = traces_directory() / "good" / "service"
 GOOD = [*sorted(SERVICE.glob("*.jsonl")), *sorted((SERVICE.parent / "just_legal").glob("*.jsonl"))]

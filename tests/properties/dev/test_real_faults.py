@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from vsync.campaign.workloads import WORKLOADS
 from vsync.cli import main
-from vsync.dev.live import faults, faults_member
-from vsync.dev.live.hosts import Hosts
-from vsync.dev.live.proxies import ProxiedLoop, Proxies
 from vsync.errors import EngineError
-from vsync.node.local import LocalCluster
+from vsync.testing.campaign.workloads import WORKLOADS
+from vsync.testing.local import LocalCluster
+from vsync_dev.live import faults, faults_member
+from vsync_dev.live.hosts import Hosts
+from vsync_dev.live.proxies import ProxiedLoop, Proxies
 
 pytestmark = [pytest.mark.slow, pytest.mark.sockets]
 

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from vsync.cli import main
-from vsync.dev.recorded.catalogue import recipes
-from vsync.dev.recorded.draft import Draft
-from vsync.dev.recorded.recipes import RUNS, state_of, write, written
-from vsync.engines.agreement import check_by_spec
 from vsync.errors import InputError
 from vsync.locate import traces_directory
+from vsync.modelcheck.validation.agreement import check_by_spec
+from vsync_dev.recorded.catalogue import recipes
+from vsync_dev.recorded.draft import Draft
+from vsync_dev.recorded.recipes import RUNS, state_of, write, written
 
 OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
 

@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from vsync.dev.live import links
-from vsync.dev.live.links import Network, load_links
 from vsync.errors import EngineError
+from vsync_dev.live import links
+from vsync_dev.live.links import Network, load_links
 
 pytestmark = [pytest.mark.slow, pytest.mark.sockets]
 

@@ -7,10 +7,10 @@ from functools import partial
 import pytest
 
 from vsync.cli import main
-from vsync.dev.tools.campaign import SIMULATED, forbidden, run_workload
-from vsync.dev.tools.mutants import MUTANTS
 from vsync.jobs.runner import first_failure
 from vsync.locate import spec_file
+from vsync_dev.tools.campaign import SIMULATED, forbidden, run_workload
+from vsync_dev.tools.mutants import MUTANTS
 
 
 def test_the_command_reports_counts_and_refuses_unknown_workloads(capsys) -> None:
@@ -61,7 +61,7 @@ def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones(monkeypa
 
     names = "gives_up_at_the_first_failure last_come_first_served a_child_frees_its_locks a_successor_joins_as_usual"
     wrong = [*map(steps_until_a_failure, names.split())]
-    monkeypatch.setattr("vsync.tools.restart.last_to_fail", lambda marks, nodes: (max(marks), []))
+    monkeypatch.setattr("vsync.tools.logs.restart.last_to_fail", lambda marks, nodes: (max(marks), []))
     wrong.append({step for seed in range(2) for step in record(("twenty6", seed)).steps})
     rejected = set(forbidden(right.union(*wrong)))
     assert not rejected & right

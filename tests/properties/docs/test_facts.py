@@ -14,14 +14,14 @@ import pytest
 
 from support.pages import DOCS, page
 from support.paths import ROOT
-from vsync.campaign.premises import VIEW_SECONDS
 from vsync.cli import main
 from vsync.locate import spec_file
-from vsync.node import calls
-from vsync.node.metrics import Histogram, open_metrics
+from vsync.node.host.metrics import Histogram, open_metrics
+from vsync.node.values import calls
 from vsync.sim.scenario import FACTS, STEPS
 from vsync.symbol_table import SYSTEM_FIELDS
 from vsync.testing import simulate
+from vsync.testing.campaign.premises import VIEW_SECONDS
 from vsync.wire.codec import decode, encode
 
 
@@ -88,7 +88,9 @@ def test_the_time_for_a_new_view_is_that_of_the_campaign() -> None:
 def test_troubleshooting_quotes_real_messages() -> None:
     """Each part of a message between its placeholders occurs in the source."""
     files = [
-        path for package in ("node", "tools", "cli", "engines") for path in (ROOT / "src/vsync" / package).rglob("*.py")
+        path
+        for package in ("node", "tools", "cli", "modelcheck")
+        for path in (ROOT / "src/vsync" / package).rglob("*.py")
     ]
     source = re.sub(r'"\n\s+f?"', "", "".join(path.read_text(encoding="utf-8") for path in files))
     messages = re.findall(r"^\| `([^`]+)` \|", page("operations/troubleshooting.md").text, re.MULTILINE)

@@ -82,7 +82,7 @@ def test_a_stopped_proof_reports_its_progress(
         threading.Timer(0.2, press_ctrl_c).start()
         return solver.check(unsolvable())
 
-    monkeypatch.setattr("vsync.prove.effort.check", check_and_press)
+    monkeypatch.setattr("vsync.modelcheck.proofs.effort.check", check_and_press)
     assert main(words) == 2
     output = capsys.readouterr()
     assert "stopped by Ctrl-C: 0 of " in output.err

@@ -11,9 +11,9 @@ import pytest
 
 from support.command_line import needs_proc
 from vsync.conform.processes import Processes
-from vsync.engines.engine_process import EngineRun, execute
 from vsync.errors import EngineStopped
 from vsync.jobs import process_tree
+from vsync.modelcheck.tlc.engine_process import EngineRun, execute
 
 fcntl = pytest.importorskip("fcntl")
 pytestmark = [needs_proc, pytest.mark.slow]

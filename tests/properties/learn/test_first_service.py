@@ -8,7 +8,7 @@ import pytest
 
 from support.lessons import ALL
 from vsync.learn.pages import steps_of
-from vsync.node.local import LocalCluster
+from vsync.testing.local import LocalCluster
 
 pytestmark = pytest.mark.slow
 

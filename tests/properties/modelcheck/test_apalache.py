@@ -13,19 +13,19 @@ import pytest
 from support.command_line import is_running, needs_proc
 from vsync.check.checker import check_file
 from vsync.cli import main
-from vsync.engines.apalache import EngineMissing, find_apalache
-from vsync.engines.itf import ItfMap, read_itf, service_events
-from vsync.engines.models import load_models
-from vsync.engines.pruned import definitions_in
-from vsync.engines.symbolic_models import (
+from vsync.errors import EngineError, InputError
+from vsync.locate import spec_directory, spec_file
+from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
+from vsync.modelcheck.apalache.itf import ItfMap, read_itf, service_events
+from vsync.modelcheck.apalache.symbolic_models import (
     SymbolicResult,
     load_symbolic_models,
     run_symbolic_models,
     write_counterexample,
 )
-from vsync.engines.tlc import find_java
-from vsync.errors import EngineError, InputError
-from vsync.locate import spec_directory, spec_file
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.tla.pruned import definitions_in
+from vsync.modelcheck.tlc.tlc import find_java
 
 ITF = Path(__file__).parent / "apalache" / "installs_after_flush.itf.json"
 WITH_CONSTANTS = ITF.with_name("agreement_minority.itf.json")
@@ -248,7 +248,7 @@ def test_there_is_no_time_limit_unless_one_is_given(words, limit, monkeypatch: p
         limits.append(timeout_seconds)
         return [SymbolicResult(model=model, not_run="not started") for model in models]
 
-    monkeypatch.setattr("vsync.cli.apalache_models.run_symbolic_models", run)
+    monkeypatch.setattr("vsync.cli.modelcheck.apalache_models.run_symbolic_models", run)
     assert main(["models", "--engine", "apalache", "APAgreement", *words]) == 2
     assert limits == [limit]
 

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from vsync.engines.checked import FILE, CheckedModels
-from vsync.engines.models import load_models, run_models
-from vsync.engines.twins import with_twins
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.checked import FILE, CheckedModels
+from vsync.modelcheck.catalog.models import load_models, run_models
+from vsync.modelcheck.catalog.twins import with_twins
 
 FILES = {
     "Base.tla": "---- MODULE Base ----\nEXTENDS Naturals\nVARIABLE x\n(* a comment *)\nLimit == 3\nUnused == 4\n"

@@ -8,13 +8,13 @@ from pathlib import Path
 import attrs
 import pytest
 
-from vsync.engines import distributed
-from vsync.engines.distributed import _Cluster
-from vsync.engines.models import load_models, run_models, select
-from vsync.engines.tlc import run_tlc
-from vsync.engines.tlc_output import Done
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.models import load_models, run_models, select
+from vsync.modelcheck.tlc import distributed
+from vsync.modelcheck.tlc.distributed import _Cluster
+from vsync.modelcheck.tlc.tlc import run_tlc
+from vsync.modelcheck.tlc.tlc_output import Done
 
 COUNTER = r"""
 ---- MODULE Counter ----

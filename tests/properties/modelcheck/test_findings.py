@@ -6,9 +6,9 @@ import pytest
 from rich.text import Text
 
 from support.command_line import CommandLine
-from vsync.cli.counterexamples import shortened
-from vsync.engines.changes import describe, describe_changes
-from vsync.engines.values import read_state, read_value
+from vsync.cli.modelcheck.counterexamples import shortened
+from vsync.modelcheck.tla.changes import describe, describe_changes
+from vsync.modelcheck.tla.values import read_state, read_value
 
 CLOCK = r"""
 ---- MODULE Clock ----

@@ -9,7 +9,9 @@ import attrs
 import pytest
 from rich.console import Console
 
-from vsync.engines.models import (
+from vsync.errors import EngineError, InputError
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.models import (
     Model,
     ModelEvent,
     ModelFinished,
@@ -23,11 +25,9 @@ from vsync.engines.models import (
     run_models,
     select,
 )
-from vsync.engines.pins import update_pins
-from vsync.engines.reached import watching
-from vsync.engines.tlc import TlcResult, Verdict
-from vsync.errors import EngineError, InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.tlc.reached import watching
+from vsync.modelcheck.tlc.tlc import TlcResult, Verdict
 
 COUNTER = r"""
 ---- MODULE MCCounter ----

@@ -10,15 +10,15 @@ from typing import Any
 
 import pytest
 
-from vsync.dev.recorded.groups import killed
-from vsync.engines.agreement import _missing_argument, check_by_spec
-from vsync.engines.protocol import ProtocolResult, check_protocol_with_tlc
-from vsync.engines.recorded.groups import GroupNames
 from vsync.errors import InputError
 from vsync.locate import traces_directory
+from vsync.modelcheck.validation.agreement import _missing_argument, check_by_spec
+from vsync.modelcheck.validation.protocol import ProtocolResult, check_protocol_with_tlc
+from vsync.modelcheck.validation.recorded.groups import GroupNames
 from vsync.sim.configuration import Configuration
 from vsync.sim.simulation import Simulation
 from vsync.traces.format import PROTOCOLS
+from vsync_dev.recorded.groups import killed
 
 Lines = list[dict[str, Any]]
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from vsync.cli import main
-from vsync.node.local import LocalCluster
+from vsync.testing.local import LocalCluster
 
 MEMBER = """
 import vsync

@@ -7,9 +7,9 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.actions import ACTIONS
-from vsync.engines.actions import Actions, implemented_actions
-from vsync.engines.tla_source import modules_used, resolve, without_comments
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.tla.actions import Actions, implemented_actions
+from vsync.modelcheck.tla.tla_source import modules_used, resolve, without_comments
 
 LAMP = r"""
 ---- MODULE Lamp ----

@@ -15,8 +15,9 @@ from typing import Any
 import pytest
 
 from vsync import locate
-from vsync.engines import tlc, tlc_output
-from vsync.engines.tlc import (
+from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
+from vsync.modelcheck.tlc import tlc, tlc_output
+from vsync.modelcheck.tlc.tlc import (
     Listed,
     Progress,
     TlcResult,
@@ -27,7 +28,6 @@ from vsync.engines.tlc import (
     run_tlc,
     sany,
 )
-from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
 
 COUNTER = r"""
 ---- MODULE Counter ----
@@ -484,7 +484,7 @@ def test_a_run_can_be_stopped_from_another_thread(spec: Path, scratch: Path) -> 
 ALONE = """
 import sys
 from pathlib import Path
-from vsync.engines.tlc import run_tlc
+from vsync.modelcheck.tlc.tlc import run_tlc
 run_tlc(Path(sys.argv[1]), Path(sys.argv[2]), heap_mb=128)
 """
 

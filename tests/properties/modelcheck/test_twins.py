@@ -5,12 +5,12 @@ from pathlib import Path
 import attrs
 import pytest
 
-from vsync.engines.configurations import read_config, settings_of
-from vsync.engines.models import load_models, run_models
-from vsync.engines.pins import update_pins
-from vsync.engines.twins import StoredTwins, fixed, with_twins
 from vsync.errors import InputError
 from vsync.locate import spec_directory
+from vsync.modelcheck.catalog.models import load_models, run_models
+from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.catalog.twins import StoredTwins, fixed, with_twins
+from vsync.modelcheck.tla.configurations import read_config, settings_of
 
 COUNTER = """---- MODULE Counter ----
 EXTENDS Naturals

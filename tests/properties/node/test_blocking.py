@@ -27,7 +27,7 @@ from vsync import blocking, tools
 from vsync.errors import InputError
 from vsync.node.client import attached
 from vsync.node.daemon import Daemon
-from vsync.node.local import free_addresses
+from vsync.testing.local import free_addresses
 
 pytestmark = pytest.mark.sockets
 

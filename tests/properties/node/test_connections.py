@@ -18,12 +18,13 @@ from support.node_clusters import EMBEDDED, VIRTUAL, Live, Member, cluster_test,
 from vsync import tools
 from vsync.cli import main
 from vsync.errors import InputError
-from vsync.node import frames, peers
-from vsync.node.keys import Keys, write_key
-from vsync.node.local import free_addresses
-from vsync.node.network import Connection, Network
-from vsync.node.requests import status_of
-from vsync.node.settings import split
+from vsync.node.net import peers
+from vsync.node.net.keys import Keys, write_key
+from vsync.node.net.network import Connection, Network
+from vsync.node.net.requests import status_of
+from vsync.node.values import frames
+from vsync.node.values.settings import split
+from vsync.testing.local import free_addresses
 
 REAL = ("real",)
 

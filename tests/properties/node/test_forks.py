@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from vsync.node.local import free_addresses
+from vsync.testing.local import free_addresses
 
 pytestmark = [pytest.mark.sockets, pytest.mark.slow]
 
@@ -66,7 +66,7 @@ def test_a_child_that_exits_normally_leaves_the_data_directory_alone(tmp_path: P
     """Closing its copy of the file would delete the write-ahead log, and the parent's next commits with it."""
     program = """
 from pathlib import Path
-from vsync.node.database import Database, StorageError
+from vsync.node.storage.database import Database, StorageError
 database = Database(Path("file"), "test", 1, "CREATE TABLE t (x)")
 if not os.fork():
     try:

@@ -11,8 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vsync.errors import RemoteProtocolError
-from vsync.node import frames
-from vsync.node.network import Connection
+from vsync.node.net.network import Connection
+from vsync.node.values import frames
 
 
 @given(st.binary(max_size=40), st.integers(0, 60))

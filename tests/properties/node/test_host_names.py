@@ -14,10 +14,10 @@ import pytest
 import vsync
 from support.node_clusters import until
 from vsync.errors import InputError
-from vsync.node import resolver, sockets
-from vsync.node.local import free_addresses
-from vsync.node.network import Connection, HandshakeFailed, Network, describe_error
-from vsync.node.settings import split
+from vsync.node.net import resolver, sockets
+from vsync.node.net.network import Connection, HandshakeFailed, Network, describe_error
+from vsync.node.values.settings import split
+from vsync.testing.local import free_addresses
 
 pytestmark = pytest.mark.sockets
 NAME = "node.invalid"

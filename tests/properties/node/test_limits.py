@@ -13,14 +13,16 @@ from msgspec.msgpack import decode, encode
 
 from support.node_clusters import Live, cluster_test, until
 from vsync.errors import InputError
-from vsync.node import client_connection, log, sockets, unix
 from vsync.node.client import attached
-from vsync.node.frames import BYTES_MAX
-from vsync.node.keys import write_key
-from vsync.node.local import free_addresses
-from vsync.node.network import Network
-from vsync.node.requests import status_of
-from vsync.node.settings import split
+from vsync.node.host import log
+from vsync.node.net import sockets, unix
+from vsync.node.net.keys import write_key
+from vsync.node.net.network import Network
+from vsync.node.net.requests import status_of
+from vsync.node.server import client_connection
+from vsync.node.values.frames import BYTES_MAX
+from vsync.node.values.settings import split
+from vsync.testing.local import free_addresses
 from vsync.testing.virtual_loop import VirtualLoop
 
 DAEMON = ("real daemons",)

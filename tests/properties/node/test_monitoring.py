@@ -19,11 +19,11 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import vsync
 from vsync.cli import main
-from vsync.node import append_file
-from vsync.node.local import free_addresses
-from vsync.node.metrics import COUNTERS, GAUGES, HISTOGRAMS
-from vsync.node.settings import split
+from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS
+from vsync.node.storage import append_file
+from vsync.node.values.settings import split
 from vsync.testing import simulate
+from vsync.testing.local import free_addresses
 
 
 @pytest.mark.sockets

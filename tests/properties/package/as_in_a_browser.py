@@ -45,9 +45,9 @@ def modules_of(subpackage):
 def run_check_and_draw(directory):
     """Simulate a run, check its trace, then check, explain and draw a corrupted one. Return the picture."""
     from vsync.check.checker import check_events, check_file
-    from vsync.check.explain import explanations
-    from vsync.show.layout import laid_out
-    from vsync.show.svg import as_file
+    from vsync.check.explanations.explain import explanations
+    from vsync.check.show.layout import laid_out
+    from vsync.check.show.svg import as_file
     from vsync.sim.campaign import run_campaign, written_run
     from vsync.sim.configuration import Configuration
     from vsync.traces.record import record_of

@@ -8,11 +8,11 @@ from xml.etree import ElementTree
 import pytest
 
 import vsync
-from vsync.show.markup import escape, quoteattr
+from vsync.check.show.markup import escape, quoteattr
 
 SOURCE = Path(vsync.__file__).parent
 PROGRAM = Path(__file__).with_name("as_in_a_browser.py")
-PACKAGES = ["traces", "check", "show", "wire", "protocols", "site", "sim"]
+PACKAGES = ["traces", "check", "wire", "protocols", "site", "sim"]
 
 
 def run_in_a_browser(*packages):
@@ -32,7 +32,8 @@ def test_a_run_is_simulated_checked_and_drawn_as_in_a_browser():
 @pytest.mark.slow
 def test_checkers_and_pictures_need_only_attrs_and_msgspec():
     """A program that only checks and draws traces loads no other package."""
-    program = "import sys, vsync.check.checker, vsync.check.explain, vsync.show.page, vsync.show.svg\n"
+    program = "import sys, vsync.check.checker, vsync.check.explanations.explain\n"
+    program += "import vsync.check.show.page, vsync.check.show.svg\n"
     program += "print({name.partition('.')[0] for name in sys.modules} - sys.stdlib_module_names)"
     environment = {"PYTHONPATH": str(SOURCE.parent)}
     command = [sys.executable, "-S", "-c", f"import sys; sys.path += {sys.path!r}\n{program}"]
@@ -42,7 +43,8 @@ def test_checkers_and_pictures_need_only_attrs_and_msgspec():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("package", "missing"), [("prove", "z3"), ("cli", "rich"), ("engines.engine_process", "subprocess")]
+    ("package", "missing"),
+    [("modelcheck.proofs", "z3"), ("cli", "rich"), ("modelcheck.tlc.engine_process", "subprocess")],
 )
 def test_a_package_that_needs_more_fails_to_import(package, missing):
     """This shows that the imitation of a browser can fail."""

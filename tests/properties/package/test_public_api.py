@@ -244,7 +244,7 @@ SAMPLE = '''
 from __future__ import annotations
 from typing import TYPE_CHECKING
 if TYPE_CHECKING:
-    from vsync.node.peers import Peers
+    from vsync.node.net.peers import Peers
 
 class Base:
     async def inherited(self, peers: list[Peers], *, flag: bool = False) -> None: ...
@@ -271,7 +271,7 @@ def test_the_checks_can_fail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
         "sample.Thing.shown",
     ]
     assert [entry.name for entry in found if entry.lacks_docstring] == ["sample.Thing.inherited"]
-    assert internal_types(names, found) == {"vsync.node.peers.Peers": "sample.Thing.inherited"}
+    assert internal_types(names, found) == {"vsync.node.net.peers.Peers": "sample.Thing.inherited"}
 
 
 if __name__ == "__main__":

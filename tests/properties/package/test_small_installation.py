@@ -65,7 +65,7 @@ def test_it_differs_from_the_plain_installation_only_by_the_large_packages() -> 
     assert small["project"]["optional-dependencies"]["testing"] == plain["project"]["optional-dependencies"]["testing"]
 
 
-def test_it_has_all_files_except_tests_and_generated_traces() -> None:
+def test_it_has_all_files_except_generated_traces() -> None:
     """Each file that it ships is at the same place as in the plain installation."""
 
     def shipped(folder: Path) -> dict[str, Path]:
@@ -76,7 +76,7 @@ def test_it_has_all_files_except_tests_and_generated_traces() -> None:
     traces = ROOT / "traces"
     samples = [*traces.glob("[!._]*"), traces / "good" / "service", traces / "good" / "just_legal"]
     samples = [path for path in samples if path.name not in ("forbidden", "good", "hatch_build.py")]
-    expected = {target: path for target, path in shipped(ROOT).items() if path != traces and "/tests/" not in target}
+    expected = {target: path for target, path in shipped(ROOT).items() if path != traces}
     expected |= {f"vsync/_data/{path.relative_to(ROOT).as_posix()}": path for path in samples}
     assert shipped(SMALL) == expected
 

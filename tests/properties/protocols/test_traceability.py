@@ -11,9 +11,9 @@ import re
 import pytest
 
 from vsync.actions import ACTIONS
-from vsync.engines.protocol import WRITERS, check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.locate import spec_text
+from vsync.modelcheck.validation.protocol import WRITERS, check_protocol_with_tlc
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine

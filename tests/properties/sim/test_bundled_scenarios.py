@@ -12,24 +12,24 @@ import pytest
 from msgspec.structs import replace
 
 import vsync.protocols.groups.directory
-from vsync.dev.coverage import gaps_of_traces, load_explained, write_traces_for_tlc
-from vsync.engines.agreement import check_by_spec
-from vsync.engines.exercised import Exercised
-from vsync.learn.mutants.abcast import begins_ahead, delivers_what_has_a_number, orders_by_the_first_proposal
-from vsync.learn.mutants.cbcast_lists import takes_one_for_all
 from vsync.locate import traces_directory
 from vsync.messages import Close, Flush
+from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.state_transfer import MemberMachine
-from vsync.sim.golden import golden_difference, golden_path
-from vsync.sim.replay import replay
+from vsync.sim.mutants.abcast import begins_ahead, delivers_what_has_a_number, orders_by_the_first_proposal
+from vsync.sim.mutants.cbcast_lists import takes_one_for_all
+from vsync.sim.replaying.golden import golden_difference, golden_path
+from vsync.sim.replaying.replay import replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 from vsync.traces.format import open_trace
 from vsync.traces.writer import encoded
+from vsync_dev.coverage import gaps_of_traces, load_explained, write_traces_for_tlc
+from vsync_dev.exercised import Exercised
 
 Line = dict[str, Any]
 

@@ -14,13 +14,13 @@ from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.cli.layout import counted
 from vsync.effects import Deliver
-from vsync.engines.agreement import check_by_spec
 from vsync.errors import InputError
 from vsync.jobs import workers
+from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.protocols.groups import GroupsMachine
 from vsync.sim.campaign import Report, checked_run, configuration_for, run_campaign, written_run
 from vsync.sim.configuration import Configuration
-from vsync.sim.replay import replay
+from vsync.sim.replaying.replay import replay
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import World
 from vsync.traces.format import open_trace

@@ -10,12 +10,12 @@ import pytest
 
 from vsync.errors import InputError
 from vsync.protocols.failure_detector import FailureDetectorMachine, Pace
-from vsync.sim import moves
-from vsync.sim.agenda import FixedAgenda
 from vsync.sim.campaign import checked_run, written_run
 from vsync.sim.configuration import Configuration
-from vsync.sim.faults import FAULTS, faults_of
-from vsync.sim.replay import replay
+from vsync.sim.environment import moves
+from vsync.sim.replaying.replay import replay
+from vsync.sim.seeded.agenda import FixedAgenda
+from vsync.sim.seeded.faults import FAULTS, faults_of
 from vsync.sim.world import Line, World
 from vsync.traces.format import open_trace
 from vsync.types import Address

@@ -29,6 +29,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (package / "__init__.py").write_text("")
     (package / "__main__.py").write_text(GENERATOR.format(name="first.jsonl"))
     monkeypatch.setattr(generated_traces, "PACKAGE", package)
+    monkeypatch.setattr("vsync.locate.PACKAGE", package)
     monkeypatch.setattr(generated_traces, "traces_directory", lambda: tmp_path / "traces")
     return tmp_path
 
@@ -74,3 +75,12 @@ def test_only_code_that_can_change_the_traces_counts(checkout: Path, changed: st
     path.write_text("CHANGED = True")
     update_generated_traces()
     assert (checkout / "runs").read_text() == runs
+
+
+def test_a_change_of_a_recipe_counts_as_a_change_of_the_code(checkout: Path) -> None:
+    """The recipes are in `vsync_dev`, outside the package `vsync`."""
+    update_generated_traces()
+    (checkout / "src" / "vsync_dev").mkdir()
+    (checkout / "src" / "vsync_dev" / "recipe.py").write_text("SITES = 4")
+    update_generated_traces()
+    assert (checkout / "runs").read_text() == "xx"

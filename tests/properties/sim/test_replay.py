@@ -11,9 +11,9 @@ import pytest
 
 from vsync.errors import InputError
 from vsync.locate import traces_directory
-from vsync.sim import moves
 from vsync.sim.campaign import configuration_for, written_run
-from vsync.sim.replay import NoMoves, Replay, ReplayResult, Step, replay
+from vsync.sim.environment import moves
+from vsync.sim.replaying.replay import NoMoves, Replay, ReplayResult, Step, replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
 from vsync.sim.world import World

@@ -12,7 +12,7 @@ from vsync.messages import Heartbeat
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
 from vsync.sim.campaign import checked_run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
-from vsync.sim.replay import replay
+from vsync.sim.replaying.replay import replay
 from vsync.site import Site
 from vsync.traces.format import open_trace
 from vsync.types import Address, SiteView

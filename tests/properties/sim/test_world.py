@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from vsync.sim import moves
-from vsync.sim.agenda import FixedAgenda
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import ImpossibleMove, Move, move_as_json, move_from_json
 from vsync.sim.initial_world import world_of
-from vsync.sim.moves import ImpossibleMove, Move, move_as_json, move_from_json
+from vsync.sim.seeded.agenda import FixedAgenda
 from vsync.sim.world import Line, World
 from vsync.site import Site
 from vsync.types import Address

@@ -15,9 +15,9 @@ from random import Random
 import attrs
 import pytest
 
-from vsync.campaign.workloads import WORKLOADS
-from vsync.campaign.workloads.register import of_item
 from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, check_linearizable, simulate
+from vsync.testing.campaign.workloads import WORKLOADS
+from vsync.testing.campaign.workloads.register import of_item
 
 HISTORIES = int(os.environ.get("VSYNC_PORCUPINE_HISTORIES", "900"))
 MODELS = {"register": REGISTER, "counter": COUNTER, "key-value": KEY_VALUE}

@@ -10,7 +10,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from support.wire_values import CLASSES, packets, samplers, tables
-from vsync.dev.fuzz.mutations import MUTATIONS, Material, repeated
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
     Change,
@@ -34,11 +33,12 @@ from vsync.messages import (
 )
 from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
-from vsync.sim.network import Network
+from vsync.sim.environment.network import Network
 from vsync.symbol_table import DEPTH_MAX, NAME_BYTES_MAX, SENDER, FieldType, SymbolTable, as_message
 from vsync.types import Address, Group, Kind, MessageId, NodeList, SiteView, View
 from vsync.wire.codec import BYTES_MAX, VERSION, decode, encode
 from vsync.wire.rules import broken_rule
+from vsync_dev.fuzz.mutations import MUTATIONS, Material, repeated
 
 ONE, TWO = Address.of_site(1), Address.of_site(2)
 ADA, EVE = ONE.process(1), TWO.process(1)

@@ -2,8 +2,8 @@
 
 An explanation states the rule, lists the events, and argues step by step what must follow from them. It ends with what
 happened instead. Its events violate the guarantee by themselves, none can be left out, and they are *faithful* to the
-whole trace (see `vsync.check.minimise`). If the violation is that no order exists, z3 finds the events. If it is one of
-causal order, the chain from the cause to its effect is a shortest one.
+whole trace (see `vsync.check.explanations.minimise`). If the violation is that no order exists, z3 finds the events. If
+it is one of causal order, the chain from the cause to its effect is a shortest one.
 
 The style is that of Elle (Kingsbury and Alvaro 2020): conclusions from the events, and then "however ...".
 
@@ -17,11 +17,18 @@ from math import inf
 import attrs
 
 from vsync.check.checker import check_events
-from vsync.check.minimise import Progress, SearchLimitReached, ViolationTest, ignore_progress, reduced, smallest_start
-from vsync.check.order_constraints import cycle_of_deliveries, cycle_of_logs, shortest_chain
+from vsync.check.explanations.minimise import (
+    Progress,
+    SearchLimitReached,
+    ViolationTest,
+    ignore_progress,
+    reduced,
+    smallest_start,
+)
+from vsync.check.explanations.order_constraints import cycle_of_deliveries, cycle_of_logs, shortest_chain
+from vsync.check.explanations.reasoning import argument
+from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.origins import origin_of
-from vsync.check.properties import GUARANTEES, Violation
-from vsync.check.reasoning import argument
 from vsync.check.results import CheckResult
 from vsync.check.wording import Evidence
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent

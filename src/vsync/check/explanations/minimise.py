@@ -25,7 +25,7 @@ from typing import Final
 import attrs
 
 from vsync.check.checker import TraceChecker, check_events
-from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.groups import AboutMessage, key_of, named_groups
 from vsync.traces.merge import merge

@@ -12,8 +12,8 @@ from collections.abc import Callable, Sequence
 from itertools import combinations, pairwise, permutations
 from typing import Final
 
-from vsync.check.failure_order import cycle_in
-from vsync.check.minimise import violation_by
+from vsync.check.explanations.minimise import violation_by
+from vsync.check.guarantees.failure_order import cycle_in
 from vsync.check.wording import CALLED, Evidence, Move, at, first, listed
 from vsync.traces.format import (
     CBCAST,

@@ -3,8 +3,8 @@
 Spec: VSProperties, VSGroups. Paper: 2.4, 3.1, 3.2.
 """
 
-from vsync.check import membership, multicasts, no_loss, order, failure_order, clean_failure, total_order  # noqa: I001
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees import membership, multicasts, no_loss, order, failure_order, clean_failure, total_order  # noqa: I001
+from vsync.check.guarantees.properties import GUARANTEES
 
 __all__ = [
     "GUARANTEES",

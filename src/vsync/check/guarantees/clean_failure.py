@@ -1,7 +1,7 @@
 """Failures are clean across groups: once a process has seen another fail, it hears nothing more from it.
 
-A process sees a failure as in `vsync.check.failure_order`: it installs a view without a member that has crashed in that
-group, and had not asked to leave it. The crash may come later in the trace than that view.
+A process sees a failure as in `vsync.check.guarantees.failure_order`: it installs a view without a member that has
+crashed in that group, and had not asked to leave it. The crash may come later in the trace than that view.
 
 Spec: VSGroups!CleanFailureAcrossGroups. Paper: Birman and Joseph 1987, sections 2.2 and 2.4.
 """
@@ -9,8 +9,8 @@ Spec: VSGroups!CleanFailureAcrossGroups. Paper: Birman and Joseph 1987, sections
 from collections import Counter, defaultdict
 from typing import NamedTuple
 
-from vsync.check.histories import Delivery, Histories, Multicast, Observation, crash_in
-from vsync.check.properties import Checker, Violation, at, guarantee
+from vsync.check.guarantees.histories import Delivery, Histories, Multicast, Observation, crash_in
+from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import Crashed, Installed, Left, ServiceEvent
 
 

@@ -12,8 +12,17 @@ from collections.abc import Iterable
 
 import attrs
 
-from vsync.check.histories import Delivery, Histories, Message, Move, Multicast, Observation, Process, crash_in
-from vsync.check.properties import Checker, Violation, at, guarantee
+from vsync.check.guarantees.histories import (
+    Delivery,
+    Histories,
+    Message,
+    Move,
+    Multicast,
+    Observation,
+    Process,
+    crash_in,
+)
+from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import UNIFORM, Crashed, Installed, Left, ServiceEvent, ToldSafe, View
 from vsync.traces.groups import MessageKey
 

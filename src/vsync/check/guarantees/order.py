@@ -16,8 +16,17 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from vsync.check.histories import Delivery, Histories, Message, Multicast, Observation, Past, Process, add_past
-from vsync.check.properties import Checker, Violation, at, guarantee
+from vsync.check.guarantees.histories import (
+    Delivery,
+    Histories,
+    Message,
+    Multicast,
+    Observation,
+    Past,
+    Process,
+    add_past,
+)
+from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import ABCAST, CBCAST, GBCAST, UNIFORM, ServiceEvent
 
 _ALL: Final = (CBCAST, ABCAST, GBCAST)

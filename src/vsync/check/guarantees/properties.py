@@ -14,7 +14,7 @@ from typing import ClassVar, Final
 
 import attrs
 
-from vsync.check.histories import Histories, Observation
+from vsync.check.guarantees.histories import Histories, Observation
 from vsync.traces.format import DEFAULT_GROUP, ServiceEvent
 
 
@@ -63,7 +63,7 @@ class Checker(ABC):
     unexercised: ClassVar[str]
     across_groups: ClassVar[bool] = False
     own: ClassVar[bool] = False
-    """Whether it is a custom guarantee (`vsync.check.custom`) rather than a formula of the specification."""
+    """Whether it is a custom guarantee (`vsync.check.guarantees.custom`) rather than a formula of the specification."""
     if_promised: ClassVar[bool] = False
     """Whether it is checked only if the header promises it or the caller requests it."""
 

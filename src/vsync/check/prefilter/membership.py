@@ -14,7 +14,7 @@ from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
-from vsync.check.membership import ordered_by_age
+from vsync.check.guarantees.membership import ordered_by_age
 from vsync.check.normalized import NormalizedTrace
 from vsync.traces.format import Installed, Stated
 from vsync.traces.spans import Span, by_view

@@ -9,8 +9,8 @@ from bisect import bisect_left
 from math import inf
 from operator import attrgetter
 
-from vsync.check.clean_failure import Sightings
-from vsync.check.failure_order import Failures, noted
+from vsync.check.guarantees.clean_failure import Sightings
+from vsync.check.guarantees.failure_order import Failures, noted
 from vsync.check.normalized import NormalizedTrace
 from vsync.check.prefilter.suspects import Suspects
 from vsync.traces.compact import NOBODY

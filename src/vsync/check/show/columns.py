@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from vsync.show.diagram import MARGIN
+from vsync.check.show.diagram import MARGIN
 
 ZONE_MAX, ZONE_MIN = 160, 66
 LANES: Final = ((13, 5), (8, 3))

@@ -4,7 +4,7 @@ from typing import Final
 
 import attrs
 
-from vsync.show.mechanism import Fate
+from vsync.check.show.mechanism import Fate
 from vsync.traces.format import ServiceEvent
 
 TOP: Final = 44

@@ -1,8 +1,8 @@
 """The layout of a space-time diagram: processes side by side, time downwards.
 
-Labels stand in the zones of the columns (`vsync.show.columns`), and above the arrow if one crosses their row
-(`vsync.show.rows`). Views are bands behind the columns of their members. Rows outside the chosen part are left out,
-with a note that counts their events.
+Labels stand in the zones of the columns (`vsync.check.show.columns`), and above the arrow if one crosses their row
+(`vsync.check.show.rows`). Views are bands behind the columns of their members. Rows outside the chosen part are left
+out, with a note that counts their events.
 """
 
 from bisect import bisect_right
@@ -10,11 +10,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from vsync.show.columns import Columns, Route
-from vsync.show.diagram import MARGIN, TOP, Arrow, Band, Diagram, Gap, Label, Line, Spot
-from vsync.show.labels import cut, width_of, words_of, wrapped
-from vsync.show.mechanism import Mechanism, Note, Packet
-from vsync.show.rows import Exclusion, Item, Row, multicast_of, rows_in_logical_time, rows_in_real_time
+from vsync.check.show.columns import Columns, Route
+from vsync.check.show.diagram import MARGIN, TOP, Arrow, Band, Diagram, Gap, Label, Line, Spot
+from vsync.check.show.labels import cut, width_of, words_of, wrapped
+from vsync.check.show.mechanism import Mechanism, Note, Packet
+from vsync.check.show.rows import Exclusion, Item, Row, multicast_of, rows_in_logical_time, rows_in_real_time
 from vsync.traces.format import DEFAULT_GROUP, Crashed, Delivered, Installed, Left, ServiceEvent
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record

@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from vsync.check.explain import explanations
+from vsync.check.explanations.explain import explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
-from vsync.show.layout import laid_out
-from vsync.show.selection import Part, groups_of, of_group, rows_of
-from vsync.show.svg import as_file
+from vsync.check.show.layout import laid_out
+from vsync.check.show.selection import Part, groups_of, of_group, rows_of
+from vsync.check.show.svg import as_file
 from vsync.traces.format import DEFAULT_GROUP
 
 

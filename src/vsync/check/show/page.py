@@ -10,10 +10,10 @@ from typing import Final
 
 import attrs
 
-from vsync.check.explain import Explanation
-from vsync.show.diagram import Diagram
-from vsync.show.markup import escape, quoteattr
-from vsync.show.svg import STYLE, drawn, excluded_mark
+from vsync.check.explanations.explain import Explanation
+from vsync.check.show.diagram import Diagram
+from vsync.check.show.markup import escape, quoteattr
+from vsync.check.show.svg import STYLE, drawn, excluded_mark
 from vsync.traces.format import Failure
 from vsync.traces.record import Record
 

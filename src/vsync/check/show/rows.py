@@ -9,8 +9,8 @@ from collections.abc import Collection, Sequence
 
 import attrs
 
-from vsync.show.mechanism import Mechanism, Note, Packet
-from vsync.show.moments import moments
+from vsync.check.show.mechanism import Mechanism, Note, Packet
+from vsync.check.show.moments import moments
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record

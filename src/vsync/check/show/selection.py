@@ -12,9 +12,9 @@ from typing import Final
 
 import attrs
 
+from vsync.check.show.mechanism import Mechanism, Note, Packet
+from vsync.check.show.moments import moments
 from vsync.errors import InputError
-from vsync.show.mechanism import Mechanism, Note, Packet
-from vsync.show.moments import moments
 from vsync.traces.format import Installed, JoinAsked, Marked, ServiceEvent, Stated
 from vsync.traces.groups import AboutMessage, Groups, key_of, named_groups
 from vsync.traces.record import Record, causally_sorted

@@ -10,11 +10,11 @@ from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Final
 
-from vsync.check.explain import Explanation
+from vsync.check.explanations.explain import Explanation
+from vsync.check.show.diagram import TOP, Arrow, Band, Diagram, Gap, Label, Line, Spot
+from vsync.check.show.layout import FLAG_WIDTH, PILL_PADDING
+from vsync.check.show.markup import escape, quoteattr
 from vsync.check.wording import told
-from vsync.show.diagram import TOP, Arrow, Band, Diagram, Gap, Label, Line, Spot
-from vsync.show.layout import FLAG_WIDTH, PILL_PADDING
-from vsync.show.markup import escape, quoteattr
 from vsync.traces.format import (
     Crashed,
     Delivered,

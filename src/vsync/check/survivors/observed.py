@@ -9,7 +9,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.properties import Violation, at
+from vsync.check.guarantees.properties import Violation, at
 from vsync.check.results import Ending
 from vsync.check.survivors import find_conflicts
 from vsync.check.survivors.end import End, Line, Name

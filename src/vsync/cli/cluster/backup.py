@@ -12,11 +12,11 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.cli import status
+from vsync.cli.cluster import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.tools.backups import Contents, backup_through
+from vsync.tools.durability.backups import Contents, backup_through
 
 DESCRIPTION = (
     "Write a backup of all logged services of a running cluster, and of its watermarks. It has every update that was "

@@ -8,10 +8,10 @@ import asyncio
 
 from rich.text import Text
 
-from vsync.cli import status
+from vsync.cli.cluster import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.operator_commands import evict
+from vsync.node.operations.operator_commands import evict
 from vsync.types import Address
 
 DESCRIPTION = (

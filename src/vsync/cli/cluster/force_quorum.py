@@ -13,11 +13,11 @@ from typing import Final
 
 from rich.text import Text
 
-from vsync.cli import status
+from vsync.cli.cluster import status
 from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.force_quorum import find_quorum_loss
+from vsync.node.operations.force_quorum import find_quorum_loss
 
 DESCRIPTION = (
     "Make the remaining nodes continue after the majority of the cluster is permanently lost. ADDRESS can be any of "

@@ -12,11 +12,11 @@ from typing import Final
 
 from rich.text import Text
 
-from vsync.cli import status
+from vsync.cli.cluster import status
 from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.operator_commands import force_restart, waiting_to_restart
+from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
 
 DESCRIPTION = (
     "Restart a logged service that is waiting for a log that is lost. The service restarts once, from the most recent "

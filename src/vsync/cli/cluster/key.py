@@ -10,7 +10,7 @@ from rich.text import Text
 
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.keys import write_key
+from vsync.node.net.keys import write_key
 
 DESCRIPTION = (
     "Generate the shared TLS key of a cluster, in a new file that only you can read. Keep it secret: anyone who has it "

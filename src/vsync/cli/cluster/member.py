@@ -12,11 +12,11 @@ from typing import Final
 import attrs
 from rich.text import Text
 
-from vsync.cli import status
+from vsync.cli.cluster import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.node.admin import Admin, ChangeUnconfirmed, NodeInfo
+from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
 
 DESCRIPTION = (
     "List, add, remove or replace the nodes of a running cluster. ADDRESS can be any node. 'add' takes the address of "

@@ -16,10 +16,10 @@ from typing import Any, Final
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.node import systemd
 from vsync.node.daemon import Daemon
-from vsync.node.forks import on_signals
-from vsync.node.settings import Settings, settings_of
+from vsync.node.host import systemd
+from vsync.node.host.forks import on_signals
+from vsync.node.values.settings import Settings, settings_of
 
 _VALUES: Final = {
     "config": ("FILE", "a TOML file with settings"),

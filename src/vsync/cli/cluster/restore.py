@@ -9,10 +9,10 @@ import argparse
 import asyncio
 from pathlib import Path
 
-from vsync.cli.backup import report
+from vsync.cli.cluster.backup import report
 from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
-from vsync.tools.restoring import restore
+from vsync.tools.durability.restoring import restore
 
 DESCRIPTION = (
     "Make the data directory for a node of a new cluster, which may have any addresses. Each SOURCE is a backup, or "

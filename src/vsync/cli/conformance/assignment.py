@@ -1,4 +1,4 @@
-"""`vsync assignment`: lists the assignments, or writes the files that a student gets (`vsync.course`).
+"""`vsync assignment`: lists the assignments, or writes the files that a student gets (`vsync.learn.course`).
 
 JSON: `assignments` (for each name, the points of its stages), or `written`, the files.
 """
@@ -11,9 +11,9 @@ from rich.text import Text
 from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.course.assignments import ASSIGNMENTS
-from vsync.course.handouts import LANGUAGES, files_for
 from vsync.errors import InputError
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.handouts import LANGUAGES, files_for
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (

@@ -15,7 +15,7 @@ from pathlib import Path
 from rich.text import Text
 
 from vsync.check.profiles import PRIMARY
-from vsync.cli.conform_report import (
+from vsync.cli.conformance.conform_report import (
     failure_as_json,
     junit_of,
     junit_of_error,

@@ -10,10 +10,10 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.explain import render_explanation
-from vsync.cli.junit import TestCase, junit_text
 from vsync.cli.layout import Hanging, counted
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.explain import render_explanation
+from vsync.cli.traces.junit import TestCase, junit_text
 from vsync.conform.application import RULES
 from vsync.conform.cost import COST_NODES
 from vsync.conform.evidence import explained, told_moves

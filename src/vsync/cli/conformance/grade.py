@@ -1,4 +1,4 @@
-"""`vsync grade`: runs the staged tests of an assignment on one submission, or on those of a class (`vsync.course`).
+"""`vsync grade`: runs the staged tests of an assignment on a submission, or on a class's (`vsync.learn.course`).
 
 JSON: `assignment`, `seed`, and `grades`: objects with `name`, `points`, `of`, `seconds`, `problem` (null, or why
 nothing could be tested) and `stages` (objects with `stage`, `title`, `status`, `points`, `sentence` and `details`).
@@ -23,14 +23,14 @@ from vsync.cli.options import at_least, positive, refuse_alone, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import TRACE
-from vsync.course.assignments import ASSIGNMENTS
-from vsync.course.grading import Exam, Grade, evidence_folder, graded, remove_evidence
-from vsync.course.spreadsheet import as_csv
-from vsync.course.stages import Assignment
-from vsync.course.submissions import REPORT_FOLDER, Program, readable, submissions_in
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import deferred_signals
 from vsync.jobs.workers import results_of
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.grading import Exam, Grade, evidence_folder, graded, remove_evidence
+from vsync.learn.course.spreadsheet import as_csv
+from vsync.learn.course.stages import Assignment
+from vsync.learn.course.submissions import REPORT_FOLDER, Program, readable, submissions_in
 from vsync.locate import how_to_install
 from vsync.traces.writer import whole_file, write_whole
 
@@ -53,7 +53,7 @@ EXIT_CODES = {
 SECONDS: Final = 120
 MEMORY_MIB: Final = 2048
 REPORT: Final = "report.txt"
-WORKER: Final = (sys.executable, "-P", "-m", "vsync.cli.stage_worker")
+WORKER: Final = (sys.executable, "-P", "-m", "vsync.cli.conformance.stage_worker")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

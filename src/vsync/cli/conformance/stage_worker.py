@@ -1,4 +1,4 @@
-"""The process in which `vsync grade` tests the stages of one submission (`vsync.course.grading`).
+"""The process in which `vsync grade` tests the stages of one submission (`vsync.learn.course.grading`).
 
 It runs in the copy of the submission. What a student's module prints goes to standard error, so that it cannot mix
 with the results.
@@ -21,20 +21,20 @@ from typing import Final
 import attrs
 import msgspec
 
-from vsync.cli.conform_report import show_failure
+from vsync.cli.conformance.conform_report import show_failure
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, save
 from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
 from vsync.conform.search import check_program, first_failing, run_scenario
 from vsync.conform.slicing import sliced
-from vsync.course.assignments import ASSIGNMENTS
-from vsync.course.budgets import excesses
-from vsync.course.grading import BUILD, OUTPUT_LINES, Task
-from vsync.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
-from vsync.course.store_module import described, loaded, own_frames
-from vsync.course.submissions import STORE_FILE
 from vsync.errors import InputError
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.budgets import excesses
+from vsync.learn.course.grading import BUILD, OUTPUT_LINES, Task
+from vsync.learn.course.stages import PASSED, Budget, Search, StageResult, StoreRuns
+from vsync.learn.course.store_module import described, loaded, own_frames
+from vsync.learn.course.submissions import STORE_FILE
 
 FILE_BYTES_MAX: Final = 256 << 20
 SENTENCE_MAX: Final = 300
@@ -132,7 +132,7 @@ def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
 
 
 def _store(task: Task, test: StoreRuns) -> StageResult:
-    from vsync.course.store_runs import first_store_failure
+    from vsync.learn.course.store_runs import first_store_failure
 
     store = Path(STORE_FILE).resolve()
 

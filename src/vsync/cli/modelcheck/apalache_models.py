@@ -5,8 +5,8 @@ each expected verdict at once. A model counts as violated if its result is not t
 Apalache gives no verdict or is not installed; then the table says "not run", and a sentence below it says what to do.
 If any model is not checked, the exit code is 2, even if another one is violated.
 
-JSON: `models`, a list of objects, see `vsync.engines.symbolic_models.symbolic_json`; with `--list` only the expected
-results, with `recorded`, the version of Apalache that gave that result on the present modules, or null; with
+JSON: `models`, a list of objects, see `vsync.modelcheck.apalache.symbolic_models.symbolic_json`; with `--list` only the
+expected results, with `recorded`, the version of Apalache that gave that result on the present modules, or null; with
 `--counterexamples` also `counterexamples`, the paths of the written traces; with `--pin` also `pinned`.
 
 Spec: `spec/apalache/apalache.toml`.
@@ -22,13 +22,15 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli import exported_models
 from vsync.cli.layout import counted
-from vsync.cli.model_report import models_as_expected
+from vsync.cli.modelcheck import exported_models
+from vsync.cli.modelcheck.model_report import models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.models import refuse_removed
-from vsync.engines.symbolic_models import (
+from vsync.errors import InputError
+from vsync.jobs.interrupts import deferred_signals
+from vsync.locate import spec_directory
+from vsync.modelcheck.apalache.symbolic_models import (
     SymbolicModel,
     SymbolicResult,
     expected_json,
@@ -40,9 +42,7 @@ from vsync.engines.symbolic_models import (
     symbolic_table,
     write_counterexample,
 )
-from vsync.errors import InputError
-from vsync.jobs.interrupts import deferred_signals
-from vsync.locate import spec_directory
+from vsync.modelcheck.catalog.models import refuse_removed
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -82,7 +82,7 @@ def all_models(path: Path) -> tuple[SymbolicModel, ...]:
     """Return the models of the proofs, and the others of `apalache.toml` at `path`."""
     written = load_symbolic_models(path)
     with deferred_signals():  # Ctrl-C is not safe while z3 is loaded
-        proofs: tuple[SymbolicModel, ...] = import_module("vsync.prove.wrappers").proof_models(path)
+        proofs: tuple[SymbolicModel, ...] = import_module("vsync.modelcheck.proofs.wrappers").proof_models(path)
     return (*proofs, *written)
 
 

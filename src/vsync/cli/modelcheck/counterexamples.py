@@ -8,12 +8,12 @@ import attrs
 from rich.console import RenderableType
 from rich.text import Text
 
-from vsync.cli import model_report
 from vsync.cli.layout import command, counted, suggested
+from vsync.cli.modelcheck import model_report
 from vsync.cli.terminal import Terminal
-from vsync.engines import findings
-from vsync.engines.models import ModelResult
 from vsync.locate import module_folders
+from vsync.modelcheck.catalog import findings
+from vsync.modelcheck.catalog.models import ModelResult
 
 STATES_MAX = 30
 """Of a longer counterexample, only the beginning and the end are printed."""

@@ -12,9 +12,9 @@ from vsync.cli.layout import command, counted
 from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.export import files_of, tlc_command, write_files
-from vsync.engines.models import Model
 from vsync.locate import module_folders
+from vsync.modelcheck.catalog.export import files_of, tlc_command, write_files
+from vsync.modelcheck.catalog.models import Model
 
 
 def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

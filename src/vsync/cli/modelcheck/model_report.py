@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted
-from vsync.engines.findings import Step
-from vsync.engines.models import Model, ModelResult
+from vsync.modelcheck.catalog.findings import Step
+from vsync.modelcheck.catalog.models import Model, ModelResult
 
 MODEL_LINES_MAX = 18
 """With more models than this, the report has a line for each module, so that it fits a screen."""

@@ -4,14 +4,15 @@ By default the quick models are checked, with `--full` all. The name of a model 
 The name of a module selects the models that check it. A model counts as violated if its result is not the expected one,
 and as not checked if TLC gives no verdict. `--distributed` uses TLC's distributed mode, with a server and several
 workers on this host. That mode cannot check temporal properties, so models that have any are checked the ordinary way.
-`--engine apalache` uses another model checker and other models: see `vsync.cli.apalache_models`.
-A name that is a file selects a model of your own: see `vsync.cli.own_models`.
-`--export` writes the models into a folder instead of checking them: see `vsync.cli.exported_models`.
+`--engine apalache` uses another model checker and other models: see `vsync.cli.modelcheck.apalache_models`.
+A name that is a file selects a model of your own: see `vsync.cli.modelcheck.own_models`.
+`--export` writes the models into a folder instead of checking them: see `vsync.cli.modelcheck.exported_models`.
 
-JSON: `models`, a list of objects, see `vsync.engines.models.results_json`; with `--list` only the expected results
-(`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`, the names
-of the models whose counts were rewritten. If one model is checked and violated, `found` is its counterexample: a list
-of `state`, `action` and `changes`. With `--counterexamples` it is `counterexamples`, the paths of the files.
+JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.models.results_json`; with `--list` only the expected
+results (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`,
+the names of the models whose counts were rewritten. If one model is checked and violated, `found` is its
+counterexample: a list of `state`, `action` and `changes`. With `--counterexamples` it is `counterexamples`, the paths
+of the files.
 
 Spec: each `models.toml` below `spec/`.
 """
@@ -24,12 +25,14 @@ from typing import Any
 
 from rich.text import Text
 
-from vsync.cli import apalache_models, counterexamples, exported_models, model_report, own_models
+from vsync.cli.modelcheck import apalache_models, counterexamples, exported_models, model_report, own_models
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
-from vsync.engines.checked import CheckedModels
-from vsync.engines.models import (
+from vsync.errors import InputError
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.checked import CheckedModels
+from vsync.modelcheck.catalog.models import (
     Model,
     ModelEvent,
     ModelFinished,
@@ -42,11 +45,9 @@ from vsync.engines.models import (
     run_models,
     select,
 )
-from vsync.engines.pins import update_pins
-from vsync.engines.tlc import Verdict
-from vsync.engines.twins import with_twins
-from vsync.errors import InputError
-from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.catalog.twins import with_twins
+from vsync.modelcheck.tlc.tlc import Verdict
 
 LONG_RUN_MODELS = 100
 """With more models than this, a line is printed as each one finishes."""

@@ -16,14 +16,14 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.cli import counterexamples, exported_models
+from vsync.cli.modelcheck import counterexamples, exported_models
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.models import Model, ModelResult, results_json
-from vsync.engines.tlc import TlcResult, Verdict, run_tlc
-from vsync.engines.tlc_output import reason_of_failure
 from vsync.errors import InputError
 from vsync.locate import module_folders
+from vsync.modelcheck.catalog.models import Model, ModelResult, results_json
+from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc_output import reason_of_failure
 
 HEAP_MB = 4096
 """How much memory TLC may use for such a model."""

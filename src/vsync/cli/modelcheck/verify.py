@@ -2,7 +2,7 @@
 
 - Models: for each module, TLC checks a model that holds and one with a planted bug. The results must be those in
   `models.toml`. This is most of the time, because each model starts a JVM. `--full` checks all models.
-- Proofs, only with `--full`: z3 checks each, and refutes its planted mistakes (`vsync.cli.verify_proofs`).
+- Proofs, only with `--full`: z3 checks each, and refutes its planted mistakes (`vsync.cli.modelcheck.verify_proofs`).
 - Scenarios: each must hold, and must produce its golden trace.
 - A campaign: seeded runs with crashes, joins and false suspicions, each checked by the trace checker. TLC checks some
   of them as well, and the two must agree. The traces of failing runs are kept.
@@ -26,18 +26,19 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
-from vsync.cli import campaigns, model_report, models, scenario
-from vsync.cli.campaigns import Campaign, add_campaign_arguments
 from vsync.cli.layout import counted
-from vsync.cli.models import add_spec_directory
+from vsync.cli.modelcheck import model_report, models
+from vsync.cli.modelcheck.models import add_spec_directory
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.scenario import ScenarioReport
+from vsync.cli.simulation import campaigns, scenario
+from vsync.cli.simulation.campaigns import Campaign, add_campaign_arguments
+from vsync.cli.simulation.scenario import ScenarioReport
 from vsync.cli.terminal import Terminal
-from vsync.engines.models import ModelResult, load_models, models_to_verify, results_json
-from vsync.engines.tlc import find_jar, find_java
-from vsync.engines.twins import with_twins
 from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import spec_directory
+from vsync.modelcheck.catalog.models import ModelResult, load_models, models_to_verify, results_json
+from vsync.modelcheck.catalog.twins import with_twins
+from vsync.modelcheck.tlc.tlc import find_jar, find_java
 from vsync.sim.scenario import read_scenario
 
 DESCRIPTION = (
@@ -106,7 +107,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _prover() -> ModuleType:
     with deferred_signals():  # Ctrl-C is not safe while z3 is loaded
-        return import_module("vsync.cli.verify_proofs")
+        return import_module("vsync.cli.modelcheck.verify_proofs")
 
 
 def _run_scenarios(terminal: Terminal) -> list[ScenarioReport]:

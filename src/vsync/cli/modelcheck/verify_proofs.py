@@ -9,9 +9,9 @@ import attrs
 from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
-from vsync.prove.induction import Verdict, check_proof, refute
-from vsync.prove.proofs import PROOFS
-from vsync.prove.tla import module_name
+from vsync.modelcheck.proofs.induction import Verdict, check_proof, refute
+from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.tla import module_name
 
 _EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
 

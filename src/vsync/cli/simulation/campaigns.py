@@ -17,8 +17,8 @@ from vsync.cli.layout import counted
 from vsync.cli.options import at_least, positive
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import SpecCheckResult, checked_by_spec
 from vsync.jobs.interrupts import stop_on_ctrl_c
+from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
 from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
 
 KEEP = Path("vsync-failures")

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 
 from rich.text import Text
 
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.cli.layout import command, counted, rows, suggested
 from vsync.sim.campaign import Run
 

@@ -6,12 +6,12 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.campaign.configuration import node_configuration_for
-from vsync.campaign.seeds import replay_trace, run_seed
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.sim.campaign import Run
-from vsync.sim.replay import ReplayResult, is_from_this_version
+from vsync.sim.replaying.replay import ReplayResult, is_from_this_version
+from vsync.testing.campaign.configuration import node_configuration_for
+from vsync.testing.campaign.seeds import replay_trace, run_seed
 from vsync.traces.format import STANDARD_STREAM, TraceReader
 from vsync.traces.writer import write_whole
 

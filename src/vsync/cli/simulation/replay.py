@@ -1,4 +1,4 @@
-"""`vsync replay`: repeats a recorded run, and compares it with its trace (`vsync.sim.replay`).
+"""`vsync replay`: repeats a recorded run, and compares it with its trace (`vsync.sim.replaying.replay`).
 
 `--step` shows the trace as it was recorded, whichever version wrote it: each move with the events that it caused. On a
 terminal it waits for a key after each move. A trace without moves can be stepped through, but not repeated.
@@ -26,12 +26,12 @@ from rich.text import Text
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import refuse_alone
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.replay_steps import StepFormatter, describe_event, describe_step
+from vsync.cli.simulation.replay_steps import StepFormatter, describe_event, describe_step
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.sim.campaign import REAL_NODES
-from vsync.sim.comparison import Difference
-from vsync.sim.replay import NoMoves, Replay, ReplayResult, Step
+from vsync.sim.replaying.comparison import Difference
+from vsync.sim.replaying.replay import NoMoves, Replay, ReplayResult, Step
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Header, TraceReader, open_trace
 
 DESCRIPTION = (
@@ -92,11 +92,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         if arguments.program and CONFORM not in reader.header.configuration:
             raise InputError(f"{reader.name} is not a run of vsync conform, so leave out {command(*arguments.program)}")
         if reader.header.configuration.get(REAL_NODES):
-            from vsync.cli.node_runs import replay_nodes
+            from vsync.cli.simulation.node_runs import replay_nodes
 
             return replay_nodes(reader, terminal, step=arguments.step)
         if CONFORM in reader.header.configuration:
-            from vsync.cli.conform import replay_against
+            from vsync.cli.conformance.conform import replay_against
 
             if arguments.step:
                 raise InputError("--step does not apply to a run of vsync conform: its steps are in steps.jsonl")
@@ -148,8 +148,8 @@ def _replay_saved_run(file: str, terminal: Terminal) -> Outcome:
 
 def _write_page(file: str, page: str, terminal: Terminal) -> None:
     """Write the page of `vsync show`: with the packets if the run can be repeated exactly, and else without."""
-    from vsync.cli import show
-    from vsync.sim.recorded_mechanism import NoPackets
+    from vsync.cli.traces import show
+    from vsync.sim.replaying.recorded_mechanism import NoPackets
 
     if not page.endswith((".html", ".htm")):
         raise InputError(f"{page}: the name of the page must end in .html")

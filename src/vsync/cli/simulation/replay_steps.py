@@ -9,10 +9,10 @@ from attrs import define, field
 from rich.text import Text
 
 from vsync.cli.layout import counted
-from vsync.sim import moves
-from vsync.sim.comparison import NumberedLine
-from vsync.sim.moves import Move
-from vsync.sim.replay import Step
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
+from vsync.sim.replaying.comparison import NumberedLine
+from vsync.sim.replaying.replay import Step
 from vsync.sim.world import SITES, Line
 
 MARKS = {

@@ -29,11 +29,11 @@ from rich.text import Text
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.options import positive, refuse_alone, refuse_beside
 from vsync.cli.outcome import STYLES, Exit, Outcome
-from vsync.cli.scenario_timeline import timeline_of
+from vsync.cli.simulation.scenario_timeline import timeline_of
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import SpecCheckResult, check_by_spec
 from vsync.errors import EngineError, InputError
-from vsync.sim.golden import golden_difference, golden_path
+from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
+from vsync.sim.replaying.golden import golden_difference, golden_path
 from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 

@@ -147,7 +147,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _on_nodes(arguments: argparse.Namespace, output: str) -> Run:
     """Make a run on whole nodes, and writes its trace."""
-    from vsync.cli.node_runs import simulate_nodes
+    from vsync.cli.simulation.node_runs import simulate_nodes
 
     others = [f"--{name.replace('_', '-')}" for name in MEANINGS if name != "all_steps"]
     refuse_beside(arguments, "--nodes", ["--drawn", *others], why="the seed determines everything")

@@ -69,16 +69,16 @@ class _CompletingParser(argparse.ArgumentParser):
 def _known_values(command: str, argument: str) -> Iterable[str] | None:
     """Return the values that an argument of a command can have, or None if they are not known."""
     if argument == "guarantee":
-        from vsync.check.properties import GUARANTEES
+        from vsync.check.guarantees.properties import GUARANTEES
 
         return list(GUARANTEES)
     if (command, argument) == ("vsync scenario", "name"):
-        from vsync.cli.scenario import select_scenarios
+        from vsync.cli.simulation.scenario import select_scenarios
 
         return sorted({word for name in select_scenarios(()) for word in (name, name.partition("/")[0])})
     if (command, argument) == ("vsync models", "name"):
-        from vsync.engines.models import load_models
         from vsync.locate import spec_directory
+        from vsync.modelcheck.catalog.models import load_models
 
         return sorted({word for model in load_models(spec_directory()) for word in (model.name, model.checks)})
     return None

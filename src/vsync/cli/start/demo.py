@@ -17,14 +17,14 @@ from rich.text import Text
 
 from vsync.check.checker import check_file
 from vsync.check.results import Status
-from vsync.cli import demo_applications
 from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.start import demo_applications
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
 from vsync.locate import examples_directory
-from vsync.node.keys import write_key
-from vsync.node.local import LocalCluster
+from vsync.node.net.keys import write_key
+from vsync.testing.local import LocalCluster
 from vsync.traces.joined import join
 from vsync.traces.writer import write_whole
 

@@ -25,18 +25,18 @@ from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.examples.demo_cluster import EXAMPLE, crash_nodes, real_cluster, simulated_cluster
-from vsync.examples.fab.floor import Floor, launcher
-from vsync.examples.fab.plant import WAFERS, Plant
-from vsync.examples.nodes import STEPS
-from vsync.examples.twenty import front_end
-from vsync.examples.twenty.relation import CATEGORIES, COLUMNS, NMEMBERS, Query, Row, read_file
+from vsync.learn.examples.demo_cluster import EXAMPLE, crash_nodes, real_cluster, simulated_cluster
+from vsync.learn.examples.fab.floor import Floor, launcher
+from vsync.learn.examples.fab.plant import WAFERS, Plant
+from vsync.learn.examples.nodes import STEPS
+from vsync.learn.examples.twenty import front_end
+from vsync.learn.examples.twenty.relation import CATEGORIES, COLUMNS, NMEMBERS, Query, Row, read_file
 from vsync.node import Node, Refused
-from vsync.node.local import free_addresses
-from vsync.node.metrics import HttpResponder
-from vsync.node.network import Network
+from vsync.node.host.metrics import HttpResponder
+from vsync.node.net.network import Network
 from vsync.testing import Cluster
-from vsync.tools.background import in_background
+from vsync.testing.local import free_addresses
+from vsync.tools.rpc.background import in_background
 
 RESTART_SECONDS: Final = 2
 MOTION_SECONDS = 5.0

@@ -5,8 +5,8 @@ compressed or not, a pattern with `*` for the files that it matches, and `-` for
 
 The trace checker checks the guarantees. With `--spec`, TLC also checks them with the formulas of the specification, and
 checks protocol events against its actions. The two must agree. TLC is much slower, so it gets a long trace in parts
-(`vsync.engines.parts`), or with `--prefix N` only its beginning. The trace checker gets the whole trace, and also what
-TLC gets, for comparison.
+(`vsync.modelcheck.validation.parts`), or with `--prefix N` only its beginning. The trace checker gets the whole trace,
+and also what TLC gets, for comparison.
 
 A guarantee for which a trace lacks the necessary events is not checked, and never counts as held. If no guarantee can
 be checked, the exit code is 2. So it is if the logs are legal only if a process that looks alive has failed, unless
@@ -40,16 +40,16 @@ from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.summary import summary_of
 from vsync.check.wording import listed
-from vsync.cli.check_report import guarantees_table, report_many, report_one, views_table
-from vsync.cli.file_result import FileResult
-from vsync.cli.junit import junit
 from vsync.cli.layout import counted
 from vsync.cli.options import add_check_options, check_options, positive, refuse_alone
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import check_by_spec
-from vsync.engines.parts import parts_of, whole_of
+from vsync.cli.traces.check_report import guarantees_table, report_many, report_one, views_table
+from vsync.cli.traces.file_result import FileResult
+from vsync.cli.traces.junit import junit
 from vsync.errors import EngineError, InputError
+from vsync.modelcheck.validation.agreement import check_by_spec
+from vsync.modelcheck.validation.parts import parts_of, whole_of
 from vsync.traces.concatenated import parted
 from vsync.traces.files import is_trace, opened, rereadable
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace

@@ -14,16 +14,16 @@ from rich.console import RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
+from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.profiles import PRIMARY
-from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Finding, Status
 from vsync.check.summary import ViewSummary
 from vsync.check.wording import listed
-from vsync.cli.conflicts import render_conflicts
-from vsync.cli.file_result import VIOLATIONS_MAX, FileResult
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import STYLES, Exit
-from vsync.engines.agreement import SpecCheckResult
+from vsync.cli.traces.conflicts import render_conflicts
+from vsync.cli.traces.file_result import VIOLATIONS_MAX, FileResult
+from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.traces.files import opened
 from vsync.traces.format import KINDS
 
@@ -116,8 +116,8 @@ def _tlc_agrees(each: FileResult, spec: SpecCheckResult) -> Text:
 
 def _explain(each: FileResult, columns: int, height: int) -> tuple[list[RenderableType], bool]:
     """Return as many explanations as fit `height` rows, and whether all violations are fully explained."""
-    from vsync.check.explain import explanation
-    from vsync.cli.explain import render_explanation
+    from vsync.check.explanations.explain import explanation
+    from vsync.cli.traces.explain import render_explanation
 
     assert each.check_result is not None, "an unreadable file has no violations"
     violations = sorted(each.check_result.violations, key=lambda violation: len(violation.lines))

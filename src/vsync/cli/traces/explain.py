@@ -22,16 +22,16 @@ import attrs
 from rich.console import Group
 from rich.text import Text
 
-from vsync.check.explain import Explanation, explanation, explanations
+from vsync.check.explanations.explain import Explanation, explanation, explanations
+from vsync.check.explanations.minimise import Progress, minimised, write_minimised
 from vsync.check.file_check import FileCheck
-from vsync.check.minimise import Progress, minimised, write_minimised
-from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Status
-from vsync.cli.conflicts import render_conflicts
 from vsync.cli.layout import ROWS_MAX, Hanging, command, counted, rows, suggested
 from vsync.cli.options import add_check_options, check_options, refuse_beside, repeat_options
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
+from vsync.cli.traces.conflicts import render_conflicts
 from vsync.errors import InputError
 from vsync.traces.files import rereadable
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Header
@@ -135,7 +135,7 @@ def _show_explanations(found: Sequence[Explanation], terminal: Terminal, *, comp
 
 def _examples(terminal: Terminal) -> Outcome:
     """Explain the examples."""
-    from vsync.learn.mutants.examples import examples
+    from vsync.sim.mutants.examples import examples
 
     found = []
     for example in examples():

@@ -13,8 +13,8 @@ from vsync.check.summary import ViewSummary
 from vsync.cli.layout import counted
 from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
-from vsync.engines.agreement import SpecCheckResult
-from vsync.engines.parts import Parts
+from vsync.modelcheck.validation.agreement import SpecCheckResult
+from vsync.modelcheck.validation.parts import Parts
 from vsync.traces.format import Delivered, Installed, Multicasted
 
 VIOLATIONS_MAX = 3

@@ -4,10 +4,10 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.results import Status
-from vsync.cli.file_result import FileResult
 from vsync.cli.outcome import Exit
+from vsync.cli.traces.file_result import FileResult
 
 COUNT_ATTRIBUTES = {"failure": "failures", "error": "errors", "skipped": "skipped"}
 INVALID_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")

@@ -20,20 +20,20 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.explain import Explanation, explanations
+from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
-from vsync.check.properties import GUARANTEES
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.results import CheckResult, Status
+from vsync.check.show.layout import laid_out
+from vsync.check.show.mechanism import Mechanism
+from vsync.check.show.page import Sheet, as_page
+from vsync.check.show.selection import Part, groups_of, of_group, rows_of, without_setup
+from vsync.check.show.svg import as_file
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_check_options, check_options, positive, repeat_options
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.show.layout import laid_out
-from vsync.show.mechanism import Mechanism
-from vsync.show.page import Sheet, as_page
-from vsync.show.selection import Part, groups_of, of_group, rows_of, without_setup
-from vsync.show.svg import as_file
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, Stepped, failure_of, open_trace
 from vsync.traces.record import Record
@@ -128,8 +128,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 @contextlib.contextmanager
 def _from_itf(file: Path | str) -> Iterator[Path]:
     """Convert a counterexample of Apalache to a temporary trace."""
-    from vsync.engines.behaviours import write_drawing
-    from vsync.engines.itf import read_itf
+    from vsync.modelcheck.apalache.itf import read_itf
+    from vsync.modelcheck.tla.behaviours import write_drawing
 
     text = whole_text(file, ITF_BYTES_MAX, "counterexample")
     with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
@@ -183,7 +183,7 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation])
 
 def _mechanism(path: Path, header: Header, record: Record, group: str | None) -> Mechanism:
     from vsync.learn import pictures, saved_runs
-    from vsync.sim.recorded_mechanism import NoPackets, mechanism_of
+    from vsync.sim.replaying.recorded_mechanism import NoPackets, mechanism_of
 
     if CONFORM in header.configuration:
         from vsync.conform import evidence, packets

@@ -6,8 +6,8 @@ from typing import Any, Final, Literal
 
 from vsync.conform.levels import FAULTS, NETWORK_FAULTS, Settings
 from vsync.conform.moves import Crash, Lose, Move, Multicast, Scenario, Wait, node_names
-from vsync.course import scripted_runs as scripted
-from vsync.course.stages import Assignment, Budget, Search, Stage, StoreRuns
+from vsync.learn.course import scripted_runs as scripted
+from vsync.learn.course.stages import Assignment, Budget, Search, Stage, StoreRuns
 
 STEP_SECONDS: Final = 5.0
 

@@ -10,7 +10,7 @@ import msgspec
 from vsync.conform.moves import Multicast
 from vsync.conform.protocol import Deliver, Packet
 from vsync.conform.results import RunResult, shown
-from vsync.course.stages import Budget
+from vsync.learn.course.stages import Budget
 
 
 def excesses(budget: Budget, run: RunResult) -> Iterator[str]:

@@ -20,8 +20,8 @@ import msgspec
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour
 from vsync.conform.results import shown
-from vsync.course.stages import PASSED, Assignment, StageResult
-from vsync.course.submissions import BadSubmission, Program, program_in, readable, unpack
+from vsync.learn.course.stages import PASSED, Assignment, StageResult
+from vsync.learn.course.submissions import BadSubmission, Program, program_in, readable, unpack
 
 BUILD: Final = 0
 """In place of the number of a stage: build the program."""

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Final
 
 from vsync.conform.starters import STARTERS
-from vsync.course.stages import Assignment
-from vsync.course.submissions import STORE_FILE
+from vsync.learn.course.stages import Assignment
+from vsync.learn.course.submissions import STORE_FILE
 from vsync.locate import docs_directory
 
 LANGUAGES: Final = tuple(STARTERS)

@@ -8,9 +8,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from vsync.course.grading import Grade
-from vsync.course.stages import Assignment
-from vsync.course.submissions import readable
+from vsync.learn.course.grading import Grade
+from vsync.learn.course.stages import Assignment
+from vsync.learn.course.submissions import readable
 
 _MONTHS: Final = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 _CONVERTED: Final = re.compile(rf"(true|false|({_MONTHS})[a-z]*[-/., ]*\d[-/., \d]*)\s*", re.IGNORECASE)

@@ -24,13 +24,13 @@ import attrs
 import msgspec
 
 from vsync import Excluded, Node
-from vsync.course.stages import StoreFault, StoreRuns
-from vsync.course.store_module import described, loaded
+from vsync.learn.course.stages import StoreFault, StoreRuns
+from vsync.learn.course.store_module import described, loaded
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
 from vsync.testing.hosts import address_of
 from vsync.tools import CallFailed
-from vsync.tools.cohorts import coordinator_order
-from vsync.tools.log import LogFile
+from vsync.tools.logs.log import LogFile
+from vsync.tools.members.cohorts import coordinator_order
 from vsync.traces.format import FAILURE, Failure
 from vsync.traces.writer import encoded
 

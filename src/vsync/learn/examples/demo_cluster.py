@@ -9,13 +9,13 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import Any, Final, TypeVar
 
 from vsync.node import Node
-from vsync.node.local import LocalCluster
 from vsync.node.running import Main
-from vsync.node.settings import Settings
+from vsync.node.values.settings import Settings
 from vsync.testing import Cluster, simulate
-from vsync.tools.background import in_background
+from vsync.testing.local import LocalCluster
+from vsync.tools.rpc.background import in_background
 
-EXAMPLE: Final = ("-m", "vsync.examples.nodes")
+EXAMPLE: Final = ("-m", "vsync.learn.examples.nodes")
 """The arguments of Python that start one node of the larger examples."""
 TIMEOUT_SECONDS: Final = 120
 

@@ -1,12 +1,12 @@
-"""One node of the larger examples: `python -m vsync.examples.nodes twenty STEP`, or `... fab FOLDER SECONDS`."""
+"""One node of the larger examples: `python -m vsync.learn.examples.nodes twenty STEP`, or `... fab FOLDER SECONDS`."""
 
 import sys
 from pathlib import Path
 
 import vsync
-from vsync.examples.fab.floor import launcher
-from vsync.examples.fab.plant import Plant
-from vsync.examples.twenty import step1, step2, step3, step4, step5, step6, step7
+from vsync.learn.examples.fab.floor import launcher
+from vsync.learn.examples.fab.plant import Plant
+from vsync.learn.examples.twenty import step1, step2, step3, step4, step5, step6, step7
 
 STEPS: dict[int, type[step1.Server]] = {
     number: step.Server for number, step in enumerate((step1, step2, step3, step4, step5, step6, step7), start=1)

@@ -29,12 +29,12 @@ from typing import NamedTuple
 
 import attrs
 
-from vsync.engines.apalache_input import ApalacheInput, input_for
-from vsync.engines.engine_process import EngineRun, disk_needed, execute, scratch_directory
-from vsync.engines.itf import ItfTrace, read_itf
-from vsync.engines.tlc import find_java
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
+from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
+from vsync.modelcheck.apalache.itf import ItfTrace, read_itf
+from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
+from vsync.modelcheck.tlc.tlc import find_java
 
 COUNTEREXAMPLE = "violation1.itf.json"
 """The file with the first counterexample, in the run directory."""

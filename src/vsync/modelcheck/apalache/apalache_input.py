@@ -1,7 +1,7 @@
 """The modules that Apalache is given for a model, their digest, and the way back from a copy's line to the original.
 
-Apalache finds modules only beside the main one, so it works on copies. Some are pruned (`vsync.engines.pruned`), and
-some are generated and have no original.
+Apalache finds modules only beside the main one, so it works on copies. Some are pruned (`vsync.modelcheck.tla.pruned`),
+and some are generated and have no original.
 """
 
 import difflib
@@ -13,10 +13,10 @@ from typing import Final
 
 import attrs
 
-from vsync.engines.pruned import OVERRIDE, pruned
-from vsync.engines.tla_source import modules_used, without_comments
 from vsync.errors import InputError
 from vsync.locate import module_folders
+from vsync.modelcheck.tla.pruned import OVERRIDE, pruned
+from vsync.modelcheck.tla.tla_source import modules_used, without_comments
 
 _PLACE: Final = re.compile(
     r"(?:[^\s\[]*[/\\])?(?P<module>\w+)\.tla:(?P<line>\d+):(?P<column>\d+)(?:-\d+(?::\d+)?)?"

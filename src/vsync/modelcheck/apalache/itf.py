@@ -6,7 +6,8 @@ strings, booleans and integers, `{"#bigint": "7"}`, lists for sequences, `{"#tup
 [[key, value], ...]}` for functions, and objects for records. Anything else is refused, as a guessed value could hide a
 violation.
 
-`vsync.engines.values` describes the Python values, and `vsync.engines.behaviours` converts a run to a trace.
+`vsync.modelcheck.tla.values` describes the Python values, and `vsync.modelcheck.tla.behaviours` converts a run to a
+trace.
 
 The format: Apalache's ADR 015.
 """
@@ -15,9 +16,9 @@ import json
 import re
 from typing import Any, NoReturn
 
-from vsync.engines.behaviours import Behaviour, service_events, trace_header
-from vsync.engines.values import Function
 from vsync.errors import InputError
+from vsync.modelcheck.tla.behaviours import Behaviour, service_events, trace_header
+from vsync.modelcheck.tla.values import Function
 
 __all__ = ["ItfMap", "ItfTrace", "read_itf", "service_events", "trace_header"]
 

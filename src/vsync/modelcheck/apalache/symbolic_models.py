@@ -4,7 +4,7 @@
 
     [APAgreement]                    # spec/apalache/APAgreement.tla, unless `module` names another
     checks = "SiteViews"             # the module under test
-    kind = "inductive"               # inductive or bounded: see vsync.engines.apalache
+    kind = "inductive"               # inductive or bounded: see vsync.modelcheck.apalache.apalache
     constants = "CInit"              # gives the constants their values
     init = "Init"
     next = "Next"
@@ -19,7 +19,7 @@
 
 If a violation is expected, `fails` names the question that finds it: "at first", "step" or "implies". A bounded model
 has `length`, the largest number of steps, instead of `start` and `implies`. Tables with the key `proof` are read by
-`vsync.prove.wrappers`.
+`vsync.modelcheck.proofs.wrappers`.
 
 A verdict counts as Apalache's only while the digest is that of the present modules and questions.
 
@@ -38,7 +38,8 @@ import attrs
 from rich.markup import escape
 from rich.table import Table
 
-from vsync.engines.apalache import (
+from vsync.errors import EngineError, InputError
+from vsync.modelcheck.apalache.apalache import (
     ApalacheResult,
     ApalacheVerdict,
     EngineMissing,
@@ -46,11 +47,10 @@ from vsync.engines.apalache import (
     ask,
     find_apalache,
 )
-from vsync.engines.apalache_input import ApalacheInput, input_for
-from vsync.engines.behaviours import write_trace
-from vsync.engines.itf import read_itf
-from vsync.engines.pins import update_tables
-from vsync.errors import EngineError, InputError
+from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
+from vsync.modelcheck.apalache.itf import read_itf
+from vsync.modelcheck.catalog.pins import update_tables
+from vsync.modelcheck.tla.behaviours import write_trace
 
 KINDS = ("bounded", "inductive")
 VERDICTS = ("holds", "violated")

@@ -17,11 +17,11 @@ from typing import Final
 
 import attrs
 
-from vsync.engines.models import Model, ModelResult, differences_from
-from vsync.engines.pins import update_tables
-from vsync.engines.reached import watched_modules
-from vsync.engines.tla_source import modules_used, without_comments
 from vsync.errors import InputError
+from vsync.modelcheck.catalog.models import Model, ModelResult, differences_from
+from vsync.modelcheck.catalog.pins import update_tables
+from vsync.modelcheck.tla.tla_source import modules_used, without_comments
+from vsync.modelcheck.tlc.reached import watched_modules
 
 FILE: Final = "checked.toml"
 _TABLE: Final = "digests"

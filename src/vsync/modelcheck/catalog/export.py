@@ -6,10 +6,10 @@ The folder has every module that the models use, so no library path is needed.
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from vsync.engines.models import Model
-from vsync.engines.tla_source import modules_used
-from vsync.engines.tlc import find_jar, find_java
 from vsync.errors import InputError
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.tla.tla_source import modules_used
+from vsync.modelcheck.tlc.tlc import find_jar, find_java
 
 
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
@@ -19,7 +19,7 @@ def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
 
 
 def tlc_command(model: Model) -> tuple[str, ...]:
-    """Returns the command that checks an exported model in its folder. `vsync.engines.tlc` explains the options."""
+    """Returns the command that checks an exported model in its folder. The module `tlc` explains the options."""
     java = (str(find_java()), "-Xss8m", "-Dtlc2.value.impl.LazyValue.off=true", "-cp", str(find_jar()))
     options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))
     return (*java, "tlc2.TLC", *options, "-config", model.config.name, model.module.stem)

@@ -1,7 +1,7 @@
 """Counterexamples of TLC: described state by state, and written as traces.
 
-Each state is described by the action that led to it, with its arguments, and by what changed. `vsync.engines.steps`
-finds the actions, and `vsync.engines.changes` describes the changes.
+Each state is described by the action that led to it, with its arguments, and by what changed.
+`vsync.modelcheck.tlc.steps` finds the actions, and `vsync.modelcheck.tla.changes` describes the changes.
 """
 
 from collections.abc import Iterator, Sequence
@@ -10,12 +10,12 @@ from typing import Any
 
 import attrs
 
-from vsync.engines.behaviours import Behaviour, write_trace
-from vsync.engines.changes import describe_changes, describe_initial
-from vsync.engines.models import ModelResult
-from vsync.engines.steps import steps_taken
-from vsync.engines.values import read_state
 from vsync.errors import InputError
+from vsync.modelcheck.catalog.models import ModelResult
+from vsync.modelcheck.tla.behaviours import Behaviour, write_trace
+from vsync.modelcheck.tla.changes import describe_changes, describe_initial
+from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.steps import steps_taken
 
 FIRST = "at first"
 """Stands in place of an action for the first state."""

@@ -10,7 +10,7 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     verdict = "holds"                # holds, violated
     states = 12345                   # distinct states, pinned; only where the verdict is "holds"
     depth = 23                       # depth of the state graph, pinned likewise
-    reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.engines.reached`
+    reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.modelcheck.tlc.reached`
     verify = true                    # whether `vsync verify` runs it; false if left out
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
     deadlock = false                 # whether a state without successors is an error; false if left out
@@ -31,14 +31,14 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     verdict = "violated"
     by = "VirtualSynchronyInv"       # the invariant or property that must be named, or "Deadlock"
     note = "as MCFlush, without forwarding"
-    fix = { "Forward <- Keep" = "" } # how to get the same model without the bug: see `vsync.engines.twins`
+    fix = { "Forward <- Keep" = "" } # how to get the same model without the bug: see `vsync.modelcheck.catalog.twins`
 
 A "planted bug" model shows that a property can fail. A "reached" model claims that an interesting case never occurs.
 Both are as expected only if TLC finds a violation of exactly the named property.
 
 The number of distinct states of a complete run does not depend on the number of workers. The depth does, so it is
 compared only after runs with one worker. Small models run in parallel with one worker each. Long ones of the full tier
-run alone with all workers, but liveness is always checked with one (see `vsync.engines.tlc`).
+run alone with all workers, but liveness is always checked with one (see `vsync.modelcheck.tlc.tlc`).
 
 Spec: each `models.toml` below `spec/`, and the configurations beside it.
 """
@@ -58,10 +58,12 @@ import attrs
 from rich.markup import escape
 from rich.table import Table
 
-from vsync.engines.configurations import read_config
-from vsync.engines.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.engines.reached import kind_of, reached_in
-from vsync.engines.tlc import (
+from vsync.errors import EngineError, InputError
+from vsync.jobs.interrupts import exit_on_signals
+from vsync.modelcheck.tla.configurations import read_config
+from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
+from vsync.modelcheck.tlc.reached import kind_of, reached_in
+from vsync.modelcheck.tlc.tlc import (
     Progress,
     RandomRuns,
     TlcResult,
@@ -70,8 +72,6 @@ from vsync.engines.tlc import (
     find_java,
     run_tlc,
 )
-from vsync.errors import EngineError, InputError
-from vsync.jobs.interrupts import exit_on_signals
 
 KINDS = ("safety", "refinement", "liveness", "planted bug", "reached")
 TWIN = "twin"

@@ -16,9 +16,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from vsync.engines.models import LIST, TWIN, ModelResult
-from vsync.engines.tlc import Verdict
 from vsync.errors import EngineError
+from vsync.modelcheck.catalog.models import LIST, TWIN, ModelResult
+from vsync.modelcheck.tlc.tlc import Verdict
 
 
 def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:

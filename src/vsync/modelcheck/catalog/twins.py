@@ -22,10 +22,10 @@ from typing import Final
 
 import attrs
 
-from vsync.engines.configurations import read_config, settings_of
-from vsync.engines.engine_process import scratch_directory
-from vsync.engines.models import DEADLOCK, TWIN, Model
 from vsync.errors import InputError
+from vsync.modelcheck.catalog.models import DEADLOCK, TWIN, Model
+from vsync.modelcheck.tla.configurations import read_config, settings_of
+from vsync.modelcheck.tlc.engine_process import scratch_directory
 
 SUFFIX: Final = "_Twin"
 

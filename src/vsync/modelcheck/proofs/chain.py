@@ -13,7 +13,18 @@ from typing import Any
 
 import attrs
 
-from vsync.prove.language import Action, Assumption, Definition, Formula, Invariant, Proof, Sort, State, Step, symbols
+from vsync.modelcheck.proofs.language import (
+    Action,
+    Assumption,
+    Definition,
+    Formula,
+    Invariant,
+    Proof,
+    Sort,
+    State,
+    Step,
+    symbols,
+)
 
 __all__ = ["assume", "link", "replacing", "without_ghosts"]
 

@@ -11,7 +11,7 @@ import z3
 
 from vsync.jobs.interrupts import deliver_deferred
 from vsync.jobs.solver import check
-from vsync.prove.language import Formula
+from vsync.modelcheck.proofs.language import Formula
 
 __all__ = ["EASY", "HARD", "QUICK", "Effort"]
 

@@ -1,9 +1,9 @@
 """Checks proofs: are the invariants inductive, do they imply the guarantees, and can each action be taken?
 
-`vsync.prove.questions` lists the questions for z3. A question *holds* if z3 proves that there is no counterexample.
-Otherwise small states are searched for one, and elements are removed from it as long as it remains a counterexample. If
-none is found, the question is *unknown*. Seeds are fixed, and bounds are counts of z3's steps: so the verdict is the
-same on every host. On request, cvc5 is asked again about each question that holds.
+`vsync.modelcheck.proofs.questions` lists the questions for z3. A question *holds* if z3 proves that there is no
+counterexample. Otherwise small states are searched for one, and elements are removed from it as long as it remains a
+counterexample. If none is found, the question is *unknown*. Seeds are fixed, and bounds are counts of z3's steps: so
+the verdict is the same on every host. On request, cvc5 is asked again about each question that holds.
 
 Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
@@ -17,12 +17,12 @@ import z3
 from z3 import Not
 
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
-from vsync.prove.effort import EASY, HARD, QUICK, Effort
-from vsync.prove.language import Action, Formula, Proof, State
-from vsync.prove.picture import Picture, draw
-from vsync.prove.questions import Kind, Question, questions, questions_of_vacuity, whether_taken
-from vsync.prove.second_solver import Opinion, second_opinion
-from vsync.prove.small import constants_of, small_sorts
+from vsync.modelcheck.proofs.effort import EASY, HARD, QUICK, Effort
+from vsync.modelcheck.proofs.language import Action, Formula, Proof, State
+from vsync.modelcheck.proofs.picture import Picture, draw
+from vsync.modelcheck.proofs.questions import Kind, Question, questions, questions_of_vacuity, whether_taken
+from vsync.modelcheck.proofs.second_solver import Opinion, second_opinion
+from vsync.modelcheck.proofs.small import constants_of, small_sorts
 
 __all__ = [
     "Answer", "Kind", "Question", "Report", "Verdict", "check_proof", "questions", "refute", "unneeded", "vacuity",

@@ -334,8 +334,8 @@ class Proof:
     are unsuitable.
 
     `run` lists the actions of a run from the initial state, which shows that all of them are reachable; `run_sizes` has
-    the sizes of the sorts for it. If the proof is about a projection of a larger system (`vsync.prove.chain`), that is
-    `system`, and has the run.
+    the sizes of the sorts for it. If the proof is about a projection of a larger system
+    (`vsync.modelcheck.proofs.chain`), that is `system`, and has the run.
     """
 
     name: str

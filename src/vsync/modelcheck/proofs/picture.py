@@ -7,8 +7,8 @@ from typing import Any
 import attrs
 import z3
 
-from vsync.prove.language import Action, Formula, Function, Invariant, Proof, Sort, State, Term
-from vsync.prove.small import Small
+from vsync.modelcheck.proofs.language import Action, Formula, Function, Invariant, Proof, Sort, State, Term
+from vsync.modelcheck.proofs.small import Small
 
 __all__ = ["Picture", "draw"]
 

@@ -3,11 +3,18 @@
 Spec: `spec/Theorems.tla`, `spec/proofs/PR*.tla`.
 """
 
-from vsync.prove import site_views
-from vsync.prove.chain import without_ghosts
-from vsync.prove.language import Proof
-from vsync.prove.multicasts import causal_order, flush, numbering, same_numbers, total_order, virtual_synchrony
-from vsync.prove.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs import site_views
+from vsync.modelcheck.proofs.chain import without_ghosts
+from vsync.modelcheck.proofs.language import Proof
+from vsync.modelcheck.proofs.multicasts import (
+    causal_order,
+    flush,
+    numbering,
+    same_numbers,
+    total_order,
+    virtual_synchrony,
+)
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
 
 PROOFS: dict[str, Proof] = {
     module.PROOF.name: module.PROOF

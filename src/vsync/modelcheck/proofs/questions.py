@@ -18,7 +18,7 @@ import attrs
 import z3
 
 from vsync.jobs.interrupts import deliver_deferred
-from vsync.prove.language import (
+from vsync.modelcheck.proofs.language import (
     Action,
     Assumption,
     Definition,

@@ -14,7 +14,7 @@ from importlib.util import find_spec
 import z3
 
 from vsync.jobs.interrupts import deliver_deferred
-from vsync.prove.language import Formula
+from vsync.modelcheck.proofs.language import Formula
 
 __all__ = ["Opinion", "is_installed", "second_opinion"]
 

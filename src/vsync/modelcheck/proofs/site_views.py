@@ -17,8 +17,8 @@ Spec: `spec/SiteViews.tla`, `spec/proofs/PRSiteViews.tla`. Paper: Birman and Jos
 
 from z3 import And, Not, Or
 
-from vsync.prove.language import Invariant, Proof, exists, forall, given, total_order
-from vsync.prove.site_views_actions import (
+from vsync.modelcheck.proofs.language import Invariant, Proof, exists, forall, given, total_order
+from vsync.modelcheck.proofs.site_views_actions import (
     ACTIONS,
     EARLIER,
     FIRST_VIEW,
@@ -43,8 +43,8 @@ from vsync.prove.site_views_actions import (
     remembers,
     view_number,
 )  # fmt: skip
-from vsync.prove.sorts import FIRST, VIEW_AXIOMS, P, V, view_one
-from vsync.prove.sorts import before as view_before
+from vsync.modelcheck.proofs.sorts import FIRST, VIEW_AXIOMS, P, V, view_one
+from vsync.modelcheck.proofs.sorts import before as view_before
 
 INVARIANTS = (
     Invariant(

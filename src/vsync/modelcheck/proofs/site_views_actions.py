@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 from z3 import And, Not, Or
 
-from vsync.prove.chain import replacing
-from vsync.prove.language import (
+from vsync.modelcheck.proofs.chain import replacing
+from vsync.modelcheck.proofs.language import (
     Action,
     Change,
     Constant,
@@ -29,8 +29,8 @@ from vsync.prove.language import (
     grow,
     put,
 )  # fmt: skip
-from vsync.prove.sorts import BEFORE, P, V
-from vsync.prove.sorts import before as view_before
+from vsync.modelcheck.proofs.sorts import BEFORE, P, V
+from vsync.modelcheck.proofs.sorts import before as view_before
 
 W = Sort("SiteView", "w")
 B = Sort("Ballot", "b")

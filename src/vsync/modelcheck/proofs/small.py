@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 import z3
 
 from vsync.jobs.interrupts import deliver_deferred
-from vsync.prove.language import Formula, Function, Proof, Sort, Term
+from vsync.modelcheck.proofs.language import Formula, Function, Proof, Sort, Term
 
 __all__ = ["Small", "constants_of", "small_sorts"]
 

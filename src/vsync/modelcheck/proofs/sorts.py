@@ -2,7 +2,7 @@
 
 from z3 import Or
 
-from vsync.prove.language import Constant, Relation, Sort, forall, total_order
+from vsync.modelcheck.proofs.language import Constant, Relation, Sort, forall, total_order
 
 P = Sort("Process", "p")
 """The sites. They are the processes between which the flush and the multicasts run."""

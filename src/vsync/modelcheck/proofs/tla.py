@@ -15,7 +15,18 @@ from typing import Any
 
 import z3
 
-from vsync.prove.language import Action, Change, Formula, Function, Invariant, Proof, Relation, Sort, Term, symbols
+from vsync.modelcheck.proofs.language import (
+    Action,
+    Change,
+    Formula,
+    Function,
+    Invariant,
+    Proof,
+    Relation,
+    Sort,
+    Term,
+    symbols,
+)
 
 __all__ = ["module_name", "write"]
 
@@ -82,7 +93,8 @@ class _Writer:
         proof = self._proof
         projection = f"It is a projection of {module_name(proof.system)}. " if proof.system else ""
         text = (
-            f"The transition system `{proof.name}` of src/vsync/prove, which proves {proof.proves}. {projection}"
+            f"The transition system `{proof.name}` of src/vsync/modelcheck/proofs, "
+            f"which proves {proof.proves}. {projection}"
             f"It leaves out: {proof.abstracts}. Written by `vsync dev prove --write`."
         )
         lines, line = [], ""

@@ -41,14 +41,22 @@ from typing import Any, Final
 import attrs
 import z3
 
-from vsync.engines.apalache import Question
-from vsync.engines.symbolic_models import AT_FIRST, IMPLIES, PLANTED, STEP, SymbolicModel, read_tables, recorded_in
 from vsync.errors import InputError
 from vsync.jobs.interrupts import deferred_signals
-from vsync.prove.effort import QUICK, Effort
-from vsync.prove.language import Action, Formula, Invariant, Proof, Relation, Sort, symbols, total_order
-from vsync.prove.proofs import PROOFS
-from vsync.prove.tla import module_name, write
+from vsync.modelcheck.apalache.apalache import Question
+from vsync.modelcheck.apalache.symbolic_models import (
+    AT_FIRST,
+    IMPLIES,
+    PLANTED,
+    STEP,
+    SymbolicModel,
+    read_tables,
+    recorded_in,
+)
+from vsync.modelcheck.proofs.effort import QUICK, Effort
+from vsync.modelcheck.proofs.language import Action, Formula, Invariant, Proof, Relation, Sort, symbols, total_order
+from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.tla import module_name, write
 
 __all__ = ["proof_models"]
 

@@ -15,8 +15,8 @@ from typing import Final
 
 from vsync import protocols
 from vsync.actions import ACTIONS
-from vsync.engines.tla_source import Definition, Module, resolve
 from vsync.locate import spec_directory
+from vsync.modelcheck.tla.tla_source import Definition, Module, resolve
 
 _NAME: Final = re.compile(r"(ENABLED[\s(]*)?(?<![\w.\\\"])(\w+(?:(?:\([^()]*\))?!\w+)*)")
 _ASSIGNED: Final = re.compile(r"(\w+)'\s*(?:=|\\in\b)")

@@ -23,8 +23,8 @@ from typing import Any, NoReturn
 
 import attrs
 
-from vsync.engines.values import Function
 from vsync.errors import InputError
+from vsync.modelcheck.tla.values import Function
 from vsync.traces.format import CBCAST, Header
 from vsync.traces.writer import TraceWriter
 

@@ -14,8 +14,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.behaviours import named
-from vsync.engines.values import Function
+from vsync.modelcheck.tla.behaviours import named
+from vsync.modelcheck.tla.values import Function
 
 EMPTY: Final[tuple[Any, ...]] = (0, "", (), frozenset(), False)
 """The values that count as empty."""

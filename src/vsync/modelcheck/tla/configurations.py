@@ -12,8 +12,8 @@ from typing import Final
 
 import attrs
 
-from vsync.engines.tla_source import without_comments
 from vsync.errors import InputError
+from vsync.modelcheck.tla.tla_source import without_comments
 
 _SECTIONS: Final = {
     **{f"{word}{s}": word for word in ("CONSTANT", "CONSTRAINT", "ACTION_CONSTRAINT", "INVARIANT") for s in ("", "S")},

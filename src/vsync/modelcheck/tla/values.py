@@ -4,7 +4,8 @@ Sequences and tuples are tuples, sets are frozensets, and functions and records 
 truth values are those of Python, and a model value is its name. Equal TLA+ values are equal in Python, and all are
 hashable.
 
-TLC writes states in the notation of TLA+, which `read_state` reads. Apalache writes JSON: see `vsync.engines.itf`.
+TLC writes states in the notation of TLA+, which `read_state` reads. Apalache writes JSON: see
+`vsync.modelcheck.apalache.itf`.
 
 The notation is that of Lamport, *Specifying Systems* (2002), chapter 14.
 """

@@ -27,11 +27,11 @@ from typing import Final
 
 import attrs
 
-from vsync.engines.configurations import read_config
-from vsync.engines.tlc import Progress, TlcResult, TlcRun, run_class, run_tlc, scratch_for
-from vsync.engines.tlc_output import Done, not_understood, progress_in, result_of
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
+from vsync.modelcheck.tla.configurations import read_config
+from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcRun, run_class, run_tlc, scratch_for
+from vsync.modelcheck.tlc.tlc_output import Done, not_understood, progress_in, result_of
 
 SERVER: Final = "tlc2.tool.distributed.TLCServer"
 WORKER: Final = "tlc2.tool.distributed.TLCWorker"

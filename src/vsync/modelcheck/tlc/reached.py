@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
-from vsync.engines.tla_source import modules_used, read_module, resolve
+from vsync.modelcheck.tla.tla_source import modules_used, read_module, resolve
 
 WATCH: Final = "VsyncWatches"
 """The name of the module that TLC runs."""

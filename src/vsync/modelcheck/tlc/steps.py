@@ -2,8 +2,8 @@
 
 TLC names only the formula in which it found a step, often just `Next`. So it is run again, on copies of the modules in
 which each action prints when it is evaluated, and whether it is true. A generated module evaluates the next-state
-relation once for each pair of consecutive states. `vsync.engines.actions` says which of the nested definitions that are
-true of a step gives it its name.
+relation once for each pair of consecutive states. `vsync.modelcheck.tla.actions` says which of the nested definitions
+that are true of a step gives it its name.
 
 The result is only used in descriptions. If an action cannot be found, for example in a module with unusual syntax, its
 step keeps TLC's name.
@@ -16,15 +16,15 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.engines.actions import Actions
-from vsync.engines.changes import describe
-from vsync.engines.configurations import constants_of, replacements_in, specified_by
-from vsync.engines.engine_process import scratch_directory
-from vsync.engines.tla_source import Definition, Module, modules_used
-from vsync.engines.tlc import run_tlc
-from vsync.engines.tlc_output import State
-from vsync.engines.values import read_value, texts_of_state
 from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.modelcheck.tla.actions import Actions
+from vsync.modelcheck.tla.changes import describe
+from vsync.modelcheck.tla.configurations import constants_of, replacements_in, specified_by
+from vsync.modelcheck.tla.tla_source import Definition, Module, modules_used
+from vsync.modelcheck.tla.values import read_value, texts_of_state
+from vsync.modelcheck.tlc.engine_process import scratch_directory
+from vsync.modelcheck.tlc.tlc import run_tlc
+from vsync.modelcheck.tlc.tlc_output import State
 
 MODULE: Final = "StepsTaken"
 """The name of the generated module, and the prefix of all generated names."""

@@ -4,7 +4,7 @@ Each run is one Java process with its own session and scratch directory. The mod
 into that directory; TLC finds other modules through `-DTLA-Library`. All files that TLC writes are removed with the
 scratch directory, whether the run ends by a verdict, a crash, a time limit, Ctrl-C or SIGTERM.
 
-TLC runs with `-tool`, and `vsync.engines.tlc_output` reads its output. These settings are necessary:
+TLC runs with `-tool`, and `vsync.modelcheck.tlc.tlc_output` reads its output. These settings are necessary:
 
 - `-Dtlc2.value.impl.LazyValue.off=true`: with lazy values TLC 2.15 loses states, and reports success.
 - Temporal properties are checked with one worker: with more, TLC 2.15 misses violations. Only TLC knows whether a
@@ -31,10 +31,12 @@ from pathlib import Path
 
 import attrs
 
-from vsync.engines.configurations import Listed, read_config, with_only_property
-from vsync.engines.engine_process import EngineRun, disk_needed, execute, scratch_directory
-from vsync.engines.reached import WATCH, watching
-from vsync.engines.tlc_output import (
+from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.jobs.interrupts import exit_on_signals
+from vsync.modelcheck.tla.configurations import Listed, read_config, with_only_property
+from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
+from vsync.modelcheck.tlc.reached import WATCH, watching
+from vsync.modelcheck.tlc.tlc_output import (
     ActionCoverage,
     Done,
     Progress,
@@ -47,8 +49,6 @@ from vsync.engines.tlc_output import (
     result_of,
     sany_complaint,
 )
-from vsync.errors import EngineError, EngineStopped, InputError
-from vsync.jobs.interrupts import exit_on_signals
 
 __all__ = [
     "ActionCoverage",
@@ -172,7 +172,7 @@ def run_tlc(
     properties need; without it, TLC may have to start twice. `heap_mb` limits the Java heap, in megabytes. `library`
     names directories of modules, searched after the module's own. Setting `stop` from another thread ends the run.
     `coverage` counts how often each action was taken. `brief` is for runs of a few seconds. `dump` names a file, ending
-    in .dot, for the state graph. `reaches` names formulas as `vsync.engines.reached` describes them. With
+    in .dot, for the state graph. `reaches` names formulas as `vsync.modelcheck.tlc.reached` describes them. With
     `random`, the verdict is about those runs only, which one worker makes so that the seed determines them.
 
     Raises InputError if a file is missing; EngineTimeout and EngineStopped for `timeout_seconds` and `stop`; and

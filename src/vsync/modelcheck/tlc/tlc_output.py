@@ -14,9 +14,9 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 
-from vsync.engines.configurations import Listed
-from vsync.engines.unassigned import unassigned_variable
 from vsync.errors import EngineError
+from vsync.modelcheck.tla.configurations import Listed
+from vsync.modelcheck.tlc.unassigned import unassigned_variable
 
 # ------------------------------------------------------------------------------------------- the result of a run
 

@@ -24,14 +24,14 @@ import attrs
 
 from vsync.actions import ARGUMENTS
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
-from vsync.engines.node_steps import as_one_run
-from vsync.engines.parts import Parts
-from vsync.engines.service import check_files_with_tlc
 from vsync.errors import EngineStopped, InputError
+from vsync.modelcheck.validation.node_steps import as_one_run
+from vsync.modelcheck.validation.parts import Parts
+from vsync.modelcheck.validation.service import check_files_with_tlc
 from vsync.traces.format import of_other_protocols, open_trace
 
 if TYPE_CHECKING:
-    from vsync.engines.protocol import OnEvaluated, ProtocolResult
+    from vsync.modelcheck.validation.protocol import OnEvaluated, ProtocolResult
 
 BATCH_MAX: Final = 125
 """The most traces in a batch. Large batches are faster; with small ones, less work is lost on Ctrl-C."""
@@ -172,7 +172,9 @@ def _check_protocol(
     paths: Sequence[Path | str], stop: threading.Event, on_evaluated: OnEvaluated | None, cores: int
 ) -> list[tuple[ProtocolResult | None, str]]:
     """Returns for each file the verdict on its protocol events, if any, or the reason why they cannot be checked."""
-    from vsync.engines.protocol import check_protocol_with_tlc  # only here, because it imports all the protocols
+    from vsync.modelcheck.validation.protocol import (
+        check_protocol_with_tlc,  # only here, because it imports all the protocols
+    )
 
     numbers: list[list[int]] = []
     foreign: list[str] = []

@@ -26,19 +26,19 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.engines.recorded.cbcast import TRACE_CBCAST
-from vsync.engines.recorded.failure_detector import TRACE_FAILURE_DETECTOR
-from vsync.engines.recorded.gbcast import TRACE_GBCAST
-from vsync.engines.recorded.link import TRACE_LINK
-from vsync.engines.recorded.site_views import TRACE_SITE_VIEWS
-from vsync.engines.recorded.state_transfer import TRACE_STATE_TRANSFER
-from vsync.engines.recorded.system import TRACE_SYSTEM, is_of_whole_sites
-from vsync.engines.recorded.tools import TRACE_TOOLS
-from vsync.engines.recorded.writing import Line, Steps, Writer
-from vsync.engines.tlc import Verdict, run_tlc
-from vsync.engines.tlc_output import Evaluated, reason_of_failure
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc_output import Evaluated, reason_of_failure
+from vsync.modelcheck.validation.recorded.cbcast import TRACE_CBCAST
+from vsync.modelcheck.validation.recorded.failure_detector import TRACE_FAILURE_DETECTOR
+from vsync.modelcheck.validation.recorded.gbcast import TRACE_GBCAST
+from vsync.modelcheck.validation.recorded.link import TRACE_LINK
+from vsync.modelcheck.validation.recorded.site_views import TRACE_SITE_VIEWS
+from vsync.modelcheck.validation.recorded.state_transfer import TRACE_STATE_TRANSFER
+from vsync.modelcheck.validation.recorded.system import TRACE_SYSTEM, is_of_whole_sites
+from vsync.modelcheck.validation.recorded.tools import TRACE_TOOLS
+from vsync.modelcheck.validation.recorded.writing import Line, Steps, Writer
 
 OnEvaluated = Callable[[Sequence[Evaluated]], None]
 

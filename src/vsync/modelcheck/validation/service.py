@@ -22,13 +22,13 @@ from typing import Final
 import attrs
 
 from vsync.check.file_check import FileCheck
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.profiles import CheckOptions
-from vsync.check.properties import GUARANTEES
 from vsync.check.results import Ending, TlcCheckResult, lacking, selected
-from vsync.engines.parts import Parts, whole_of
-from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.validation.parts import Parts, whole_of
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,

@@ -1,1 +1,1 @@
-"""The application's side of a node. It reaches its site only through ``vsync.node.calls``, wherever that runs."""
+"""The application's side of a node. It reaches its site only through ``vsync.node.values.calls``."""

@@ -11,11 +11,11 @@ from types import MappingProxyType
 from typing import Generic, get_args
 
 from vsync.messages import Primitive
-from vsync.node import calls
 from vsync.node.client.membership import Membership
 from vsync.node.client.outbox import Route, encode_body
 from vsync.node.client.process import Process
-from vsync.node.events import Event, Refused, T, View
+from vsync.node.values import calls
+from vsync.node.values.events import Event, Refused, T, View
 from vsync.types import Address
 
 

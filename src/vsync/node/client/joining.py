@@ -15,14 +15,14 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from vsync.node import calls
 from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process, RetryJoin, validated
 from vsync.node.client.state import Transferable, TransferFailed
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.events import Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
-from vsync.node.log import Log
+from vsync.node.host.log import Log
+from vsync.node.values import calls
+from vsync.node.values.events import Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
 
 RETRY_SECONDS: Final = 0.2
 RETRY_SECONDS_MAX: Final = 2

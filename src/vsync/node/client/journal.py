@@ -15,12 +15,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.node import calls
-from vsync.node.append_file import AppendFile, Rotation, as_part, part_path
-from vsync.node.bodies import UNREADABLE, batch_of, count_of, decoder_of, encoded
-from vsync.node.frames import LENGTH_BYTES, framed
-from vsync.node.log import Log
-from vsync.node.settings import Settings
+from vsync.node.host.log import Log
+from vsync.node.storage.append_file import AppendFile, Rotation, as_part, part_path
+from vsync.node.values import calls
+from vsync.node.values.bodies import UNREADABLE, batch_of, count_of, decoder_of, encoded
+from vsync.node.values.frames import LENGTH_BYTES, framed
+from vsync.node.values.settings import Settings
 from vsync.traces.decoding import decompressed, unreadable
 
 HEAD: Final = b"vsync journal 2\n"

@@ -14,7 +14,7 @@ from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process
 from vsync.node.client.stream import YIELD_AFTER_SECONDS, Stream, first_of
-from vsync.node.events import OWN, Event
+from vsync.node.values.events import OWN, Event
 
 
 class MergedEvents:

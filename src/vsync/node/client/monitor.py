@@ -10,9 +10,9 @@ from collections.abc import AsyncIterator
 from typing import Any, Self
 
 from vsync.effects import ProcessEvent, ProcessJoined
-from vsync.node import calls
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Stream
+from vsync.node.values import calls
 from vsync.types import Address
 
 

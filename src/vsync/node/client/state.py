@@ -19,11 +19,11 @@ from functools import partial
 from typing import Any, Final, TypeVar
 
 from vsync.errors import VsyncError
-from vsync.node import calls
 from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
-from vsync.node.events import Refused, State
-from vsync.node.transfers import PIECE_BYTES
-from vsync.node.waiters import Waiters
+from vsync.node.host.waiters import Waiters
+from vsync.node.site.transfers import PIECE_BYTES
+from vsync.node.values import calls
+from vsync.node.values.events import Refused, State
 from vsync.types import Address
 
 CHUNK_BYTES: Final = 32

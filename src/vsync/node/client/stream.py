@@ -15,9 +15,9 @@ from itertools import repeat
 from operator import attrgetter
 from typing import Any, Final, Generic, Self, TypeVar
 
-from vsync.node.bodies import EVENT_BYTES, UNREADABLE, bodies_in, count_of, decoder_of
-from vsync.node.calls import Messages
-from vsync.node.events import Excluded, Message, Unreadable
+from vsync.node.values.bodies import EVENT_BYTES, UNREADABLE, bodies_in, count_of, decoder_of
+from vsync.node.values.calls import Messages
+from vsync.node.values.events import Excluded, Message, Unreadable
 
 YIELD_AFTER_SECONDS: Final = 0.01
 """How long a task that always has work may run before it yields to the event loop, and so to the site."""

@@ -4,7 +4,7 @@ Each *attempt* of a node to become a site (a "life" in the specification) has a 
 its ``Hello``. If no node belongs to a system, the first one proposes a system with the attempts of all; they pledge
 themselves to it, and bootstrap it when all have. If a system is running, its oldest site grants each seeking node an
 incarnation: the number of the next view. So nodes need no storage, and still there is only one system, in which no
-incarnation occurs twice. Nodes with data directories need not wait for all (``vsync.node.majority_restart``).
+incarnation occurs twice. Nodes with data directories need not wait for all (``vsync.node.lifecycle.majority_restart``).
 
 Spec: Discovery, MajorityRestart.
 Paper: Birman and Joseph 1987, section 2.1 (recovery).
@@ -14,10 +14,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from vsync.node import frames
-from vsync.node.frames import Hello, Record
-from vsync.node.majority_restart import founding_list, is_superseded, may_restart, records_in, system_name
-from vsync.node.roster import numbers_of
+from vsync.node.lifecycle.majority_restart import founding_list, is_superseded, may_restart, records_in, system_name
+from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.values import frames
+from vsync.node.values.frames import Hello, Record
 from vsync.protocols.site_views import majority
 from vsync.types import SITE_MAX, Address, NodeList, SiteView
 

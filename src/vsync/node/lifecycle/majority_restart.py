@@ -3,7 +3,7 @@
 Those nodes then bootstrap a new system without waiting for the rest, which may be down or partitioned. Each announces a
 ``Record`` of what it has stored. A system's name begins with its *generation*, which tells which of two is the later.
 
-This module has the decisions; ``vsync.node.discovery`` takes the steps.
+This module has the decisions; ``vsync.node.lifecycle.discovery`` takes the steps.
 
 Spec: MajorityRestart.
 """
@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
-from vsync.node.events import LOBBY
-from vsync.node.frames import Hello, Record, Remembered
-from vsync.node.roster import numbers_of
+from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.values.events import LOBBY
+from vsync.node.values.frames import Hello, Record, Remembered
 from vsync.types import INCARNATION_MAX, Address, Group, NodeList, SiteView
 
 PATIENCE_SECONDS: Final = 4

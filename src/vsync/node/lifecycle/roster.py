@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any, Final
 
-from vsync.node.calls import VERSION, About, Former
-from vsync.node.settings import Settings, is_loopback, split
+from vsync.node.values.calls import VERSION, About, Former
+from vsync.node.values.settings import Settings, is_loopback, split
 from vsync.types import ListedNode, NodeList
 
 UNKNOWN: Final = NodeList(version=0, nodes=())

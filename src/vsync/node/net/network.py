@@ -18,12 +18,12 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Final, cast
 
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.node import sockets
-from vsync.node.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decoded, frame_at, framed
-from vsync.node.keys import Keys, peer_key_of
-from vsync.node.log import Log
-from vsync.node.resolver import Endpoint, Resolver
-from vsync.node.settings import is_loopback, joined, split
+from vsync.node.host.log import Log
+from vsync.node.net import sockets
+from vsync.node.net.keys import Keys, peer_key_of
+from vsync.node.net.resolver import Endpoint, Resolver
+from vsync.node.values.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decoded, frame_at, framed
+from vsync.node.values.settings import is_loopback, joined, split
 
 CONNECTIONS_MAX: Final = 256
 """A node accepts so many connections of operators and state transfers, besides one from each other node."""

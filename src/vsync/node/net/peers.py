@@ -17,11 +17,11 @@ from collections.abc import Collection, Coroutine, Iterable
 from typing import Any, Final, Protocol
 
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.node.frames import LEASES_VERSION, Datagrams, Frame, Hello, LeaseFrame, Ping, Status
-from vsync.node.log import Log
-from vsync.node.network import Connection, Network, describe_error
-from vsync.node.roster import Roster, restored_at
-from vsync.node.settings import normalized
+from vsync.node.host.log import Log
+from vsync.node.lifecycle.roster import Roster, restored_at
+from vsync.node.net.network import Connection, Network, describe_error
+from vsync.node.values.frames import LEASES_VERSION, Datagrams, Frame, Hello, LeaseFrame, Ping, Status
+from vsync.node.values.settings import normalized
 from vsync.types import Address
 
 REDIAL_SECONDS: Final = 0.2

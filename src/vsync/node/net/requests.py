@@ -7,8 +7,8 @@ import contextlib
 from typing import Any, Final, TypeVar
 
 from vsync.errors import InputError
-from vsync.node.frames import Frame, Status
-from vsync.node.network import Connection, Network, describe_error
+from vsync.node.net.network import Connection, Network, describe_error
+from vsync.node.values.frames import Frame, Status
 
 ANSWER_SECONDS: Final = 5
 

@@ -12,7 +12,7 @@ import threading
 from concurrent.futures import Future
 from typing import Any, Final
 
-from vsync.node.settings import is_numeric
+from vsync.node.values.settings import is_numeric
 
 STALE_AFTER_SECONDS: Final = 0.2
 """How long a lookup is awaited if there is an earlier answer. It continues afterwards, for the next connection."""

@@ -11,9 +11,9 @@ import ssl
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from vsync.node.forks import close_on_fork
-from vsync.node.log import Log
-from vsync.node.resolver import Endpoint
+from vsync.node.host.forks import close_on_fork
+from vsync.node.host.log import Log
+from vsync.node.net.resolver import Endpoint
 
 BACKLOG: Final = 1024
 HANDSHAKE_SECONDS: Final = 4.0

@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.node import sockets
-from vsync.node.bodies import decoder_of
-from vsync.node.calls import Excluded
-from vsync.node.frames import BYTES_MAX, framed
-from vsync.node.log import Log
-from vsync.node.network import CONNECTIONS_MAX, Connection, Network, describe_error
+from vsync.node.host.log import Log
+from vsync.node.net import sockets
+from vsync.node.net.network import CONNECTIONS_MAX, Connection, Network, describe_error
+from vsync.node.values.bodies import decoder_of
+from vsync.node.values.calls import Excluded
+from vsync.node.values.frames import BYTES_MAX, framed
 
 MODE: Final = 0o660
 """The daemon's user and group may connect."""

@@ -11,10 +11,10 @@ from typing import Any
 from attrs import frozen
 
 from vsync.errors import InputError
-from vsync.node.frames import ForceQuorum
-from vsync.node.network import Network
-from vsync.node.quorum_recovery import FORCE_SECONDS, RETRY_SECONDS
-from vsync.node.requests import answer_of, status_of
+from vsync.node.net.network import Network
+from vsync.node.net.requests import answer_of, status_of
+from vsync.node.site.quorum_recovery import FORCE_SECONDS, RETRY_SECONDS
+from vsync.node.values.frames import ForceQuorum
 from vsync.types import Address
 
 

@@ -8,11 +8,11 @@ from typing import Any, Final
 from attrs import frozen
 
 from vsync.errors import InputError
-from vsync.node.events import LOBBY
-from vsync.node.frames import Evict, RaiseWatermark
-from vsync.node.network import Network
-from vsync.node.requests import answer_of, status_of
-from vsync.node.watermarks import STARTS, forced_start
+from vsync.node.net.network import Network
+from vsync.node.net.requests import answer_of, status_of
+from vsync.node.site.watermarks import STARTS, forced_start
+from vsync.node.values.events import LOBBY
+from vsync.node.values.frames import Evict, RaiseWatermark
 from vsync.types import Address, Kind
 
 RESTART_SECONDS: Final = 10

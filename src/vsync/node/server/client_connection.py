@@ -11,16 +11,16 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
 from vsync.errors import RemoteProtocolError, VsyncError
-from vsync.node import calls
-from vsync.node.frames import framed
-from vsync.node.process_proxy import ProcessProxy
-from vsync.node.settings import unread_ticks_max
-from vsync.node.transfers import PIECE_BYTES, WINDOW
-from vsync.node.unix import UnixConnection
+from vsync.node.net.unix import UnixConnection
+from vsync.node.server.process_proxy import ProcessProxy
+from vsync.node.site.transfers import PIECE_BYTES, WINDOW
+from vsync.node.values import calls
+from vsync.node.values.frames import framed
+from vsync.node.values.settings import unread_ticks_max
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.node.embedded import Embedded
+    from vsync.node.server.embedded import Embedded
 
 WAITING_BYTES_MAX: Final = 1 << 23
 """A connection is not read while about this many bytes of its calls are queued."""

@@ -12,14 +12,15 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.node import calls, tunnel
-from vsync.node.events import NOT_OPEN, Refused
-from vsync.node.metrics import HTTP_CONNECTIONS_MAX, HttpResponder, http_response
-from vsync.node.network import CONNECTIONS_MAX, Network
-from vsync.node.process_proxy import ProcessProxy
-from vsync.node.settings import Settings
-from vsync.node.status import StatusReporter
-from vsync.node.supervisor import SiteSupervisor
+from vsync.node.host.metrics import HTTP_CONNECTIONS_MAX, HttpResponder, http_response
+from vsync.node.net.network import CONNECTIONS_MAX, Network
+from vsync.node.server import tunnel
+from vsync.node.server.process_proxy import ProcessProxy
+from vsync.node.supervision.status import StatusReporter
+from vsync.node.supervision.supervisor import SiteSupervisor
+from vsync.node.values import calls
+from vsync.node.values.events import NOT_OPEN, Refused
+from vsync.node.values.settings import Settings
 
 LINGER_SECONDS: Final = 1
 """How long a closing node waits for the others to receive what it has sent."""

@@ -4,8 +4,8 @@ A joiner that gets no usable state leaves again and is refused. It never learns 
 
 The sites' own state transfer carries only a marker: the oldest member that keeps the state names itself as the donor,
 and the others answer "ask again", so they need not save. The state itself follows as a stream
-(``vsync.node.transfers``). Only while a node with wire version 4 is in the view do all members save, and pass the whole
-state to their sites.
+(``vsync.node.site.transfers``). Only while a node with wire version 4 is in the view do all members save, and pass the
+whole state to their sites.
 
 Spec: Groups (AskToJoin, Leave), StateTransfer (the snapshot at a view), StateStream.
 Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
@@ -24,13 +24,13 @@ from msgspec.structs import replace
 
 from vsync import effects
 from vsync.errors import LocalProtocolError
-from vsync.node import calls
-from vsync.node.driver import ClientEffect
-from vsync.node.events import LOBBY, state_lost
-from vsync.node.frames import Fetch
-from vsync.node.notices import Notices, Slot
-from vsync.node.site_services import SiteServices
-from vsync.node.transfers import Download, Uploads
+from vsync.node.site.driver import ClientEffect
+from vsync.node.site.notices import Notices, Slot
+from vsync.node.site.site_services import SiteServices
+from vsync.node.site.transfers import Download, Uploads
+from vsync.node.values import calls
+from vsync.node.values.events import LOBBY, state_lost
+from vsync.node.values.frames import Fetch
 from vsync.protocols.groups import NO_SUCH_GROUP, WRONG_CREDENTIALS
 from vsync.types import Address, Group, View
 

@@ -16,13 +16,13 @@ from typing import Any, Final
 
 from vsync import effects
 from vsync.errors import LocalProtocolError
-from vsync.node import calls
-from vsync.node.bodies import EVENT_BYTES, UNREAD_FACTOR_IN_CALLS, count_of, weight_of
-from vsync.node.driver import ClientEffect
-from vsync.node.events import no_group
-from vsync.node.memberships import Memberships
-from vsync.node.notices import Notices
-from vsync.node.site_services import SiteServices
+from vsync.node.server.memberships import Memberships
+from vsync.node.site.driver import ClientEffect
+from vsync.node.site.notices import Notices
+from vsync.node.site.site_services import SiteServices
+from vsync.node.values import calls
+from vsync.node.values.bodies import EVENT_BYTES, UNREAD_FACTOR_IN_CALLS, count_of, weight_of
+from vsync.node.values.events import no_group
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address, Group, MessageId
 

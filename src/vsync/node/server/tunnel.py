@@ -12,12 +12,12 @@ import asyncio
 from typing import TYPE_CHECKING, Any, Final
 
 from vsync.errors import RemoteProtocolError
-from vsync.node.client_connection import AboutCache, ClientConnection
-from vsync.node.frames import Frame, Ping, Tunnel
-from vsync.node.network import Connection, Network
+from vsync.node.net.network import Connection, Network
+from vsync.node.server.client_connection import AboutCache, ClientConnection
+from vsync.node.values.frames import Frame, Ping, Tunnel
 
 if TYPE_CHECKING:
-    from vsync.node.embedded import Embedded
+    from vsync.node.server.embedded import Embedded
 
 PIECE_BYTES: Final = 1 << 20
 

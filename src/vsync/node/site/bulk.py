@@ -1,6 +1,6 @@
 """Bulk channels: a large state goes to a joiner over its own connection, so that it delays no multicast.
 
-Nodes use them only while a node without state streams (``vsync.node.transfers``) is in the view. The donor keeps
+Nodes use them only while a node without state streams (``vsync.node.site.transfers``) is in the view. The donor keeps
 dialling until the joiner's node has answered. From then on that node notices a broken connection, and the joiner asks
 for the remaining blocks.
 
@@ -17,10 +17,10 @@ from collections.abc import Callable
 from vsync.effects import OpenBulk
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.messages import StateBlock
-from vsync.node.driver import Driver
-from vsync.node.frames import Block, Bulk, Frame, Ping
-from vsync.node.network import Connection, Network
-from vsync.node.peers import REDIAL_SECONDS, SILENT_SECONDS_MAX
+from vsync.node.net.network import Connection, Network
+from vsync.node.net.peers import REDIAL_SECONDS, SILENT_SECONDS_MAX
+from vsync.node.site.driver import Driver
+from vsync.node.values.frames import Block, Bulk, Frame, Ping
 from vsync.types import Address
 from vsync.wire.codec import decode, encode
 

@@ -8,7 +8,7 @@ The site's votes are stored, and its trace is written, before any datagram that 
 While a site holds few messages and nobody waits in ``flush``, it acknowledges deliveries as late as it may: those
 packets would add to the latency of single messages. When somebody does wait, it acknowledges at the end of the step.
 
-The site is *active* while it holds a lease (``vsync.node.leases``). Only then does it serve its processes.
+The site is *active* while it holds a lease (``vsync.node.site.leases``). Only then does it serve its processes.
 
 Paper: Birman and Joseph 1987, sections 3.7 and 4.
 """
@@ -38,12 +38,12 @@ from vsync.effects import (
     ToProcess,
 )
 from vsync.errors import RemoteProtocolError
-from vsync.node.calls import Call, NoticeListener
-from vsync.node.log import Log
-from vsync.node.metrics import Histogram
-from vsync.node.recorder import SiteRecorder
-from vsync.node.settings import Settings
-from vsync.node.waiters import Waiters
+from vsync.node.host.log import Log
+from vsync.node.host.metrics import Histogram
+from vsync.node.host.waiters import Waiters
+from vsync.node.site.recorder import SiteRecorder
+from vsync.node.values.calls import Call, NoticeListener
+from vsync.node.values.settings import Settings
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
 from vsync.protocols.failure_detector import Pace
 from vsync.site import Site

@@ -14,8 +14,8 @@ import asyncio
 from collections.abc import Callable
 from typing import Final
 
-from vsync.node.driver import Driver
-from vsync.node.peers import Peers
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import Driver
 from vsync.types import Address
 
 POLL_SECONDS: Final = 0.01

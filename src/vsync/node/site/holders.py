@@ -19,11 +19,11 @@ from typing import Any, Final
 
 from attrs import define
 
-from vsync.node.driver import Driver
-from vsync.node.network import Connection
-from vsync.node.peers import Peers
-from vsync.node.resignation import is_witness
-from vsync.node.settings import Settings
+from vsync.node.net.network import Connection
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import Driver
+from vsync.node.site.resignation import is_witness
+from vsync.node.values.settings import Settings
 from vsync.types import Address, Group
 
 OVERDUE_MS: Final = 300

@@ -13,11 +13,11 @@ import math
 from collections.abc import Collection
 from typing import Final
 
-from vsync.node.driver import Driver
-from vsync.node.frames import LeaseFrame, LeaseGrant, LeaseRequest, LeaseReturn
-from vsync.node.peers import Peers
-from vsync.node.resignation import is_witness
-from vsync.node.settings import Settings
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import Driver
+from vsync.node.site.resignation import is_witness
+from vsync.node.values.frames import LeaseFrame, LeaseGrant, LeaseRequest, LeaseReturn
+from vsync.node.values.settings import Settings
 from vsync.protocols.lease import LeaseMachine
 from vsync.types import Address, SiteView
 

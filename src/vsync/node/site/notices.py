@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import deque
 
-from vsync.node import calls
-from vsync.node.bodies import weight_of
+from vsync.node.values import calls
+from vsync.node.values.bodies import weight_of
 
 
 class Slot:

@@ -17,10 +17,10 @@ from vsync.actions import ActionTaken
 from vsync.effects import SendToSite
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Refusal, ViewsMessage
-from vsync.node.driver import EXCLUDED, Driver
-from vsync.node.frames import Remembered, Summons, Testimony
-from vsync.node.peers import Peers
-from vsync.node.persistent_state import PersistentState
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import EXCLUDED, Driver
+from vsync.node.storage.persistent_state import PersistentState
+from vsync.node.values.frames import Remembered, Summons, Testimony
 from vsync.protocols.site_views import EVICTED, WITNESSES, WitnessMachine
 from vsync.types import Address, SiteView
 from vsync.wire.codec import decode, encode

@@ -21,11 +21,11 @@ import attrs
 from vsync.actions import ActionTaken, action_line
 from vsync.effects import Deliver, InstallView, Leave, RecordMulticast, ToProcess
 from vsync.messages import ProcessMessage
-from vsync.node.append_file import AppendFile, Rotation
-from vsync.node.bodies import count_of
-from vsync.node.log import Log
-from vsync.node.network import Clock
-from vsync.node.settings import Settings
+from vsync.node.host.log import Log
+from vsync.node.net.network import Clock
+from vsync.node.storage.append_file import AppendFile, Rotation
+from vsync.node.values.bodies import count_of
+from vsync.node.values.settings import Settings
 from vsync.traces.format import GAP, PROMISED, Header
 from vsync.traces.rotated import RESTATED, ROTATED
 from vsync.traces.writer import encoded, header_fields

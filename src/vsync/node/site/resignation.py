@@ -11,8 +11,8 @@ import asyncio
 import contextlib
 from typing import Final
 
-from vsync.node.frames import Hello, Status
-from vsync.node.peers import Peers
+from vsync.node.net.peers import Peers
+from vsync.node.values.frames import Hello, Status
 from vsync.protocols.site_views import majority
 from vsync.types import Address, SiteView
 

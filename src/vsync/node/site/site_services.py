@@ -12,18 +12,18 @@ from typing import Any, Protocol
 from msgspec.structs import replace
 
 from vsync.errors import LocalProtocolError, RemoteProtocolError
-from vsync.node import calls
-from vsync.node.driver import Driver
-from vsync.node.flow import FlowControl
-from vsync.node.frames import Fetch, Frame, Hello
-from vsync.node.holders import Holders
-from vsync.node.leases import Leases
-from vsync.node.network import Connection
-from vsync.node.notices import Notices
-from vsync.node.peers import Peers
-from vsync.node.settings import Settings, unread_ticks_max
-from vsync.node.transfers import Key, Pipe, Upload
-from vsync.node.watermarks import MIXED, VIEW, Watermarks
+from vsync.node.net.network import Connection
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import Driver
+from vsync.node.site.flow import FlowControl
+from vsync.node.site.holders import Holders
+from vsync.node.site.leases import Leases
+from vsync.node.site.notices import Notices
+from vsync.node.site.transfers import Key, Pipe, Upload
+from vsync.node.site.watermarks import MIXED, VIEW, Watermarks
+from vsync.node.values import calls
+from vsync.node.values.frames import Fetch, Frame, Hello
+from vsync.node.values.settings import Settings, unread_ticks_max
 from vsync.types import Address, SiteView
 
 

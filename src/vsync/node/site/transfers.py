@@ -18,10 +18,10 @@ from collections.abc import Callable, Iterable
 from typing import Final, Protocol
 
 from vsync.errors import RemoteProtocolError
-from vsync.node.calls import Demand, Give, Piece, Save, State
-from vsync.node.frames import Credit, Fetch, Frame, Ping, StatePiece
-from vsync.node.network import Connection
-from vsync.node.peers import REDIAL_SECONDS
+from vsync.node.net.network import Connection
+from vsync.node.net.peers import REDIAL_SECONDS
+from vsync.node.values.calls import Demand, Give, Piece, Save, State
+from vsync.node.values.frames import Credit, Fetch, Frame, Ping, StatePiece
 from vsync.types import Address, Group
 
 PIECE_BYTES: Final = 1 << 18

@@ -15,8 +15,8 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from vsync.node.peers import Peers
-from vsync.node.persistent_state import PersistentState
+from vsync.node.net.peers import Peers
+from vsync.node.storage.persistent_state import PersistentState
 from vsync.types import Address, SiteView
 
 TOKENS: Final = "tokens"

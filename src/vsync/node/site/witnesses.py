@@ -10,12 +10,12 @@ from collections.abc import Callable
 
 from vsync.actions import ActionTaken
 from vsync.messages import ViewProposal
-from vsync.node.frames import Remembered, Summons
-from vsync.node.leases import has_ended, lease_ms_of
-from vsync.node.peers import Peers
-from vsync.node.persistent_state import PersistentState
-from vsync.node.quorum_recovery import testify
-from vsync.node.recorder import SiteRecorder
+from vsync.node.net.peers import Peers
+from vsync.node.site.leases import has_ended, lease_ms_of
+from vsync.node.site.quorum_recovery import testify
+from vsync.node.site.recorder import SiteRecorder
+from vsync.node.storage.persistent_state import PersistentState
+from vsync.node.values.frames import Remembered, Summons
 from vsync.protocols.lease import promise_ms
 from vsync.types import Address
 from vsync.wire.codec import decode

@@ -13,7 +13,7 @@ from itertools import count
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
-from vsync.node.log import Log
+from vsync.node.host.log import Log
 
 
 class Rotation(NamedTuple):

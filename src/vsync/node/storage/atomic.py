@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from vsync.node.database import StorageError
+from vsync.node.storage.database import StorageError
 
 
 @contextlib.contextmanager

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from vsync.errors import InputError
-from vsync.node.forks import leak_on_fork
+from vsync.node.host.forks import leak_on_fork
 
 DAMAGED: Final = 'keep the file, and see "Damaged files" in docs/operations/backups.md'
 PRAGMAS: Final = (

@@ -16,12 +16,12 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from vsync.node.bodies import decoder_of, encoded
-from vsync.node.database import DAMAGED, Database, StorageError
-from vsync.node.frames import Record
-from vsync.node.majority_restart import generation_of
-from vsync.node.metrics import Histogram
-from vsync.node.roster import Roster
+from vsync.node.host.metrics import Histogram
+from vsync.node.lifecycle.majority_restart import generation_of
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.storage.database import DAMAGED, Database, StorageError
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.frames import Record
 from vsync.protocols.site_views import Votes
 from vsync.types import Address, NodeList
 from vsync.wire.codec import trimmed

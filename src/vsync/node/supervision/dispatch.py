@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from vsync.errors import RemoteProtocolError
-from vsync.node import bulk
-from vsync.node.frames import (
+from vsync.node.net.network import Connection
+from vsync.node.site import bulk
+from vsync.node.values.frames import (
     Bulk,
     Evict,
     Fetch,
@@ -21,10 +22,9 @@ from vsync.node.frames import (
     Testimony,
     Tunnel,
 )
-from vsync.node.network import Connection
 
 if TYPE_CHECKING:
-    from vsync.node.supervisor import SiteSupervisor
+    from vsync.node.supervision.supervisor import SiteSupervisor
 
 
 def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None:

@@ -1,7 +1,7 @@
 """Enrolment: how a node that is not in the list of nodes gets there, with one reachable address and the key.
 
 It asks its contacts for the list, and then to add it, or to change its address if it has moved with its data directory.
-From then on it is admitted like any node that has restarted (``vsync.node.discovery``).
+From then on it is admitted like any node that has restarted (``vsync.node.lifecycle.discovery``).
 
 A host name stands for all its addresses. If the setting ``cluster`` is such a name and none of those nodes is in a
 cluster, they are the first list.
@@ -16,12 +16,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.node.frames import Nodes, NodesAnswer
-from vsync.node.log import Log
-from vsync.node.network import Network, describe_error
-from vsync.node.requests import answer_of
-from vsync.node.roster import Roster, first_list, node_at
-from vsync.node.settings import normalized, split
+from vsync.node.host.log import Log
+from vsync.node.lifecycle.roster import Roster, first_list, node_at
+from vsync.node.net.network import Network, describe_error
+from vsync.node.net.requests import answer_of
+from vsync.node.values.frames import Nodes, NodesAnswer
+from vsync.node.values.settings import normalized, split
 from vsync.types import NodeList
 
 RETRY_SECONDS: Final = 0.25

@@ -19,15 +19,15 @@ from typing import Final
 from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.node.driver import Driver
-from vsync.node.frames import NODES_VERSION, Nodes, NodesAnswer
-from vsync.node.network import Connection
-from vsync.node.peers import Peers
-from vsync.node.requests import answer_of
-from vsync.node.roster import Roster, node_at, numbers_of
-from vsync.node.settings import is_loopback, split
-from vsync.node.site_services import SiteServices
-from vsync.node.watermarks import VIEW, logged_services
+from vsync.node.lifecycle.roster import Roster, node_at, numbers_of
+from vsync.node.net.network import Connection
+from vsync.node.net.peers import Peers
+from vsync.node.net.requests import answer_of
+from vsync.node.site.driver import Driver
+from vsync.node.site.site_services import SiteServices
+from vsync.node.site.watermarks import VIEW, logged_services
+from vsync.node.values.frames import NODES_VERSION, Nodes, NodesAnswer
+from vsync.node.values.settings import is_loopback, split
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from vsync.node import majority_restart
-from vsync.node.discovery import DiscoveryMachine
-from vsync.node.driver import Driver
-from vsync.node.frames import NODES_VERSION
-from vsync.node.peers import Peers
-from vsync.node.persistent_state import StoredState
-from vsync.node.roster import numbers_of
-from vsync.node.settings import Settings
+from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.discovery import DiscoveryMachine
+from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.net.peers import Peers
+from vsync.node.site.driver import Driver
+from vsync.node.storage.persistent_state import StoredState
+from vsync.node.values.frames import NODES_VERSION
+from vsync.node.values.settings import Settings
 from vsync.types import SITE_MAX, Address
 
 

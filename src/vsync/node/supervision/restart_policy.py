@@ -1,6 +1,6 @@
 """When a node gives up its site, and when it offers its stored votes for a restart of the cluster.
 
-``vsync.node.majority_restart`` has the rules that make a restart safe. These only decide when to try one.
+``vsync.node.lifecycle.majority_restart`` has the rules that make a restart safe. These only decide when to try one.
 
 Spec: MajorityRestart.
 """
@@ -10,15 +10,15 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from vsync.node import majority_restart
-from vsync.node.driver import Driver
-from vsync.node.frames import Record
-from vsync.node.settings import Settings
-from vsync.node.watermarks import logged_services
+from vsync.node.lifecycle import majority_restart
+from vsync.node.site.driver import Driver
+from vsync.node.site.watermarks import logged_services
+from vsync.node.values.frames import Record
+from vsync.node.values.settings import Settings
 from vsync.protocols.lease import promise_ms
 
 if TYPE_CHECKING:
-    from vsync.node.supervisor import SiteSupervisor
+    from vsync.node.supervision.supervisor import SiteSupervisor
 
 
 def patience_seconds(settings: Settings) -> float:

@@ -11,16 +11,16 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from vsync.node.enrolment import Enrolment
-from vsync.node.events import REMOVED
-from vsync.node.frames import Hello
-from vsync.node.majority_restart import is_superseded
-from vsync.node.readiness import running_node
-from vsync.node.roster import restored_at
+from vsync.node.lifecycle.majority_restart import is_superseded
+from vsync.node.lifecycle.roster import restored_at
+from vsync.node.supervision.enrolment import Enrolment
+from vsync.node.supervision.readiness import running_node
+from vsync.node.values.events import REMOVED
+from vsync.node.values.frames import Hello
 from vsync.types import NodeList, SiteView
 
 if TYPE_CHECKING:
-    from vsync.node.supervisor import SiteSupervisor
+    from vsync.node.supervision.supervisor import SiteSupervisor
 
 LISTEN_SECONDS: Final = 0.5
 """How long a node that is alone in its first list gives others to dial it. They do if it has lost a longer list."""

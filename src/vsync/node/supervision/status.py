@@ -8,10 +8,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.node.events import LOBBY
-from vsync.node.metrics import COUNTERS
-from vsync.node.roster import Roster
-from vsync.node.supervisor import SiteSupervisor
+from vsync.node.host.metrics import COUNTERS
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.supervision.supervisor import SiteSupervisor
+from vsync.node.values.events import LOBBY
 from vsync.types import Address
 
 _OF_NODES: Final = ("number", "address", "machine", "role")

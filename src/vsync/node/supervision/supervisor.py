@@ -19,13 +19,28 @@ from msgspec.structs import replace
 from vsync.effects import OpenBulk
 from vsync.errors import InputError
 from vsync.messages import JoinRequest
-from vsync.node import bulk, majority_restart, readiness, resignation, restart_policy
-from vsync.node.database import StorageError
-from vsync.node.discovery import DiscoveryMachine
-from vsync.node.dispatch import dispatch
-from vsync.node.driver import Client, Driver
-from vsync.node.events import NOT_OPEN, Refused
-from vsync.node.frames import (
+from vsync.node.host.log import Log
+from vsync.node.host.metrics import HISTOGRAMS, Histogram
+from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.discovery import DiscoveryMachine
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.net.network import Clock, Connection, Network
+from vsync.node.net.peers import REDIAL_SECONDS, Peers
+from vsync.node.site import bulk, resignation
+from vsync.node.site.driver import Client, Driver
+from vsync.node.site.quorum_recovery import QuorumRecovery, remembered
+from vsync.node.site.recorder import SiteRecorder
+from vsync.node.site.site_services import SiteServices
+from vsync.node.site.watermarks import VIEW, Watermarks
+from vsync.node.site.witnesses import Witnesses
+from vsync.node.storage.database import StorageError
+from vsync.node.storage.persistent_state import PersistentState
+from vsync.node.supervision import readiness, restart_policy
+from vsync.node.supervision.dispatch import dispatch
+from vsync.node.supervision.node_changes import NodeChanges
+from vsync.node.supervision.roster_keeper import RosterKeeper
+from vsync.node.values.events import NOT_OPEN, Refused
+from vsync.node.values.frames import (
     NODES_VERSION,
     VERSIONS,
     Frame,
@@ -35,20 +50,7 @@ from vsync.node.frames import (
     Status,
     Tunnel,
 )
-from vsync.node.log import Log
-from vsync.node.metrics import HISTOGRAMS, Histogram
-from vsync.node.network import Clock, Connection, Network
-from vsync.node.node_changes import NodeChanges
-from vsync.node.peers import REDIAL_SECONDS, Peers
-from vsync.node.persistent_state import PersistentState
-from vsync.node.quorum_recovery import QuorumRecovery, remembered
-from vsync.node.recorder import SiteRecorder
-from vsync.node.roster import Roster
-from vsync.node.roster_keeper import RosterKeeper
-from vsync.node.settings import Settings, normalized
-from vsync.node.site_services import SiteServices
-from vsync.node.watermarks import VIEW, Watermarks
-from vsync.node.witnesses import Witnesses
+from vsync.node.values.settings import Settings, normalized
 from vsync.site import Site
 from vsync.types import NUMBER_MAX, Address
 

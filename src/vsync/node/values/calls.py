@@ -69,7 +69,7 @@ class Leave(_Call, frozen=True):
 
 
 class Multicast(_Call, frozen=True):
-    """Multicast a batch of ``bodies`` (see ``vsync.node.bodies``)."""
+    """Multicast a batch of ``bodies`` (see ``vsync.node.values.bodies``)."""
 
     to: tuple[Address, ...]
     kind: Primitive

@@ -16,8 +16,8 @@ import msgspec
 from msgspec.structs import replace
 
 from vsync.errors import RemoteProtocolError
-from vsync.node.bodies import decoder_of, encoded
-from vsync.node.calls import Piece
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.calls import Piece
 from vsync.types import INCARNATION_MAX, SITE_MAX, Address, NodeList, SiteView
 from vsync.wire.codec import trimmed
 

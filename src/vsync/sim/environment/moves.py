@@ -264,7 +264,7 @@ class CallFlush:
 
 @frozen(kw_only=True)
 class CallWrongly:
-    """A process calls its site with a wrong argument; ``call`` is a name in `vsync.sim.wrong_calls`."""
+    """A process calls its site with a wrong argument; ``call`` is a name in `vsync.sim.environment.wrong_calls`."""
 
     process: Address
     group: Address

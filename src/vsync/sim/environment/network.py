@@ -16,7 +16,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from vsync.messages import Payload
-from vsync.sim.moves import ImpossibleMove
+from vsync.sim.environment.moves import ImpossibleMove
 from vsync.types import Address
 
 Channel = tuple[Address, Address]

@@ -24,7 +24,7 @@ from vsync.effects import (
     ToProcess,
 )
 from vsync.messages import ProcessMessage
-from vsync.sim.application import Applications, Blocks, State
+from vsync.sim.environment.application import Applications, Blocks, State
 from vsync.types import Address, MessageId, View
 
 Membership = tuple[Address, Address]

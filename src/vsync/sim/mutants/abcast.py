@@ -7,10 +7,10 @@ Paper: Birman and Joseph 1987, section 3.1.
 from __future__ import annotations
 
 from vsync.effects import ProcessEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Message
 from vsync.protocols.abcast import AbcastMachine, Place
 from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from vsync.effects import CompleteFlush, Deliver, ProcessEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Message
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address
 

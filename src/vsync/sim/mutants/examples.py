@@ -16,14 +16,14 @@ from typing import Final
 from attrs import frozen
 
 from vsync.check.checker import check_events
-from vsync.check.properties import Violation
+from vsync.check.guarantees.properties import Violation
 from vsync.errors import InputError
 from vsync.jobs.runner import first_failure
-from vsync.learn.mutants import abcast, cbcast_lists, groups  # noqa: F401 (they register their mutants)
-from vsync.learn.mutants.planting import MUTANTS
 from vsync.locate import traces_directory
 from vsync.sim.campaign import written_run
 from vsync.sim.configuration import Configuration
+from vsync.sim.mutants import abcast, cbcast_lists, groups  # noqa: F401 (they register their mutants)
+from vsync.sim.mutants.planting import MUTANTS
 from vsync.traces.record import Record, record_of
 
 SMALL: Final[dict[str, str]] = {

@@ -9,9 +9,9 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from vsync.effects import ProcessEffect, Send
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Flush, Message
 from vsync.protocols.flush import FlushMachine
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address, View
 
 

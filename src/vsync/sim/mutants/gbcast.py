@@ -11,9 +11,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from vsync.effects import Deliver, ProcessEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Close, Message, Packet
 from vsync.protocols.gbcast import GbcastMachine
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address, MessageId
 
 

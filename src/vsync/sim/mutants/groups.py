@@ -12,12 +12,12 @@ from typing import Any
 from msgspec.structs import replace
 
 from vsync.effects import Deliver, ForProcess, GroupsEffect, GroupViewInstalled, InstallView, Leave, SiteEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import FailProcess, JoinAsked, ProcessMessage
 from vsync.protocols.groups import GroupsMachine, actions, changes, directory
 from vsync.protocols.groups.state import GroupsState
 from vsync.protocols.state_transfer import StateTransferMachine
 from vsync.requests import Changing, Multicasting, Request
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.site import Site
 from vsync.site.indexed_groups import IndexedGroups
 from vsync.symbol_table import SymbolTable, as_message

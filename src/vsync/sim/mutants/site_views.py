@@ -11,9 +11,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from vsync.effects import SiteViewsEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Change, Proposal
 from vsync.protocols.site_views import SiteViewsMachine, agreement, majority, successor, whom
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address, SiteView
 
 

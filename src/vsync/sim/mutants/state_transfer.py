@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from vsync.effects import TakeState, TransferEffect
-from vsync.learn.mutants.planting import Planting, mutant
 from vsync.protocols.state_transfer import MemberMachine, StateTransferMachine
 from vsync.protocols.state_transfer.blocks import Blocks
 from vsync.protocols.state_transfer.inbox import Inbox, ProcessInput
+from vsync.sim.mutants.planting import Planting, mutant
 from vsync.types import Address
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from vsync.sim.comparison import EventComparison
+from vsync.sim.replaying.comparison import EventComparison
 from vsync.sim.world import Line
 from vsync.traces.format import open_trace
 

@@ -1,4 +1,4 @@
-"""Follows a world's packets and protocol steps, and puts them into words for a diagram (`vsync.show.mechanism`)."""
+"""Puts a world's packets and protocol steps into words for a diagram (`vsync.check.show.mechanism`)."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from vsync import messages as packets
+from vsync.check.show.mechanism import Fate, Hold, Mechanism, Note, Packet, Topic
 from vsync.messages import Payload
 from vsync.messages.content import multicasts_in
 from vsync.messages.multicast import is_packet, messages_in
-from vsync.show.mechanism import Fate, Hold, Mechanism, Note, Packet, Topic
-from vsync.sim.network import Channel, Network
-from vsync.sim.watched_links import SIGNS_OF_LIFE, WatchedLinks
+from vsync.sim.environment.network import Channel, Network
+from vsync.sim.replaying.watched_links import SIGNS_OF_LIFE, WatchedLinks
 from vsync.sim.world import Line, World
 from vsync.types import Address, MessageId
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from vsync.check.show.mechanism import Mechanism
 from vsync.errors import InputError
-from vsync.show.mechanism import Mechanism
-from vsync.sim.narrator import Narrator
-from vsync.sim.replay import NoMoves, Replay, Step
+from vsync.sim.replaying.narrator import Narrator
+from vsync.sim.replaying.replay import NoMoves, Replay, Step
 from vsync.sim.world import Line
 from vsync.traces.format import open_trace
 from vsync.types import Address

@@ -22,11 +22,11 @@ from attrs import frozen
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
 from vsync.errors import InputError, LocalProtocolError, VsyncError
-from vsync.sim import moves
-from vsync.sim.comparison import Difference as Difference
-from vsync.sim.comparison import EventComparison, NumberedLine, first_difference
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import ImpossibleMove, Move, move_as_json, move_from_json
 from vsync.sim.initial_world import world_of
-from vsync.sim.moves import ImpossibleMove, Move, move_as_json, move_from_json
+from vsync.sim.replaying.comparison import Difference as Difference
+from vsync.sim.replaying.comparison import EventComparison, NumberedLine, first_difference
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, PROTOCOLS, Header, TraceReader
 from vsync.version import __version__

@@ -12,7 +12,7 @@ from typing import Any, Final, cast
 from vsync.effects import SendToSite, SiteEffect
 from vsync.messages import Payload
 from vsync.messages.failure_detector import Heartbeat, Unheard, Vouch
-from vsync.sim.network import Network
+from vsync.sim.environment.network import Network
 from vsync.sim.world import World
 from vsync.site import Site
 from vsync.site.linked_site import LinkedEffect, LinkedSite

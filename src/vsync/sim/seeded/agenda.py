@@ -24,10 +24,10 @@ from typing import Any, TypeVar
 from attrs import define, field
 
 from vsync.effects import SetTimer
-from vsync.sim import moves
 from vsync.sim.configuration import Configuration
-from vsync.sim.moves import Move
-from vsync.sim.network import Channel
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
+from vsync.sim.environment.network import Channel
 from vsync.sim.world import BulkOpened, Pending, Sent, TimerSet, World
 from vsync.site.linked_site import LINK
 from vsync.types import Address

@@ -1,7 +1,7 @@
 """The fault phase of a simulation: requests of processes and faults, at random times.
 
 Processes multicast to groups and lists, call ``flush``, join, leave, and move to other sites. Crashed sites come back
-as new incarnations. The faults are in `vsync.sim.faults`.
+as new incarnations. The faults are in `vsync.sim.seeded.faults`.
 
 Spec: the environment of Flush, SiteViews and Groups.
 Paper: Birman and Joseph 1987, section 2.1.
@@ -13,10 +13,10 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial
 
-from vsync.sim import moves
-from vsync.sim.agenda import Agenda
-from vsync.sim.crash_points import DONOR, FLUSH, JOINER
-from vsync.sim.faults import Faults
+from vsync.sim.environment import moves
+from vsync.sim.environment.crash_points import DONOR, FLUSH, JOINER
+from vsync.sim.seeded.agenda import Agenda
+from vsync.sim.seeded.faults import Faults
 from vsync.types import Address, Kind
 
 #: The credentials of all groups in the simulation.

@@ -15,10 +15,10 @@ from functools import partial
 from typing import Final
 
 from vsync.protocols.failure_detector import Pace
-from vsync.sim import moves
-from vsync.sim.agenda import Agenda
-from vsync.sim.crash_points import DONOR, FLUSH, JOINER, is_in_progress
-from vsync.sim.network import Channel
+from vsync.sim.environment import moves
+from vsync.sim.environment.crash_points import DONOR, FLUSH, JOINER, is_in_progress
+from vsync.sim.environment.network import Channel
+from vsync.sim.seeded.agenda import Agenda
 from vsync.types import Address
 
 #: For each fault, the counts of a run that belong to it. The names are keys of the JSON output.

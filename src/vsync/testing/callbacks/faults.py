@@ -4,7 +4,7 @@ A step names a member, site or channel by a number. Numbers start at 0 and wrap 
 the third. So each step is possible in each group, or does nothing if there is no such member, site or channel. This
 allows a run to be made smaller by leaving out any step.
 
-The environment's moves are those of `vsync.sim.moves`. Paper: Birman and Joseph 1987, section 2.1.
+The environment's moves are those of `vsync.sim.environment.moves`. Paper: Birman and Joseph 1987, section 2.1.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ Every event is checked at once, and a violation raises ``GuaranteeViolated``. Wh
 states are compared before anything is delivered in it. If they differ, ``ReplicasDiffer`` is raised. They are equal if
 the application is deterministic and uses ordered multicasts for messages that do not commute.
 
-The environment's moves are those of ``vsync.sim.moves``.
+The environment's moves are those of ``vsync.sim.environment.moves``.
 Paper: Birman and Joseph 1987, section 2.1.
 """
 
@@ -23,8 +23,8 @@ from vsync.check.checker import GuaranteeViolated
 from vsync.check.live import LiveChecker
 from vsync.errors import InputError
 from vsync.protocols.state_transfer import Limits
-from vsync.sim import moves
-from vsync.sim.moves import Move
+from vsync.sim.environment import moves
+from vsync.sim.environment.moves import Move
 from vsync.sim.world import Line, World
 from vsync.testing.callbacks.application import Application, Call
 from vsync.testing.callbacks.replicas import BLOCK_BYTES, Raised, Replica, Replicas

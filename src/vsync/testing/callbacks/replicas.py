@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.messages import ProcessMessage
-from vsync.sim.application import Applications, Blocks, State
+from vsync.sim.environment.application import Applications, Blocks, State
 from vsync.testing.callbacks.application import Application, Call, plain
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.types import Address, View

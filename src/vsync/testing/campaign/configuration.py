@@ -7,14 +7,14 @@ from typing import Final
 
 from attrs import evolve, frozen
 
-from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
-from vsync.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
-from vsync.campaign.scenarios import NEED_FIVE_NODES, SCENARIOS
-from vsync.campaign.workloads import WORKLOADS
 from vsync.errors import InputError
+from vsync.testing.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.testing.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
+from vsync.testing.campaign.scenarios import NEED_FIVE_NODES, SCENARIOS
+from vsync.testing.campaign.workloads import WORKLOADS
 
 GROUPS: Final = "groups"
-"""The workload of `vsync.campaign.group_calls`; the others are those of `vsync.campaign.workloads`."""
+"""The workload of `vsync.testing.campaign.group_calls`; the others are those of `vsync.testing.campaign.workloads`."""
 FAULTS: Final = (*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *NODE_CHANGES)
 LARGE: Final = 9
 """In a view of so many sites, heartbeats and acknowledgements no longer go from all to all."""
@@ -46,7 +46,7 @@ class NodeConfiguration:
     - ``latency_ms_max``: the longest time that bytes take;
     - ``unread_seconds_max``: the setting of the nodes. It has to be longer than the slowest ``save``;
     - ``all_steps``: whether the traces have the steps of the protocols. That changes what nodes send, and so the run;
-    - ``mutant``: the name of a planted bug (`vsync.campaign.mutants`), or none.
+    - ``mutant``: the name of a planted bug (`vsync.testing.campaign.mutants`), or none.
     """
 
     nodes: bool = True

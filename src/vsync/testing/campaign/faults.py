@@ -13,9 +13,9 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import permutations
 from typing import Final
 
-from vsync.campaign.injector import Injector, Link
-from vsync.campaign.node_changes import NODE_CHANGES, NodeChanges
-from vsync.campaign.progress import Progress
+from vsync.testing.campaign.injector import Injector, Link
+from vsync.testing.campaign.node_changes import NODE_CHANGES, NodeChanges
+from vsync.testing.campaign.progress import Progress
 from vsync.testing.cluster import Part
 from vsync.testing.virtual_loop import block
 from vsync.types import SITE_MAX

@@ -19,11 +19,11 @@ from typing import Any, Final
 import msgspec
 from attrs import define, field
 
-from vsync.campaign.progress import Progress, now
 from vsync.errors import InputError
 from vsync.node import Configured, Excluded, Group, Message, Node, Refused, View
 from vsync.node.client.process import Process
 from vsync.sim.campaign import Verdict
+from vsync.testing.campaign.progress import Progress, now
 from vsync.types import Address
 
 CALLS_PER_SECOND: Final = 10

@@ -1,4 +1,4 @@
-"""Runs a workload of `vsync.campaign.workloads`: tells it of the faults, and collects the verdicts on its history."""
+"""Runs one of the `workloads`: tells it of the faults, and collects the verdicts on its history."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from itertools import pairwise
 from random import Random
 from typing import Final
 
-from vsync.campaign.faults import Faults
-from vsync.campaign.premises import RECOVERY_SECONDS
-from vsync.campaign.progress import within
-from vsync.campaign.workloads import WORKLOADS
-from vsync.campaign.workloads.recovery import Durability, Logged
-from vsync.campaign.workloads.workload import node_of
 from vsync.node import Node, Refused
-from vsync.node.events import LOBBY
+from vsync.node.values.events import LOBBY
 from vsync.sim.campaign import KIND, Verdict
 from vsync.testing import histories
+from vsync.testing.campaign.faults import Faults
+from vsync.testing.campaign.premises import RECOVERY_SECONDS
+from vsync.testing.campaign.progress import within
+from vsync.testing.campaign.workloads import WORKLOADS
+from vsync.testing.campaign.workloads.recovery import Durability, Logged
+from vsync.testing.campaign.workloads.workload import node_of
 from vsync.tools import force_recovery
-from vsync.tools.background import in_background
+from vsync.tools.rpc.background import in_background
 
 STALLED_SECONDS: Final = 3
 """How long clients are watched whose service may have to wait for an operator."""

@@ -12,9 +12,9 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator,
 from itertools import permutations
 from typing import Final
 
-from vsync.campaign.progress import Progress, now
-from vsync.campaign.workloads import Fault
-from vsync.sim.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
+from vsync.sim.environment.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
+from vsync.testing.campaign.progress import Progress, now
+from vsync.testing.campaign.workloads import Fault
 from vsync.testing.cluster import Part
 
 Link = tuple[int, int]

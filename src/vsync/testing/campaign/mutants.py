@@ -9,26 +9,29 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from vsync.learn.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
-from vsync.node.client_connection import ClientConnection
-from vsync.node.driver import Driver
-from vsync.node.flow import FlowControl
-from vsync.node.holders import Holders
-from vsync.node.roster import Roster
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.server.client_connection import ClientConnection
+from vsync.node.site.driver import Driver
+from vsync.node.site.flow import FlowControl
+from vsync.node.site.holders import Holders
+from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.testing import virtual_loop
-from vsync.tools import boards, caller, elections, map_upkeep, queues, restart
-from vsync.tools.client import Client
-from vsync.tools.counters import Counter
-from vsync.tools.divergence import Doubts
-from vsync.tools.envelopes import Ask
-from vsync.tools.map_data import MapData, Row
-from vsync.tools.queue_data import QueueData
-from vsync.tools.replicated import Replicated
-from vsync.tools.semaphores import Semaphores
-from vsync.tools.service import Service
+from vsync.tools.coordination import elections
+from vsync.tools.data import boards, map_upkeep, queues
+from vsync.tools.data.counters import Counter
+from vsync.tools.data.map_data import MapData, Row
+from vsync.tools.data.queue_data import QueueData
+from vsync.tools.data.replicated import Replicated
+from vsync.tools.locking.semaphores import Semaphores
+from vsync.tools.logs import restart
+from vsync.tools.members.divergence import Doubts
+from vsync.tools.members.service import Service
+from vsync.tools.rpc import caller
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.envelopes import Ask
 
 MUTANTS: dict[str, Mutant] = {}
 """By name. ``machine`` is the kind of fault, and ``killer`` has the checks that find it, separated by ``|``."""

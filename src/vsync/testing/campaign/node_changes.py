@@ -12,12 +12,12 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from vsync.campaign.premises import RECOVERY_SECONDS
-from vsync.campaign.progress import Stuck, now
 from vsync.errors import InputError
+from vsync.testing.campaign.premises import RECOVERY_SECONDS
+from vsync.testing.campaign.progress import Stuck, now
 
 if TYPE_CHECKING:
-    from vsync.campaign.faults import Faults
+    from vsync.testing.campaign.faults import Faults
 
 NODE_CHANGES: Final = ("clean_stops", "replacement", "growth", "renewal")
 WITH_FAULTS: Final = ("clean_stops", "replacement", "growth")

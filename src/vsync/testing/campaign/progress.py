@@ -1,7 +1,7 @@
 """The liveness guarantees: what must have happened when the faults have ended and the cluster had time to recover.
 
 The safety guarantees (`vsync.check.guarantees`) are checked on traces. These concern a whole cluster and what its
-applications observe, so they are checked while it runs. Each holds under premises (`vsync.campaign.premises`).
+applications observe, so they are checked while it runs. Each holds under premises (`vsync.testing.campaign.premises`).
 
 Spec: the temporal properties of SiteViews, Groups and Flush.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.4.
@@ -16,13 +16,13 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.campaign.premises import RECOVERY_SECONDS, Premises
-from vsync.campaign.site_memory import table_sizes
-from vsync.node.driver import Driver
-from vsync.node.embedded import Embedded
-from vsync.node.roster import numbers_of
+from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.server.embedded import Embedded
+from vsync.node.site.driver import Driver
 from vsync.protocols.link import QUEUE_MAX
 from vsync.sim.campaign import Verdict
+from vsync.testing.campaign.premises import RECOVERY_SECONDS, Premises
+from vsync.testing.campaign.site_memory import table_sizes
 from vsync.testing.cluster import Cluster
 from vsync.types import Address
 from vsync.wire.link_format import FRAGMENT_BYTES_MAX

@@ -20,22 +20,22 @@ from typing import Any, Final, Protocol
 
 import attrs
 
-from vsync.campaign.configuration import GROUPS, NodeConfiguration
-from vsync.campaign.faults import Faults
-from vsync.campaign.group_calls import GroupCalls
-from vsync.campaign.histories import RecordedClients
-from vsync.campaign.node_changes import OLD_KEY
-from vsync.campaign.progress import Progress, Stuck
-from vsync.campaign.scenarios import Scenarios
-from vsync.campaign.workloads import WORKLOADS
 from vsync.check.checker import check_file
 from vsync.check.results import CheckResult, Counts
 from vsync.errors import VsyncError
 from vsync.node import Node
-from vsync.node.frames import VERSIONS
+from vsync.node.values.frames import VERSIONS
 from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, Run, Verdict
-from vsync.sim.replay import describe_error
+from vsync.sim.replaying.replay import describe_error
 from vsync.sim.simulation import Outcome
+from vsync.testing.campaign.configuration import GROUPS, NodeConfiguration
+from vsync.testing.campaign.faults import Faults
+from vsync.testing.campaign.group_calls import GroupCalls
+from vsync.testing.campaign.histories import RecordedClients
+from vsync.testing.campaign.node_changes import OLD_KEY
+from vsync.testing.campaign.progress import Progress, Stuck
+from vsync.testing.campaign.scenarios import Scenarios
+from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.cluster import Cluster, joined_by_run
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires

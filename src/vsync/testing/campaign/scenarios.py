@@ -14,13 +14,13 @@ import contextlib
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from typing import Final
 
-from vsync.campaign.faults import Faults
-from vsync.campaign.injector import Link
-from vsync.campaign.premises import RECOVERY_SECONDS
-from vsync.campaign.progress import now, within
 from vsync.node import Excluded, Group, Node, Refused
-from vsync.node.network import DIAL_SECONDS
+from vsync.node.net.network import DIAL_SECONDS
 from vsync.protocols.failure_detector import Pace
+from vsync.testing.campaign.faults import Faults
+from vsync.testing.campaign.injector import Link
+from vsync.testing.campaign.premises import RECOVERY_SECONDS
+from vsync.testing.campaign.progress import now, within
 from vsync.testing.virtual_loop import block
 
 SCENARIOS: Final = (

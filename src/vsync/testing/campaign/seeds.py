@@ -10,12 +10,12 @@ from typing import Any
 import attrs
 import msgspec
 
-from vsync.campaign.configuration import NodeConfiguration, node_configuration_for
-from vsync.campaign.mutants import MUTANTS
-from vsync.campaign.run import Recorded, run_nodes
 from vsync.errors import InputError
 from vsync.sim.campaign import Run
-from vsync.sim.replay import Difference
+from vsync.sim.replaying.replay import Difference
+from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
+from vsync.testing.campaign.mutants import MUTANTS
+from vsync.testing.campaign.run import Recorded, run_nodes
 from vsync.traces.format import TraceReader
 from vsync.traces.writer import write_whole
 

@@ -17,14 +17,14 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from vsync.node import Refused
-from vsync.tools.client import Client, checked_client
-from vsync.tools.cohorts import coordinated
-from vsync.tools.entries import synchronous
-from vsync.tools.envelopes import OWN
-from vsync.tools.replies import EntryFailed, Unanswered
-from vsync.tools.request import Request
-from vsync.tools.service import Service
-from vsync.tools.states import AttributeState
+from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.service import Service
+from vsync.tools.members.states import AttributeState
+from vsync.tools.rpc.client import Client, checked_client
+from vsync.tools.rpc.entries import synchronous
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.request import Request
 
 TIME: Final = OWN + "time"
 RECORD: Final = "record a reading"

@@ -9,13 +9,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 from vsync.node import Refused
-from vsync.node.bodies import UNREADABLE, decoder_of
-from vsync.tools.client import Client
-from vsync.tools.cohorts import coordinated
-from vsync.tools.envelopes import OWN, raw
-from vsync.tools.request import Request
-from vsync.tools.service import Service
-from vsync.tools.states import AttributeState
+from vsync.node.values.bodies import UNREADABLE, decoder_of
+from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.service import Service
+from vsync.tools.members.states import AttributeState
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.envelopes import OWN, raw
+from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

@@ -14,20 +14,20 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Generic, NamedTuple, Self
 
 from vsync.node import Excluded, Node, Refused
-from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.process import Process
-from vsync.node.events import T
-from vsync.node.watermarks import TOKENS
-from vsync.tools.background import RETRY_SECONDS, in_background
-from vsync.tools.caller import Caller
-from vsync.tools.client import ANY, Client
-from vsync.tools.departure import LockLost
-from vsync.tools.envelopes import OWN, Envelope
-from vsync.tools.hosted import checked_value, decoded
-from vsync.tools.presence import while_present
-from vsync.tools.replies import Unanswered
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.node.site.watermarks import TOKENS
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.events import T
+from vsync.tools.data.hosted import checked_value, decoded
+from vsync.tools.members.departure import LockLost
+from vsync.tools.members.presence import while_present
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.background import RETRY_SECONDS, in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import ANY, Client
+from vsync.tools.rpc.envelopes import OWN, Envelope
+from vsync.tools.rpc.replies import Unanswered
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:

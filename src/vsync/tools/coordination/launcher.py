@@ -19,12 +19,12 @@ from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.tools.background import Work
-from vsync.tools.client import Client
-from vsync.tools.destinations import Destinations
-from vsync.tools.envelopes import OWN
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.background import Work
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.destinations import Destinations
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 NAME: Final = OWN + "launchers"

@@ -20,12 +20,12 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from vsync.node import Excluded, Refused, StateLost
-from vsync.node.bodies import decoder_of
-from vsync.tools.entries import Entry, Handler
-from vsync.tools.envelopes import Answer, Ask, raw
-from vsync.tools.request import Request
-from vsync.tools.service import H, Service
-from vsync.tools.states import AttributeState
+from vsync.node.values.bodies import decoder_of
+from vsync.tools.members.service import H, Service
+from vsync.tools.members.states import AttributeState
+from vsync.tools.rpc.entries import Entry, Handler
+from vsync.tools.rpc.envelopes import Answer, Ask, raw
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 

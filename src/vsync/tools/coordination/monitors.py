@@ -11,11 +11,12 @@ import contextlib
 from collections.abc import AsyncIterator, Callable
 
 from vsync.effects import ProcessFailed, ProcessLeft, SiteEvent, SiteFailed
-from vsync.node import Node, Refused, calls
+from vsync.node import Node, Refused
 from vsync.node.client.monitor import Monitor, monitored
 from vsync.node.client.process import validated
-from vsync.tools.background import RETRY_SECONDS, in_background
-from vsync.tools.cohorts import result_of
+from vsync.node.values import calls
+from vsync.tools.members.cohorts import result_of
+from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.types import Address
 
 

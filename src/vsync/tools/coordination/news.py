@@ -11,10 +11,10 @@ from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING, Generic, Self
 
 from vsync.node import Group, Message, Node, Unreadable
-from vsync.node.events import NoGroup, T
-from vsync.tools.caller import Caller
-from vsync.tools.client import ANY
-from vsync.tools.envelopes import OWN, raw
+from vsync.node.values.events import NoGroup, T
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import ANY
+from vsync.tools.rpc.envelopes import OWN, raw
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

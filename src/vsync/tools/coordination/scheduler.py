@@ -15,13 +15,13 @@ from typing import Any, Final, Literal
 from sortedcontainers import SortedDict, SortedList
 
 from vsync.node import Excluded, Refused
-from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.tools.clocks import Clock
-from vsync.tools.cohorts import result_of
-from vsync.tools.entries import type_of_first
-from vsync.tools.hosted import Hosted, Signals, check_encoded, checked_value, page_of
-from vsync.tools.service import Service
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.coordination.clocks import Clock
+from vsync.tools.data.hosted import Hosted, Signals, check_encoded, checked_value, page_of
+from vsync.tools.members.cohorts import result_of
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.entries import type_of_first
 
 FORMAT: Final = b"vsync schedule 1"
 CHECK_SECONDS: Final = 1

@@ -11,17 +11,17 @@ from collections.abc import AsyncIterator, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final, Generic, Literal
 
 from vsync.node import Refused
-from vsync.node.bodies import UNREADABLE, decoder_of, encoded
-from vsync.node.events import T
-from vsync.tools.client import ANY, Client
-from vsync.tools.cohorts import coordinated
-from vsync.tools.envelopes import raw
-from vsync.tools.hosted import POLL_SECONDS
-from vsync.tools.presence import name_of
-from vsync.tools.replica import ITEM, Snapshot
-from vsync.tools.replicated import Item, Replicated
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.events import T
+from vsync.tools.data.hosted import POLL_SECONDS
+from vsync.tools.data.replicated import Item, Replicated
+from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.presence import name_of
+from vsync.tools.members.replica import ITEM, Snapshot
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.client import ANY, Client
+from vsync.tools.rpc.envelopes import raw
+from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

@@ -7,8 +7,8 @@ from typing import Any
 
 from vsync.node import Refused
 from vsync.symbol_table import INTEGER_MAX, INTEGER_MIN
-from vsync.tools.client import Client
-from vsync.tools.replicated import Item, item_of_tool
+from vsync.tools.data.replicated import Item, item_of_tool
+from vsync.tools.rpc.client import Client
 
 
 class CounterData:

@@ -18,16 +18,16 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Generic, Protocol, TypeVar
 
 from vsync.node import Excluded, Refused
-from vsync.node.bodies import UNREADABLE, encoded
-from vsync.tools.client import Client
-from vsync.tools.cohorts import coordinated
-from vsync.tools.envelopes import raw
-from vsync.tools.presence import until_gone
-from vsync.tools.replica import ITEM
-from vsync.tools.replicated import Replicated, item_of_tool
-from vsync.tools.replies import CallFailed
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.node.values.bodies import UNREADABLE, encoded
+from vsync.tools.data.replicated import Replicated, item_of_tool
+from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.presence import until_gone
+from vsync.tools.members.replica import ITEM
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.envelopes import raw
+from vsync.tools.rpc.replies import CallFailed
+from vsync.tools.rpc.request import Request
 
 POLL_SECONDS: Final = 5
 """How long a member keeps the wait of a client, which may have failed or been cancelled."""

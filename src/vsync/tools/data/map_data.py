@@ -15,10 +15,10 @@ from typing import Any, Final, Protocol, assert_never
 from msgspec import Raw, Struct
 from sortedcontainers import SortedDict
 
-from vsync.node.bodies import UNREADABLE, decoder_of, encoded
-from vsync.tools.hosted import ROW_BYTES, Signals, chunks_of, page_of
-from vsync.tools.map_history import HISTORY_BYTES_MAX, History
-from vsync.tools.replica import Snapshot
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.tools.data.hosted import ROW_BYTES, Signals, chunks_of, page_of
+from vsync.tools.data.map_history import HISTORY_BYTES_MAX, History
+from vsync.tools.members.replica import Snapshot
 
 FORMAT: Final = "vsync map 1"
 TURNOVER_MAX: Final = 0.25

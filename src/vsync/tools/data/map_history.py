@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final
 
 from sortedcontainers import SortedList
 
-from vsync.tools.hosted import ROW_BYTES
+from vsync.tools.data.hosted import ROW_BYTES
 
 if TYPE_CHECKING:
-    from vsync.tools.map_data import Row
+    from vsync.tools.data.map_data import Row
 
 HISTORY_BYTES_MAX: Final = 1 << 25
 OLD_BYTES_MAX: Final = 1 << 21

@@ -14,13 +14,13 @@ from typing import Final, cast
 
 from sortedcontainers import SortedList
 
-from vsync.tools.background import RETRY_SECONDS
-from vsync.tools.envelopes import OWN
-from vsync.tools.hosted import Hosted, Signals
-from vsync.tools.map_data import Expire, MapData, Row, Trim
-from vsync.tools.replies import CallFailed
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.tools.data.hosted import Hosted, Signals
+from vsync.tools.data.map_data import Expire, MapData, Row, Trim
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import CallFailed
+from vsync.tools.rpc.request import Request
 
 KEYS_AT_ONCE: Final = 200
 OLD_SECONDS: Final = 300

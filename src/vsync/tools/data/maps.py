@@ -16,16 +16,16 @@ from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Self
 
 from vsync.errors import VsyncError
 from vsync.node import Refused
-from vsync.node.bodies import decoder_of
-from vsync.node.events import T
-from vsync.tools.background import RETRY_SECONDS
-from vsync.tools.client import ANY, Client
-from vsync.tools.hosted import Hosted, Signals, check_encoded, checked_value, decoded
-from vsync.tools.map_data import Get, MapData, Page, Put, Reap, Row, Scan, Since
-from vsync.tools.map_epochs import Epochs
-from vsync.tools.map_upkeep import Due, Upkeep
-from vsync.tools.presence import presence_of
-from vsync.tools.replies import Unanswered
+from vsync.node.values.bodies import decoder_of
+from vsync.node.values.events import T
+from vsync.tools.data.hosted import Hosted, Signals, check_encoded, checked_value, decoded
+from vsync.tools.data.map_data import Get, MapData, Page, Put, Reap, Row, Scan, Since
+from vsync.tools.data.map_epochs import Epochs
+from vsync.tools.data.map_upkeep import Due, Upkeep
+from vsync.tools.members.presence import presence_of
+from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.client import ANY, Client
+from vsync.tools.rpc.replies import Unanswered
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

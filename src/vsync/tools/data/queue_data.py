@@ -19,9 +19,9 @@ from typing import Final, Literal, assert_never
 from msgspec import Raw, Struct
 from msgspec.structs import replace
 
-from vsync.node.bodies import decoder_of, encoded
-from vsync.tools.hosted import Signals, chunks_of, page_of
-from vsync.tools.replica import Snapshot
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.data.hosted import Signals, chunks_of, page_of
+from vsync.tools.members.replica import Snapshot
 
 FORMAT: Final = "vsync queue 1"
 

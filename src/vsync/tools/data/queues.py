@@ -12,17 +12,17 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
 from vsync.node import Refused
-from vsync.node.bodies import decoder_of
-from vsync.node.events import T
-from vsync.node.waiters import Waiters
-from vsync.tools.background import RETRY_SECONDS
-from vsync.tools.caller import Caller
-from vsync.tools.client import ANY, Client
-from vsync.tools.hosted import Hosted, check_encoded, checked_value, decoded
-from vsync.tools.presence import presence_of, while_present
-from vsync.tools.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take
-from vsync.tools.replicated import Item
-from vsync.tools.replies import EntryFailed, Unanswered
+from vsync.node.host.waiters import Waiters
+from vsync.node.values.bodies import decoder_of
+from vsync.node.values.events import T
+from vsync.tools.data.hosted import Hosted, check_encoded, checked_value, decoded
+from vsync.tools.data.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take
+from vsync.tools.data.replicated import Item
+from vsync.tools.members.presence import presence_of, while_present
+from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import ANY, Client
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

@@ -16,17 +16,17 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
 
 from vsync.messages import Primitive
-from vsync.node.bodies import UNREADABLE, decoder_of
-from vsync.node.events import Excluded
-from vsync.node.log import Log
-from vsync.tools.caller import Caller, Watch
-from vsync.tools.client import ANY, Client, checked_client
-from vsync.tools.cohorts import coordinated
-from vsync.tools.entries import Entry
-from vsync.tools.envelopes import ENTRIES, OWN, raw
-from vsync.tools.replica import ITEM, Replica
-from vsync.tools.replies import ALL, Replies, Unanswered
-from vsync.tools.service import Service
+from vsync.node.host.log import Log
+from vsync.node.values.bodies import UNREADABLE, decoder_of
+from vsync.node.values.events import Excluded
+from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.replica import ITEM, Replica
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.client import ANY, Client, checked_client
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.envelopes import ENTRIES, OWN, raw
+from vsync.tools.rpc.replies import ALL, Replies, Unanswered
 
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all earlier updates."""

@@ -18,11 +18,11 @@ from typing import IO, Final
 from msgspec import Struct
 
 from vsync.node import Refused
-from vsync.tools.backup_format import Begin, Chunk, Complete, RecordWriter
-from vsync.tools.envelopes import OWN
-from vsync.tools.log_writer import LogWriter
-from vsync.tools.request import Request
-from vsync.tools.rollout import RECOVERY
+from vsync.tools.durability.log_writer import LogWriter
+from vsync.tools.logs.backup_format import Begin, Chunk, Complete, RecordWriter
+from vsync.tools.members.rollout import RECOVERY
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 BEGIN, FETCH = OWN + "begin backup", OWN + "fetch backup"

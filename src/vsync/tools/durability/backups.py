@@ -19,22 +19,22 @@ from attrs import field, frozen
 
 from vsync.errors import InputError
 from vsync.node import Excluded, Node, Refused
-from vsync.node.atomic import replacing
 from vsync.node.client.attached import Attached
-from vsync.node.database import StorageError
-from vsync.node.events import T
-from vsync.node.network import Network
-from vsync.node.requests import status_of
-from vsync.node.settings import key_files, settings_of
-from vsync.node.tunnel import TunnelNetwork
-from vsync.node.watermarks import TOKENS, VIEW, logged_services
-from vsync.tools.background import RETRY_SECONDS, in_background
-from vsync.tools.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
-from vsync.tools.backup_source import BEGIN, FETCH, Order, Taken
-from vsync.tools.caller import Caller
-from vsync.tools.file_thread import off_loop
-from vsync.tools.protection import ADMIT
-from vsync.tools.replies import CallFailed, Unanswered
+from vsync.node.net.network import Network
+from vsync.node.net.requests import status_of
+from vsync.node.server.tunnel import TunnelNetwork
+from vsync.node.site.watermarks import TOKENS, VIEW, logged_services
+from vsync.node.storage.atomic import replacing
+from vsync.node.storage.database import StorageError
+from vsync.node.values.events import T
+from vsync.node.values.settings import key_files, settings_of
+from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
+from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
+from vsync.tools.logs.file_thread import off_loop
+from vsync.tools.members.protection import ADMIT
+from vsync.tools.rpc.background import RETRY_SECONDS, in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.replies import CallFailed, Unanswered
 from vsync.types import Address
 
 ATTEMPTS: Final = 5

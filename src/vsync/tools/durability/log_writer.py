@@ -23,14 +23,14 @@ from msgspec.structs import replace
 
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
-from vsync.tools.background import in_background
-from vsync.tools.envelopes import Ask
-from vsync.tools.log import CHANGES, LogFile, Mark, Record, Staging, extend, parts_of
-from vsync.tools.replicated import LOGGED
-from vsync.tools.request import Request
-from vsync.tools.rollout import RECOVERY
-from vsync.tools.service import Service
-from vsync.tools.states import AttributeState
+from vsync.tools.data.replicated import LOGGED
+from vsync.tools.logs.log import CHANGES, LogFile, Mark, Record, Staging, extend, parts_of
+from vsync.tools.members.rollout import RECOVERY
+from vsync.tools.members.service import Service
+from vsync.tools.members.states import AttributeState
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.envelopes import Ask
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 CHANGE_BYTES: Final = 32

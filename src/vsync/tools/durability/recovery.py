@@ -1,7 +1,7 @@
 """The recovery manager: members log their items, and one of the last to fail restarts the group.
 
 Whoever finds no group waits in a lobby, a group in which each shows the position (``Mark``) of its log.
-``vsync.tools.restart`` has the rules by which they decide.
+``vsync.tools.logs.restart`` has the rules by which they decide.
 
 Logs can be added to a running service (``rollout``). To the specification, that is a forced start from an empty log by
 whichever member writes first, which the others join, and one update that has the state so far.
@@ -24,19 +24,19 @@ from msgspec.structs import replace
 from vsync.node import Node, Refused
 from vsync.node.client.state import paced
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.database import StorageError
-from vsync.node.events import LOBBY, NoGroup, StateLost
-from vsync.node.watermarks import MIXED, STARTS, VIEW, forced_start
-from vsync.tools import restart
-from vsync.tools.backup_source import BackupSource
-from vsync.tools.client import checked_client
-from vsync.tools.log import Batch, LogFile, Mark
-from vsync.tools.log_copies import log_path, write_log
-from vsync.tools.log_writer import LogWriter
-from vsync.tools.replicated import LOGGED
-from vsync.tools.replies import Unanswered
-from vsync.tools.rollout import RECOVERY, Start
-from vsync.tools.service import Service
+from vsync.node.site.watermarks import MIXED, STARTS, VIEW, forced_start
+from vsync.node.storage.database import StorageError
+from vsync.node.values.events import LOBBY, NoGroup, StateLost
+from vsync.tools.data.replicated import LOGGED
+from vsync.tools.durability.backup_source import BackupSource
+from vsync.tools.durability.log_writer import LogWriter
+from vsync.tools.logs import restart
+from vsync.tools.logs.log import Batch, LogFile, Mark
+from vsync.tools.logs.log_copies import log_path, write_log
+from vsync.tools.members.rollout import RECOVERY, Start
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.client import checked_client
+from vsync.tools.rpc.replies import Unanswered
 
 RETRY_SECONDS: Final = 0.2
 DISCARDED: Final = ".discarded"

@@ -19,17 +19,18 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from vsync.node import Refused, persistent_state
-from vsync.node.atomic import replacing
-from vsync.node.database import StorageError
-from vsync.node.persistent_state import RESTORED
-from vsync.node.watermarks import STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
-from vsync.tools import restart
-from vsync.tools.backup_format import BackupReader
-from vsync.tools.backups import Contents
-from vsync.tools.file_thread import off_loop
-from vsync.tools.log import Batch, LogFile, Mark
-from vsync.tools.log_copies import log_path, logs_in, write_log
+from vsync.node import Refused
+from vsync.node.site.watermarks import STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
+from vsync.node.storage import persistent_state
+from vsync.node.storage.atomic import replacing
+from vsync.node.storage.database import StorageError
+from vsync.node.storage.persistent_state import RESTORED
+from vsync.tools.durability.backups import Contents
+from vsync.tools.logs import restart
+from vsync.tools.logs.backup_format import BackupReader
+from vsync.tools.logs.file_thread import off_loop
+from vsync.tools.logs.log import Batch, LogFile, Mark
+from vsync.tools.logs.log_copies import log_path, logs_in, write_log
 
 UNTIMED_TOKENS: Final = 1 << 40
 """How many fencing tokens are skipped if this host's clock is behind the source, and cannot tell how old that is."""

@@ -15,8 +15,8 @@ from typing import Final, Literal, TypeVar
 
 from msgspec import Struct
 
-from vsync.node.bodies import decoder_of, encoded
-from vsync.tools.wait_graph import behind
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.locking.wait_graph import behind
 from vsync.types import Address
 
 Owner = tuple[Address, int]

@@ -20,8 +20,8 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 from typing import Final
 
-from vsync.tools.lock_table import BranchId, FamilyId, K, Lock, LockQueue, LockTable
-from vsync.tools.wait_graph import behind
+from vsync.tools.locking.lock_table import BranchId, FamilyId, K, Lock, LockQueue, LockTable
+from vsync.tools.locking.wait_graph import behind
 
 BACKWARD_STEPS: Final = 8
 """For each step forward, which may have to compute edges."""

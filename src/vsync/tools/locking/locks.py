@@ -18,8 +18,8 @@ from collections.abc import Collection, Iterable
 
 from msgspec.structs import replace
 
-from vsync.tools.deadlocks import Deadlocks, Suspect
-from vsync.tools.lock_table import Lock, LockQueue, LockTable, Path, order_of
+from vsync.tools.locking.deadlocks import Deadlocks, Suspect
+from vsync.tools.locking.lock_table import Lock, LockQueue, LockTable, Path, order_of
 from vsync.types import Address
 
 Outcomes = list[tuple[Lock, bool]]

@@ -12,7 +12,7 @@ import asyncio
 import heapq
 from typing import Any, NamedTuple
 
-from vsync.tools.wait_graph import tasks_awaiting
+from vsync.tools.locking.wait_graph import tasks_awaiting
 
 Task = asyncio.Task[Any]
 

@@ -20,21 +20,21 @@ from weakref import WeakKeyDictionary
 
 from vsync.errors import VsyncError
 from vsync.node import Excluded, Refused
-from vsync.node.log import Log
-from vsync.node.watermarks import TOKENS
-from vsync.tools.background import in_background
-from vsync.tools.caller import Caller
-from vsync.tools.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
-from vsync.tools.client import Client, checked_client
-from vsync.tools.departure import LockLost
-from vsync.tools.envelopes import OWN
-from vsync.tools.member import Member
-from vsync.tools.replies import ALL, Unanswered
-from vsync.tools.request import Request
-from vsync.tools.rollout import Start
-from vsync.tools.service import Service
-from vsync.tools.sessions import Attachments, Session
-from vsync.tools.wait_graph import tasks_awaiting
+from vsync.node.host.log import Log
+from vsync.node.site.watermarks import TOKENS
+from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
+from vsync.tools.locking.sessions import Attachments, Session
+from vsync.tools.locking.wait_graph import tasks_awaiting
+from vsync.tools.members.departure import LockLost
+from vsync.tools.members.member import Member
+from vsync.tools.members.rollout import Start
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import Client, checked_client
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import ALL, Unanswered
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 TOKENS_AT_ONCE: Final = 1 << 16

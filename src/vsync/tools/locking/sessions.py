@@ -19,16 +19,16 @@ from typing import Any, Final
 
 from vsync.messages import Primitive
 from vsync.node import Refused
-from vsync.node.bodies import decoder_of, encoded
-from vsync.tools.caller import Caller, Watch
-from vsync.tools.client import Client
-from vsync.tools.entries import Entry, Handler, body_of
-from vsync.tools.envelopes import OWN, Answer, raw
-from vsync.tools.member import Member
-from vsync.tools.presence import presence_of, until_gone
-from vsync.tools.replies import ALL, CallFailed, EntryFailed, Unanswered
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.members.member import Member
+from vsync.tools.members.presence import presence_of, until_gone
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.entries import Entry, Handler, body_of
+from vsync.tools.rpc.envelopes import OWN, Answer, raw
+from vsync.tools.rpc.replies import ALL, CallFailed, EntryFailed, Unanswered
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 ATTACH: Final = "use locks"

@@ -15,15 +15,15 @@ from typing import Any, Final
 from msgspec import Struct
 
 from vsync.node import Refused
-from vsync.node.bodies import decoder_of, encoded
-from vsync.tools.boards import Table, check_value, replicated_table
-from vsync.tools.envelopes import NOTHING, OWN
-from vsync.tools.lock_table import Lock, Path
-from vsync.tools.locks import LocksMachine, Outcomes
-from vsync.tools.member import Member
-from vsync.tools.replicated import Replicated
-from vsync.tools.request import Request
-from vsync.tools.sessions import Attachments
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.data.boards import Table, check_value, replicated_table
+from vsync.tools.data.replicated import Replicated
+from vsync.tools.locking.lock_table import Lock, Path
+from vsync.tools.locking.locks import LocksMachine, Outcomes
+from vsync.tools.locking.sessions import Attachments
+from vsync.tools.members.member import Member
+from vsync.tools.rpc.envelopes import NOTHING, OWN
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 LOCK, READ, COMMIT = OWN + "lock", OWN + "read", OWN + "commit"

@@ -17,18 +17,28 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
 
 from vsync.node import Excluded, Refused
-from vsync.node.bodies import BODY_BYTES_MAX, decoder_of, encoded
-from vsync.node.events import T
-from vsync.tools.boards import stored
-from vsync.tools.client import ANY, Client, checked_client
-from vsync.tools.lock_table import Path
-from vsync.tools.replicated import update_everywhere
-from vsync.tools.replies import Unanswered
-from vsync.tools.retries import Retries, Retry
-from vsync.tools.semaphores import Deadlock
-from vsync.tools.service import Service
-from vsync.tools.sessions import Session
-from vsync.tools.stores import COMMIT, GRANTED, LOCK, READ, LockRequest, Stores, end_entry, lock_entry, with_prefix
+from vsync.node.values.bodies import BODY_BYTES_MAX, decoder_of, encoded
+from vsync.node.values.events import T
+from vsync.tools.data.boards import stored
+from vsync.tools.data.replicated import update_everywhere
+from vsync.tools.locking.lock_table import Path
+from vsync.tools.locking.retries import Retries, Retry
+from vsync.tools.locking.semaphores import Deadlock
+from vsync.tools.locking.sessions import Session
+from vsync.tools.locking.stores import (
+    COMMIT,
+    GRANTED,
+    LOCK,
+    READ,
+    LockRequest,
+    Stores,
+    end_entry,
+    lock_entry,
+    with_prefix,
+)
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.client import ANY, Client, checked_client
+from vsync.tools.rpc.replies import Unanswered
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

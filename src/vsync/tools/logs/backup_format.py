@@ -20,9 +20,9 @@ from typing import IO, Final
 import msgspec
 from msgspec import Struct
 
-from vsync.node.bodies import UNREADABLE, decoder_of, encoded
-from vsync.node.database import StorageError
-from vsync.tools.log import Batch, Mark
+from vsync.node.storage.database import StorageError
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.tools.logs.log import Batch, Mark
 
 FORMAT: Final = "vsync backup"
 VERSION: Final = 1

@@ -26,9 +26,9 @@ from typing import Final
 
 from msgspec import Struct, field
 
-from vsync.node.bodies import UNREADABLE, decoder_of, encoded
-from vsync.node.database import Database, StorageError
-from vsync.tools.file_thread import FileThread
+from vsync.node.storage.database import Database, StorageError
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.tools.logs.file_thread import FileThread
 
 FORMAT: Final = "log of a vsync service"
 VERSION: Final = 2

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import quote, unquote
 
-from vsync.node.atomic import replacing
-from vsync.tools.log import Batch, LogFile
+from vsync.node.storage.atomic import replacing
+from vsync.tools.logs.log import Batch, LogFile
 
 SUFFIX: Final = ".log.sqlite"
 

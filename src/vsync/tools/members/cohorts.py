@@ -20,12 +20,12 @@ from msgspec.structs import replace
 
 from vsync.messages import Primitive
 from vsync.node import Refused, View
-from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.user_code import FAILURES
-from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
-from vsync.tools.envelopes import Answer, Ask, raw
-from vsync.tools.request import Request
-from vsync.tools.service import H, Service
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.members.service import H, Service
+from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of, synchronous
+from vsync.tools.rpc.envelopes import Answer, Ask, raw
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 Key = tuple[Address, int]

@@ -11,13 +11,13 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from vsync.node import Excluded
-from vsync.tools.envelopes import OWN
-from vsync.tools.replies import ALL, CallFailed
-from vsync.tools.request import Request
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import ALL, CallFailed
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.member import Member
+    from vsync.tools.members.member import Member
 
 STAYS: Final = OWN + "stays"
 """The entry that replies True for a member that stays, and False for one that waits to leave."""

@@ -23,15 +23,15 @@ from itertools import count
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from vsync.node import Excluded
-from vsync.node.bodies import BODY_BYTES_MAX
 from vsync.node.client.outbox import Route, encode_body, too_large
-from vsync.tools.envelopes import OWN
-from vsync.tools.replies import CallFailed
-from vsync.tools.request import Request
+from vsync.node.values.bodies import BODY_BYTES_MAX
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import CallFailed
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.member import Member
+    from vsync.tools.members.member import Member
 
 OUTCOME: Final = OWN + "outcome"
 """The entry that replies if an update has succeeded at this member."""

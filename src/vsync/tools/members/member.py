@@ -24,25 +24,25 @@ from vsync.messages import Primitive
 from vsync.node import Excluded, Group, Message, Refused, Unreadable, View
 from vsync.node.client.process import Process
 from vsync.node.client.state import Transferable, run_synchronously
-from vsync.node.events import Event
-from vsync.node.log import Log
-from vsync.node.waiters import Waiters
-from vsync.tools.background import Work, in_background
-from vsync.tools.batches import ReplyBatch
-from vsync.tools.caller import Caller, Watch
-from vsync.tools.departure import STAYS, Departure, is_lock_loss
-from vsync.tools.divergence import OUTCOME, Doubts
-from vsync.tools.entries import Entries, Entry, Handler, body_of
-from vsync.tools.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
-from vsync.tools.prefetch import Prefetch
-from vsync.tools.replica import Replica
-from vsync.tools.request import Request
-from vsync.tools.rollout import RECOVERY, Rollout
-from vsync.tools.states import ServiceState, TransientState
+from vsync.node.host.log import Log
+from vsync.node.host.waiters import Waiters
+from vsync.node.values.events import Event
+from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
+from vsync.tools.members.divergence import OUTCOME, Doubts
+from vsync.tools.members.prefetch import Prefetch
+from vsync.tools.members.replica import Replica
+from vsync.tools.members.reply_batch import ReplyBatch
+from vsync.tools.members.rollout import RECOVERY, Rollout
+from vsync.tools.members.states import ServiceState, TransientState
+from vsync.tools.rpc.background import Work, in_background
+from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.entries import Entries, Entry, Handler, body_of
+from vsync.tools.rpc.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.service import Service
+    from vsync.tools.members.service import Service
 
 P = TypeVar("P")
 

@@ -25,21 +25,21 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from vsync.node import Refused
-from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, feed_chunks, paced
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.database import StorageError
-from vsync.node.events import Excluded
-from vsync.tools.caller import Caller, Watch
-from vsync.tools.entries import Entry
-from vsync.tools.envelopes import OWN
-from vsync.tools.log import CHANGES, CHUNKS, Record, parts_of
-from vsync.tools.replica import CHECKPOINT, REST, Copy, Replica
-from vsync.tools.request import Request
+from vsync.node.storage.database import StorageError
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.events import Excluded
+from vsync.tools.logs.log import CHANGES, CHUNKS, Record, parts_of
+from vsync.tools.members.replica import CHECKPOINT, REST, Copy, Replica
+from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.member import Member
+    from vsync.tools.members.member import Member
 
 PREFETCH: Final = OWN + "prefetch"
 RECORD_BYTES: Final = 1 << 17

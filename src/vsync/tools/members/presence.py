@@ -13,15 +13,15 @@ import contextlib
 from collections.abc import AsyncIterator
 from typing import Any, Final
 
-from vsync.node import calls
 from vsync.node.client.joining import join
 from vsync.node.client.process import Process
-from vsync.node.log import Log
-from vsync.tools.background import in_background
-from vsync.tools.caller import Caller
-from vsync.tools.departure import LockLost
-from vsync.tools.envelopes import OWN
-from vsync.tools.replies import Unanswered
+from vsync.node.host.log import Log
+from vsync.node.values import calls
+from vsync.tools.members.departure import LockLost
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import Unanswered
 
 PRESENCE: Final = OWN + "presence "
 

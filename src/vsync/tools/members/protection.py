@@ -16,13 +16,13 @@ from collections.abc import AsyncIterator, Callable
 from typing import Final
 
 from vsync.node import Group, Refused
-from vsync.node.events import WrongCredentials
-from vsync.tools.cohorts import result_of
-from vsync.tools.entries import synchronous
-from vsync.tools.envelopes import OWN
-from vsync.tools.replies import EntryFailed, Unanswered
-from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.node.values.events import WrongCredentials
+from vsync.tools.members.cohorts import result_of
+from vsync.tools.members.service import Service
+from vsync.tools.rpc.entries import synchronous
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 ADMIT: Final = OWN + "admit"

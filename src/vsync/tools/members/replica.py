@@ -17,7 +17,6 @@ from attrs import define
 from msgspec import Raw
 
 from vsync.node import Message, Refused
-from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import (
     Chunks,
     Transferable,
@@ -28,13 +27,14 @@ from vsync.node.client.state import (
     run_synchronously,
 )
 from vsync.node.client.user_code import FAILURES
-from vsync.tools.entries import synchronous, type_of_first
-from vsync.tools.envelopes import NOTHING, Ask, raw
-from vsync.tools.request import Request
+from vsync.node.values.bodies import decoder_of, encoded
+from vsync.tools.rpc.entries import synchronous, type_of_first
+from vsync.tools.rpc.envelopes import NOTHING, Ask, raw
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.member import Member
+    from vsync.tools.members.member import Member
 
 CHECKPOINT, CHANGES, REST = b"checkpoint", b"changes", b"rest"
 """The first chunk of a saved replica, which says what the others are. The rest is what a prefetched ``Copy`` lacks."""

@@ -20,16 +20,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from vsync.messages import Primitive
 from vsync.node import Refused
 from vsync.node.client.state import run_synchronously, transferable
-from vsync.tools.entries import Entry
-from vsync.tools.envelopes import OWN
-from vsync.tools.replies import ALL, CallFailed
-from vsync.tools.request import Request
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.envelopes import OWN, TOOLS
+from vsync.tools.rpc.replies import ALL, CallFailed
+from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
-    from vsync.tools.member import Member
+    from vsync.tools.members.member import Member
 
-TOOLS: Final = OWN + "tools"
-"""The entry that replies with the names of a member's states."""
 APPLICATION, RECOVERY = "the application", "recovery"
 """The names of the states of ``Service(state=...)`` and of ``Recovery``."""
 STATE_BYTES_MAX: Final = 1 << 19

@@ -12,12 +12,12 @@ from typing import Any, Self, TypeVar, overload
 
 from vsync.messages import Primitive
 from vsync.node import Group, Node, Refused, View
-from vsync.node.events import State
-from vsync.tools.caller import Caller, Watch
-from vsync.tools.client import SIGNAL, Client
-from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
-from vsync.tools.member import Member
-from vsync.tools.rollout import APPLICATION
+from vsync.node.values.events import State
+from vsync.tools.members.member import Member
+from vsync.tools.members.rollout import APPLICATION
+from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.client import SIGNAL, Client
+from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of, synchronous
 from vsync.types import Address
 
 H = TypeVar("H", bound=Handler)

@@ -13,12 +13,12 @@ import contextlib
 from collections.abc import AsyncIterator, Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, Confirm, Transferable, transferable
+from vsync.node.values.bodies import decoder_of, encoded
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.member import Member
+    from vsync.tools.members.member import Member
 
 END, ESCAPE = b"", b"\\"
 _SPECIAL: Final = (END, ESCAPE)

@@ -24,14 +24,14 @@ from msgspec import Raw
 from msgspec.structs import replace
 
 from vsync.messages import Primitive
-from vsync.node import calls
-from vsync.node.bodies import UNREADABLE, batch_of, decoder_of
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
-from vsync.node.events import Excluded, no_group
-from vsync.tools.batches import BatchCall
-from vsync.tools.envelopes import OWN, Answer, Answers, Ask, is_envelope, raw
-from vsync.tools.replies import CallMachine, Replies, Unanswered, Wants
+from vsync.node.values import calls
+from vsync.node.values.bodies import UNREADABLE, batch_of, decoder_of
+from vsync.node.values.events import Excluded, no_group
+from vsync.tools.rpc.batches import BatchCall
+from vsync.tools.rpc.envelopes import OWN, Answer, Answers, Ask, is_envelope, raw
+from vsync.tools.rpc.replies import CallMachine, Replies, Unanswered, Wants
 from vsync.types import Address
 
 _decode: Final = decoder_of(Ask | Answer | Answers)

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
-from vsync.node.events import T
-from vsync.tools.caller import Caller, Watch
-from vsync.tools.entries import mismatch
-from vsync.tools.envelopes import ENTRIES
-from vsync.tools.replies import ALL, QUORUM, Replies, Wants
+from vsync.node.values.events import T
+from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.entries import mismatch
+from vsync.tools.rpc.envelopes import ENTRIES
+from vsync.tools.rpc.replies import ALL, QUORUM, Replies, Wants
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
-from vsync.node.events import T
-from vsync.tools.caller import Reach
-from vsync.tools.client import ANY, Client, check_wants
-from vsync.tools.replies import ALL, Replies, Wants
-from vsync.tools.rollout import TOOLS
+from vsync.node.values.events import T
+from vsync.tools.rpc.caller import Reach
+from vsync.tools.rpc.client import ANY, Client, check_wants
+from vsync.tools.rpc.envelopes import TOOLS
+from vsync.tools.rpc.replies import ALL, Replies, Wants
 from vsync.types import Address
 
 if TYPE_CHECKING:

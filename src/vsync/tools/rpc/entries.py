@@ -18,12 +18,12 @@ from attrs import evolve, frozen
 
 from vsync.errors import VsyncError
 from vsync.messages import Primitive
-from vsync.node.bodies import UNREADABLE, decoder_of
 from vsync.node.client.user_code import FAILURES
-from vsync.node.events import Excluded, Refused
-from vsync.node.log import Log
-from vsync.tools.envelopes import OWN
-from vsync.tools.request import Request
+from vsync.node.host.log import Log
+from vsync.node.values.bodies import UNREADABLE, decoder_of
+from vsync.node.values.events import Excluded, Refused
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.request import Request
 
 SECONDS: Final = 60
 TASKS_MAX = 10_000

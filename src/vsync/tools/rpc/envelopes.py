@@ -10,12 +10,14 @@ from typing import Final, Literal
 from msgspec import Raw, Struct
 
 from vsync.messages import Primitive
-from vsync.node.bodies import encoded
-from vsync.node.events import OWN as OWN
-from vsync.node.events import Refused
+from vsync.node.values.bodies import encoded
+from vsync.node.values.events import OWN as OWN
+from vsync.node.values.events import Refused
 from vsync.types import Address
 
 ENTRIES: Final = OWN + "entries"
+TOOLS: Final = OWN + "tools"
+"""The entry that replies with the names of a member's states."""
 NOTHING: Final = Raw(encoded(None))
 
 

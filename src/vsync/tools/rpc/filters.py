@@ -12,10 +12,10 @@ from typing import Any, Literal, NamedTuple
 
 from vsync.node import Node
 from vsync.node.client.user_code import FAILURES
-from vsync.node.log import Log
-from vsync.tools.background import in_background
-from vsync.tools.caller import Caller
-from vsync.tools.entries import synchronous
+from vsync.node.host.log import Log
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.entries import synchronous
 from vsync.types import Address
 
 

@@ -11,9 +11,9 @@ from collections.abc import Collection, Iterable
 from typing import Any, Final, Generic, Literal, NamedTuple
 
 from vsync.errors import VsyncError
-from vsync.node.bodies import UNREADABLE, decoder_of
-from vsync.node.events import T
-from vsync.tools.envelopes import Answer
+from vsync.node.values.bodies import UNREADABLE, decoder_of
+from vsync.node.values.events import T
+from vsync.tools.rpc.envelopes import Answer
 from vsync.types import Address
 
 ALL: Final = "all"

@@ -11,8 +11,8 @@ from typing import Any, Generic, Literal
 
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process, validated_route
-from vsync.node.events import Refused, T
-from vsync.tools.envelopes import Answer, Ask, raw
+from vsync.node.values.events import Refused, T
+from vsync.tools.rpc.envelopes import Answer, Ask, raw
 from vsync.types import Address
 
 

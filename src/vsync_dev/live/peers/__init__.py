@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from vsync.dev.live.speed import System
 from vsync.errors import InputError
-from vsync.node.local import PYTHON
+from vsync.testing.local import PYTHON
+from vsync_dev.live.speed import System
 
 HERE: Final = Path(__file__).parent
 BASELINE: Final = System("baseline", (*PYTHON, str(HERE / "baseline.py")), survives_a_crash=False)

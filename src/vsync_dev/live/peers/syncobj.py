@@ -9,7 +9,7 @@ from typing import Final
 
 from pysyncobj import SyncObj, SyncObjConf, replicated
 
-from vsync.dev.live.member import PAUSE_SECONDS, STEADY_SECONDS, end_with_the_parent
+from vsync_dev.live.member import PAUSE_SECONDS, STEADY_SECONDS, end_with_the_parent
 
 WINDOW: Final = 20_000
 WARM_UP_SECONDS: Final = 1

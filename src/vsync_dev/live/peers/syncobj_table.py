@@ -10,8 +10,8 @@ from typing import Final
 from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf
 from pysyncobj.batteries import ReplDict
 
-from vsync.dev.live.member import end_with_the_parent
-from vsync.dev.live.table_member import VALUE, any_key
+from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.table_member import VALUE, any_key
 
 TICK_SECONDS: Final = 0.001
 RETRY_SECONDS: Final = 0.05

@@ -26,14 +26,14 @@ import pytest
 from attrs import frozen
 from hypothesis import Phase, settings
 
-from vsync.dev.mutants import state_machines
-from vsync.dev.mutants.by_rule.mutant import digest_of
-from vsync.dev.mutants.by_rule.results import Finding, Outcome
 from vsync.errors import EngineError
-from vsync.locate import tests_directory
+from vsync.locate import PACKAGE
 from vsync.sim.campaign import checked_run, configuration_for
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
+from vsync_dev.machines import mutant_search
+from vsync_dev.mutants.by_rule.mutant import digest_of
+from vsync_dev.mutants.by_rule.results import Finding, Outcome
 
 TESTS: Final = ("models/protocols", "models/site", "models/sim")
 LEFT_OUT: Final = (
@@ -84,8 +84,8 @@ def with_checks(effort: int, work: Callable[[Sequence[Check]], None]) -> None:
 
 
 def checkout_tests() -> Path:
-    """The directory of the tests. An installed package has only some of them, so it takes those of a checkout here."""
-    own = tests_directory()
+    """The directory of the tests. An installed package has none, so it takes those of a checkout here."""
+    own = PACKAGE.parents[1] / "tests"
     return own if (own / "conftest.py").is_file() else Path("tests").resolve()
 
 
@@ -110,10 +110,11 @@ def _text_of(file: str) -> str:
 
 @cache
 def _digest(path: Path) -> str:
-    """A hash of a file, and of the modules of ``tests/support`` that it imports."""
+    """A hash of a file, and of the modules of ``tests/support`` and ``vsync_dev.machines`` that it imports."""
     text = path.read_text(encoding="utf-8")
-    imported = re.findall(r"^from support\.(\w+) import", text, re.MULTILINE)
-    return digest_of(text + "".join(_digest(checkout_tests() / "support" / f"{name}.py") for name in imported))
+    folders = {"support": checkout_tests() / "support", "vsync_dev.machines": Path(mutant_search.__file__).parent}
+    imported = re.findall(r"^from (support|vsync_dev\.machines)\.(\w+) import", text, re.MULTILINE)
+    return digest_of(text + "".join(_digest(folders[package] / f"{name}.py") for package, name in imported))
 
 
 def _scenario(path: Path) -> Failure | None:
@@ -210,7 +211,8 @@ class _Plugin:
         return self.failure
 
     def _batch(self, item: pytest.Item, batch: int) -> Failure | None:
-        numbered = state_machines.module("mutant_search", package=state_machines.SUPPORT)
-        numbered.NumberedRuns.number = 100 * batch
-        settings.register_profile("batch", settings.get_profile("mutants"), backend=numbered.BACKEND, max_examples=2)
+        mutant_search.NumberedRuns.number = 100 * batch
+        settings.register_profile(
+            "batch", settings.get_profile("mutants"), backend=mutant_search.BACKEND, max_examples=2
+        )
         return self._test(item, "batch")

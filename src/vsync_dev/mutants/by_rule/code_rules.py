@@ -21,9 +21,10 @@ from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
-from vsync.dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
+from vsync.locate import PACKAGE
+from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
-PROTOCOLS: Final = Path(__file__).parents[3] / "protocols"
+PROTOCOLS: Final = PACKAGE / "protocols"
 NOT_MUTATED: Final = ("__init__", "__attrs_post_init__", "__repr__", "__str__", "snapshot", "as_json")
 
 _BOUNDARIES: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {

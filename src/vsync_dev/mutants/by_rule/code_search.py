@@ -26,12 +26,12 @@ from typing import Any, Final
 
 import msgspec
 
-from vsync.dev.mutants.by_rule.code_checks import Check
-from vsync.dev.mutants.by_rule.code_rules import PROTOCOLS, Probes, probed
-from vsync.dev.mutants.by_rule.mutant import RuleMutant, digest_of
-from vsync.dev.mutants.by_rule.results import Finding, Outcome
 from vsync.errors import EngineError
 from vsync.traces.writer import write_whole
+from vsync_dev.mutants.by_rule.code_checks import Check
+from vsync_dev.mutants.by_rule.code_rules import PROTOCOLS, Probes, probed
+from vsync_dev.mutants.by_rule.mutant import RuleMutant, digest_of
+from vsync_dev.mutants.by_rule.results import Finding, Outcome
 
 SECONDS: Final = 0.5
 """The CPU time for one mutant, for each unit of effort."""

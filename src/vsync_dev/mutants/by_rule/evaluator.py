@@ -18,12 +18,12 @@ from typing import Any, Final
 
 import jpype
 
-from vsync.dev.mutants.by_rule.liveness import Liveness
-from vsync.dev.mutants.by_rule.results import LIVENESS
-from vsync.dev.mutants.by_rule.spec_rules import REACHED, SWITCHES, switch_name
-from vsync.engines.configurations import read_config
-from vsync.engines.models import Model
 from vsync.errors import EngineError
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.tla.configurations import read_config
+from vsync_dev.mutants.by_rule.liveness import Liveness
+from vsync_dev.mutants.by_rule.results import LIVENESS
+from vsync_dev.mutants.by_rule.spec_rules import REACHED, SWITCHES, switch_name
 
 State = Any
 """A state of TLC."""

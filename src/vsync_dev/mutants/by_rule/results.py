@@ -18,9 +18,9 @@ from typing import Any, Final
 import msgspec
 from msgspec import Struct
 
-from vsync.dev.mutants.by_rule.mutant import RuleMutant, Side
 from vsync.errors import InputError
 from vsync.traces.writer import write_whole
+from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 
 DATA: Final = Path(__file__).parent
 VERSION: Final = 1

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from vsync.dev.mutants.by_rule.code_checks import Check, checkout_tests, with_checks
-from vsync.dev.mutants.by_rule.mutant import RuleMutant
-from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result
-from vsync.dev.mutants.by_rule.spec_rules import extended_by
-from vsync.dev.mutants.by_rule.survey import Survey, size_of
 from vsync.errors import InputError
 from vsync.locate import module_folders
+from vsync_dev.mutants.by_rule.code_checks import Check, checkout_tests, with_checks
+from vsync_dev.mutants.by_rule.mutant import RuleMutant
+from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result
+from vsync_dev.mutants.by_rule.spec_rules import extended_by
+from vsync_dev.mutants.by_rule.survey import Survey, size_of
 
 Report = Callable[[str], None]
 """Is told what the run has just finished."""
@@ -25,7 +25,7 @@ NO_EFFECT: Final = Finding(outcome=Outcome.NO_EFFECT)
 
 def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
     """Try the mutants in one model after the other; with ``only``, in those models whose names contain it."""
-    from vsync.dev.mutants.by_rule.spec_search import search_model  # needs JPype
+    from vsync_dev.mutants.by_rule.spec_search import search_model  # needs JPype
 
     names = _matching(list(survey.models), only, "model") if only else _models_for(survey, effort)
     findings, first = dict.fromkeys(mutants, NO_EFFECT), dict.fromkeys(mutants, 0)
@@ -50,7 +50,7 @@ def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
 
 def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
     """Try one mutant after the other; with ``only``, with those checks whose names contain it."""
-    from vsync.dev.mutants.by_rule.code_search import CodeSearch  # needs Unix
+    from vsync_dev.mutants.by_rule.code_search import CodeSearch  # needs Unix
 
     def work(checks: Sequence[Check]) -> None:
         names = _matching([check.name for check in checks], only, "check")
@@ -75,7 +75,7 @@ def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMuta
             killed.add(mutant)
 
     def work(checks: Sequence[Check]) -> None:
-        from vsync.dev.mutants.by_rule.code_search import CodeSearch
+        from vsync_dev.mutants.by_rule.code_search import CodeSearch
 
         search = CodeSearch(survey.mutants("code"), checks)
         for mutant in of_code:
@@ -85,7 +85,7 @@ def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMuta
     if of_code := [mutant for mutant in results if mutant.side == "code"]:
         with_checks(max(results[mutant].effort for mutant in of_code), work)
     for name in sorted({result.finding.check for mutant, result in results.items() if mutant.side == "spec"}):
-        from vsync.dev.mutants.by_rule.spec_search import search_model
+        from vsync_dev.mutants.by_rule.spec_search import search_model
 
         for more in (1, 4, 16):  # after any change of a model, the random choices differ
             if alive := [m for m, result in results.items() if result.finding.check == name and m not in killed]:

@@ -27,9 +27,9 @@ import tree_sitter_tlaplus
 from attrs import frozen
 from tree_sitter import Language, Node, Parser
 
-from vsync.dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
-from vsync.engines.configurations import settings_of
 from vsync.errors import InputError
+from vsync.modelcheck.tla.configurations import settings_of
+from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 NOT_PROTOCOLS: Final = (
     "Channels", "FlushEnvironment", "ListLiveness", "ListProperties", "MulticastService", "Network", "SystemService",

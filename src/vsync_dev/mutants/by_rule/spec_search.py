@@ -21,14 +21,14 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from vsync.dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
-from vsync.dev.mutants.by_rule.mutant import RuleMutant
-from vsync.dev.mutants.by_rule.results import Finding, Outcome
-from vsync.dev.mutants.by_rule.spec_rules import SWITCHES, extended_by, switchable, switches
-from vsync.engines.engine_process import scratch_directory
-from vsync.engines.models import DEADLOCK, Model
 from vsync.errors import EngineError
 from vsync.locate import module_folders
+from vsync.modelcheck.catalog.models import DEADLOCK, Model
+from vsync.modelcheck.tlc.engine_process import scratch_directory
+from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
+from vsync_dev.mutants.by_rule.mutant import RuleMutant
+from vsync_dev.mutants.by_rule.results import Finding, Outcome
+from vsync_dev.mutants.by_rule.spec_rules import SWITCHES, extended_by, switchable, switches
 
 STATES: Final = 600
 """How many states of a model are explored without mutants, for each unit of effort."""

@@ -8,13 +8,13 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
-from vsync.dev.mutants.by_rule import code_checks
-from vsync.dev.mutants.by_rule.code_rules import code_mutants
-from vsync.dev.mutants.by_rule.mutant import RuleMutant, Side
-from vsync.dev.mutants.by_rule.results import LIVENESS, Outcome, Result, Store
-from vsync.dev.mutants.by_rule.spec_rules import spec_mutants
-from vsync.engines.configurations import read_config
-from vsync.engines.models import DEADLOCK, Model, load_models
+from vsync.modelcheck.catalog.models import DEADLOCK, Model, load_models
+from vsync.modelcheck.tla.configurations import read_config
+from vsync_dev.mutants.by_rule import code_checks
+from vsync_dev.mutants.by_rule.code_rules import code_mutants
+from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
+from vsync_dev.mutants.by_rule.results import LIVENESS, Outcome, Result, Store
+from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
 
 EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "error or timeout"
 KILLERS: Final[dict[Side, tuple[str, ...]]] = {

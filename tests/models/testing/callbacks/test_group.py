@@ -11,7 +11,7 @@ import pytest
 
 from support.callback_applications import Bank, Chat, Counter, Locks, Talker
 from vsync.errors import InputError, LocalProtocolError, VsyncError
-from vsync.sim.moves import Multicast, move_as_json, move_from_json
+from vsync.sim.environment.moves import Multicast, move_as_json, move_from_json
 from vsync.symbol_table import PRIMITIVE, SENDER, SESSION, TO, SymbolTable
 from vsync.testing import ReplicasDiffer
 from vsync.testing.callbacks import Application, Call, SimulatedGroup, faults

@@ -12,14 +12,14 @@ from hypothesis import strategies as st
 
 from support.diagrams import collisions
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
-from vsync.check.order_constraints import contradiction, merging
+from vsync.check.explanations.order_constraints import contradiction, merging
+from vsync.check.show.layout import laid_out
+from vsync.check.show.mechanism import Mechanism, Packet
+from vsync.check.show.moments import moments
+from vsync.check.show.svg import drawn
 from vsync.cli import main
 from vsync.locate import traces_directory
-from vsync.show.layout import laid_out
-from vsync.show.mechanism import Mechanism, Packet
-from vsync.show.moments import moments
-from vsync.show.svg import drawn
-from vsync.sim.recorded_mechanism import mechanism_of
+from vsync.sim.replaying.recorded_mechanism import mechanism_of
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 from vsync.traces.record import Record, key_of, record_of
 

@@ -14,8 +14,8 @@ import pytest
 from support.command_line import CommandLine
 from support.solutions import mistakes, write_solution
 from vsync.conform import search
-from vsync.course.assignments import ASSIGNMENTS
-from vsync.course.stages import Search
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.stages import Search
 
 pytestmark = pytest.mark.slow
 ALL = bool(os.environ.get("VSYNC_ALL_MISTAKES"))

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine, is_running, needs_proc
-from vsync.course import submissions
-from vsync.course.spreadsheet import as_text
-from vsync.course.submissions import BadSubmission, program_in, submissions_in, unpack
+from vsync.learn.course import submissions
+from vsync.learn.course.spreadsheet import as_text
+from vsync.learn.course.submissions import BadSubmission, program_in, submissions_in, unpack
 
 BEST_EFFORT = """
 import json, sys

@@ -8,10 +8,10 @@ import pytest
 from support.promises import missing_keys
 from vsync.cli import main
 from vsync.locate import spec_file, spec_text
-from vsync.prove.induction import refute
-from vsync.prove.language import Proof
-from vsync.prove.proofs import MULTICASTS, PROOFS
-from vsync.prove.tla import module_name, write
+from vsync.modelcheck.proofs.induction import refute
+from vsync.modelcheck.proofs.language import Proof
+from vsync.modelcheck.proofs.proofs import MULTICASTS, PROOFS
+from vsync.modelcheck.proofs.tla import module_name, write
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
 SYSTEMS = {**PROOFS, MULTICASTS.name: MULTICASTS}

@@ -5,9 +5,9 @@ import pytest
 import z3
 
 from vsync.cli import main
-from vsync.prove.chain import assume, link, without_ghosts
-from vsync.prove.induction import Kind, Verdict, check_proof
-from vsync.prove.language import (
+from vsync.modelcheck.proofs.chain import assume, link, without_ghosts
+from vsync.modelcheck.proofs.induction import Kind, Verdict, check_proof
+from vsync.modelcheck.proofs.language import (
     Assumption,
     Invariant,
     Least,
@@ -22,7 +22,7 @@ from vsync.prove.language import (
     grow,
     put,
 )
-from vsync.prove.proofs import PROOFS
+from vsync.modelcheck.proofs.proofs import PROOFS
 
 pytestmark = pytest.mark.slow
 JOB = Sort("Job", "j")
@@ -138,7 +138,7 @@ def test_the_least_element_principle_gives_nothing_for_a_relation_that_is_no_ord
 def test_cvc5_contradicts_a_wrong_answer(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     """If z3 accepted a wrong proof, the command would call it undecided."""
     monkeypatch.setitem(PROOFS, "second", attrs.evolve(SECOND, assumes=[]))
-    monkeypatch.setattr("vsync.prove.effort.Effort.decide", lambda *_: z3.unsat)
+    monkeypatch.setattr("vsync.modelcheck.proofs.effort.Effort.decide", lambda *_: z3.unsat)
     assert main(["dev", "prove", "second"]) == 2
     assert "z3 and cvc5 disagree on whether Toy!Finish keeps done_queued" in " ".join(capsys.readouterr().out.split())
 
@@ -156,7 +156,7 @@ def test_the_command_says_what_a_single_link_rests_on_and_who_checked_it(
 
     assert "has not established: first. cvc5 confirms 4 of the 4 obligations" in said("second")
     assert "has not established" not in said("first", "second")
-    monkeypatch.setattr("vsync.prove.second_solver.ATTEMPTS", ())
+    monkeypatch.setattr("vsync.modelcheck.proofs.second_solver.ATTEMPTS", ())
     assert "confirms 0 of the 4 obligations that z3 has proved. It did not decide second: initiation" in said("second")
-    monkeypatch.setattr("vsync.cli.dev.proof_reports.is_installed", lambda: False)
+    monkeypatch.setattr("vsync_dev.commands.proof_reports.is_installed", lambda: False)
     assert "No second solver" in said("second")

@@ -10,9 +10,9 @@ import z3
 from support.promises import missing_keys
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
-from vsync.prove.induction import Kind, Verdict, check_proof, questions, refute, unneeded, vacuity
-from vsync.prove.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
-from vsync.prove.proofs import PROOFS
+from vsync.modelcheck.proofs.induction import Kind, Verdict, check_proof, questions, refute, unneeded, vacuity
+from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
+from vsync.modelcheck.proofs.proofs import PROOFS
 
 THING = Sort("Thing", "t")
 
@@ -181,7 +181,7 @@ def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None
 @pytest.mark.slow
 def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, which questions, as many as fit a screen, and what to type next."""
-    toy.setattr("vsync.prove.effort.check", lambda solver: z3.unknown)
+    toy.setattr("vsync.modelcheck.proofs.effort.check", lambda solver: z3.unknown)
     assert main(["prove", "toy"]) == 2
     told = capsys.readouterr().out
     assert "toy: z3 did not decide whether Counted is true at the start." in told

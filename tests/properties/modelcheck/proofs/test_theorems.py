@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from vsync.engines.tlc import RandomRuns, Verdict, run_tlc
 from vsync.locate import spec_directory, spec_file
-from vsync.prove.proofs import PROOFS
+from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
 
 TEXT = spec_file("Theorems.tla").read_text(encoding="utf-8")
 THEOREM = re.compile(r"^THEOREM (\w+?)(?:Holds)? == Unbounded => \[\](\w+) +\\\* (\w+)$", re.MULTILINE)

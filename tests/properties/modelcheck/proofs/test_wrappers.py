@@ -8,9 +8,9 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.locate import spec_directory
-from vsync.prove.proofs import PROOFS
-from vsync.prove.tla import module_name
-from vsync.prove.wrappers import proof_models
+from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.tla import module_name
+from vsync.modelcheck.proofs.wrappers import proof_models
 
 pytestmark = pytest.mark.slow
 FLUSH = PROOFS["flush"]

@@ -14,36 +14,37 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from vsync import tools
-from vsync.campaign.configuration import NodeConfiguration, node_configuration_for
-from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
-from vsync.campaign.histories import _force_if_stuck
-from vsync.campaign.mutants import MUTANTS
-from vsync.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
-from vsync.campaign.premises import Premises
-from vsync.campaign.progress import PROGRESS
-from vsync.campaign.run import run_nodes
-from vsync.campaign.scenarios import SCENARIOS
-from vsync.campaign.seeds import campaign_run
-from vsync.campaign.workloads import WORKLOADS
 from vsync.check.checker import check_file
 from vsync.cli import main
-from vsync.dev.coverage import released_traces
 from vsync.errors import RemoteProtocolError
 from vsync.jobs.runner import first_failure
-from vsync.node import Group, Refused, calls
+from vsync.node import Group, Refused
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process
-from vsync.node.driver import Driver
-from vsync.node.events import LOBBY
+from vsync.node.site.driver import Driver
+from vsync.node.values import calls
+from vsync.node.values.events import LOBBY
 from vsync.protocols.failure_detector import FailureDetectorMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.sim.campaign import run_campaign
-from vsync.sim.replay import Replay, ReplayResult
+from vsync.sim.replaying.replay import Replay, ReplayResult
 from vsync.site import Site
 from vsync.testing import simulate
+from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
+from vsync.testing.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.testing.campaign.histories import _force_if_stuck
+from vsync.testing.campaign.mutants import MUTANTS
+from vsync.testing.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
+from vsync.testing.campaign.premises import Premises
+from vsync.testing.campaign.progress import PROGRESS
+from vsync.testing.campaign.run import run_nodes
+from vsync.testing.campaign.scenarios import SCENARIOS
+from vsync.testing.campaign.seeds import campaign_run
+from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.traces.format import open_trace
 from vsync.types import Address
+from vsync_dev.coverage import released_traces
 
 CALM = NodeConfiguration(faults=(("clock_skew",),) * 3)
 
@@ -397,7 +398,7 @@ def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys, 
     capsys.readouterr()
     assert main(["replay", str(path), "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["difference"]["line"] == 3
-    monkeypatch.setattr("vsync.sim.replay.PROTOCOLS", 0)  # as if another version had recorded it
+    monkeypatch.setattr("vsync.sim.replaying.replay.PROTOCOLS", 0)  # as if another version had recorded it
     assert main(["replay", str(path), "--json"]) == 2
     assert json.loads(capsys.readouterr().out)["result"] == "departed"
 

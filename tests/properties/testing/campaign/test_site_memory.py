@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from vsync.campaign.site_memory import snapshot, table_sizes
 from vsync.errors import LocalProtocolError
-from vsync.sim import moves
+from vsync.sim.environment import moves
+from vsync.sim.environment.wrong_calls import WRONG_CALLS, call_wrongly
 from vsync.sim.initial_world import world_of
-from vsync.sim.wrong_calls import WRONG_CALLS, call_wrongly
 from vsync.site import Site
+from vsync.testing.campaign.site_memory import snapshot, table_sizes
 from vsync.types import Address
 
 

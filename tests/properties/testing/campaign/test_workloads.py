@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from vsync.campaign.workloads import WORKLOADS
 from vsync.testing import History, simulate
+from vsync.testing.campaign.workloads import WORKLOADS
 
 
 def run(name, seed=0, daemons=False):

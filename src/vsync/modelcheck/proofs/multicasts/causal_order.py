@@ -13,13 +13,27 @@ Spec: `spec/CbcastLists.tla`, `spec/proofs/PRCbcastLists.tla`. Paper: Birman and
 import attrs
 from z3 import And, Not, Or
 
-from vsync.prove.chain import assume, link, replacing
-from vsync.prove.language import Formula, Invariant, Least, State, Step, Term, become, exists, forall, given
-from vsync.prove.multicasts import flush
-from vsync.prove.multicasts.order_actions import begin, deliver_at_once, piggybacks, waits_for_none_of_its_own
-from vsync.prove.multicasts.state import M, cause, causes_delivered, deliverable, sender, stable, view, within
-from vsync.prove.multicasts.system import SYSTEM
-from vsync.prove.sorts import P, V, before
+from vsync.modelcheck.proofs.chain import assume, link, replacing
+from vsync.modelcheck.proofs.language import Formula, Invariant, Least, State, Step, Term, become, exists, forall, given
+from vsync.modelcheck.proofs.multicasts import flush
+from vsync.modelcheck.proofs.multicasts.order_actions import (
+    begin,
+    deliver_at_once,
+    piggybacks,
+    waits_for_none_of_its_own,
+)
+from vsync.modelcheck.proofs.multicasts.state import (
+    M,
+    cause,
+    causes_delivered,
+    deliverable,
+    sender,
+    stable,
+    view,
+    within,
+)
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.sorts import P, V, before
 
 BASICS = ("ToldInOrder", "SentInView", "DeliveredInView", "MessagesTraced")
 

@@ -10,9 +10,9 @@ Spec: `spec/Flush.tla`.
 
 from z3 import And, Not, Or
 
-from vsync.prove.language import Formula, Invariant, State, Term, exists, forall, given
-from vsync.prove.multicasts.state import M, continuing, inside, sender, stable, view
-from vsync.prove.sorts import P, V, before
+from vsync.modelcheck.proofs.language import Formula, Invariant, State, Term, exists, forall, given
+from vsync.modelcheck.proofs.multicasts.state import M, continuing, inside, sender, stable, view
+from vsync.modelcheck.proofs.sorts import P, V, before
 
 VIEWS = ("ToldInOrder", "Marks", "Complete")
 """The invariants of `flush` about views alone, on which these rest, together with InstalledWhenComplete."""

@@ -11,10 +11,10 @@ and 3.1.
 import attrs
 from z3 import And, Not, Or
 
-from vsync.prove.chain import link, replacing
-from vsync.prove.language import Invariant, State, Step, Term, exists, forall, given, grow
-from vsync.prove.multicasts.exchange import VIEWS, exchange
-from vsync.prove.multicasts.flush_actions import (
+from vsync.modelcheck.proofs.chain import link, replacing
+from vsync.modelcheck.proofs.language import Invariant, State, Step, Term, exists, forall, given, grow
+from vsync.modelcheck.proofs.multicasts.exchange import VIEWS, exchange
+from vsync.modelcheck.proofs.multicasts.flush_actions import (
     advance,
     ahead,
     confirm,
@@ -26,9 +26,9 @@ from vsync.prove.multicasts.flush_actions import (
     only_stable,
     receive,
 )  # fmt: skip
-from vsync.prove.multicasts.state import M, continuing, sender, stable, view
-from vsync.prove.multicasts.system import SYSTEM
-from vsync.prove.sorts import P, V, before
+from vsync.modelcheck.proofs.multicasts.state import M, continuing, sender, stable, view
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.sorts import P, V, before
 
 USES = (
     "before member senior listed view sender to ordered along crashed known at left sent received carried flushes "

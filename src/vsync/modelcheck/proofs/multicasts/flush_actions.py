@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from z3 import And, Not, Or
 
-from vsync.prove.language import (
+from vsync.modelcheck.proofs.language import (
     Change,
     Definition,
     Formula,
@@ -22,7 +22,7 @@ from vsync.prove.language import (
     grow,
     put,
 )  # fmt: skip
-from vsync.prove.multicasts.state import (
+from vsync.modelcheck.proofs.multicasts.state import (
     M,
     by_clock,
     by_number,
@@ -36,7 +36,7 @@ from vsync.prove.multicasts.state import (
     view,
     waiting,
 )  # fmt: skip
-from vsync.prove.sorts import P, V, before
+from vsync.modelcheck.proofs.sorts import P, V, before
 
 Messages = Callable[[Term], Formula]
 

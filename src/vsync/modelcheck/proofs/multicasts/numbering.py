@@ -10,11 +10,11 @@ Spec: `spec/Abcast.tla`, `spec/proofs/PRNumbering.tla`. Paper: Birman and Joseph
 
 from z3 import And, Not, Or
 
-from vsync.prove.chain import assume, link, replacing
-from vsync.prove.language import Invariant, exists, forall, given
-from vsync.prove.multicasts import causal_order, flush
-from vsync.prove.multicasts.causal_order import BASICS
-from vsync.prove.multicasts.order_actions import (
+from vsync.modelcheck.proofs.chain import assume, link, replacing
+from vsync.modelcheck.proofs.language import Invariant, exists, forall, given
+from vsync.modelcheck.proofs.multicasts import causal_order, flush
+from vsync.modelcheck.proofs.multicasts.causal_order import BASICS
+from vsync.modelcheck.proofs.multicasts.order_actions import (
     above_clock,
     all_proposed,
     begin,
@@ -24,7 +24,7 @@ from vsync.prove.multicasts.order_actions import (
     order,
     propose,
 )  # fmt: skip
-from vsync.prove.multicasts.state import (
+from vsync.modelcheck.proofs.multicasts.state import (
     M,
     N,
     at_most,
@@ -42,8 +42,8 @@ from vsync.prove.multicasts.state import (
     waiting,
     within,
 )  # fmt: skip
-from vsync.prove.multicasts.system import SYSTEM
-from vsync.prove.sorts import P, V
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.sorts import P, V
 
 USES = (
     f"{flush.USES} past after seen number_before tie_before stamp number proposal uniform along_numbered tells "

@@ -5,9 +5,22 @@ Spec: `spec/CbcastLists.tla`, `spec/Abcast.tla`.
 
 from z3 import And, Not, Or
 
-from vsync.prove.language import Change, Formula, State, Step, Term, action, become, exists, forall, given, grow, put
-from vsync.prove.multicasts.flush_actions import ahead, gets, has_readies, learns, listens_to_sender
-from vsync.prove.multicasts.state import (
+from vsync.modelcheck.proofs.language import (
+    Change,
+    Formula,
+    State,
+    Step,
+    Term,
+    action,
+    become,
+    exists,
+    forall,
+    given,
+    grow,
+    put,
+)
+from vsync.modelcheck.proofs.multicasts.flush_actions import ahead, gets, has_readies, learns, listens_to_sender
+from vsync.modelcheck.proofs.multicasts.state import (
     M,
     N,
     at_most,
@@ -27,7 +40,7 @@ from vsync.prove.multicasts.state import (
     waiting,
     within,
 )  # fmt: skip
-from vsync.prove.sorts import P, V
+from vsync.modelcheck.proofs.sorts import P, V
 
 
 def ticks(p: Term, n: Term) -> Change:

@@ -11,16 +11,16 @@ Spec: `spec/Abcast.tla`, `spec/proofs/PRSameNumbers.tla`.
 
 from z3 import And, Not, Or
 
-from vsync.prove.chain import assume, link, replacing
-from vsync.prove.language import Formula, Invariant, State, Term, exists, forall, given
-from vsync.prove.multicasts import causal_order, flush, numbering
-from vsync.prove.multicasts.causal_order import BASICS
-from vsync.prove.multicasts.exchange import VIEWS, exchange
-from vsync.prove.multicasts.flush_actions import forget, keeps_numbers, listens_to_sender
-from vsync.prove.multicasts.order_actions import receive_order
-from vsync.prove.multicasts.state import M, cause, inside, sender, stable, view, within
-from vsync.prove.multicasts.system import SYSTEM
-from vsync.prove.sorts import P, V, before
+from vsync.modelcheck.proofs.chain import assume, link, replacing
+from vsync.modelcheck.proofs.language import Formula, Invariant, State, Term, exists, forall, given
+from vsync.modelcheck.proofs.multicasts import causal_order, flush, numbering
+from vsync.modelcheck.proofs.multicasts.causal_order import BASICS
+from vsync.modelcheck.proofs.multicasts.exchange import VIEWS, exchange
+from vsync.modelcheck.proofs.multicasts.flush_actions import forget, keeps_numbers, listens_to_sender
+from vsync.modelcheck.proofs.multicasts.order_actions import receive_order
+from vsync.modelcheck.proofs.multicasts.state import M, cause, inside, sender, stable, view, within
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.sorts import P, V, before
 
 NUMBERS = ("Numbers", "Proposals", "OnlyGivenNumbers")
 

@@ -11,8 +11,8 @@ Spec: `spec/proofs/MCProveMulticasts.tla` defines each relation that is no ghost
 
 from z3 import And, Not, Or
 
-from vsync.prove.language import Constant, Formula, Function, Relation, Sort, State, Term, forall, given
-from vsync.prove.sorts import BEFORE, P, V, before
+from vsync.modelcheck.proofs.language import Constant, Formula, Function, Relation, Sort, State, Term, forall, given
+from vsync.modelcheck.proofs.sorts import BEFORE, P, V, before
 
 M = Sort("Message", "m")
 N = Sort("Number", "n")

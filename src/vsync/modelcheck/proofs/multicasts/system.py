@@ -9,12 +9,34 @@ Spec: `spec/proofs/PRMulticasts.tla`.
 
 from z3 import And, Not, Or
 
-from vsync.prove import site_views
-from vsync.prove.language import Assumption, Formula, Invariant, Proof, State, Term, exists, forall, given, total_order
-from vsync.prove.multicasts import flush_actions, order_actions
-from vsync.prove.multicasts.state import FUNCTIONS, LESS, RELATIONS, TIE, ZERO, M, N, at_most, continuing, zero
-from vsync.prove.site_views_actions import W, has_site, view_number
-from vsync.prove.sorts import FIRST, VIEW_AXIOMS, P, V, before, view_one
+from vsync.modelcheck.proofs import site_views
+from vsync.modelcheck.proofs.language import (
+    Assumption,
+    Formula,
+    Invariant,
+    Proof,
+    State,
+    Term,
+    exists,
+    forall,
+    given,
+    total_order,
+)
+from vsync.modelcheck.proofs.multicasts import flush_actions, order_actions
+from vsync.modelcheck.proofs.multicasts.state import (
+    FUNCTIONS,
+    LESS,
+    RELATIONS,
+    TIE,
+    ZERO,
+    M,
+    N,
+    at_most,
+    continuing,
+    zero,
+)
+from vsync.modelcheck.proofs.site_views_actions import W, has_site, view_number
+from vsync.modelcheck.proofs.sorts import FIRST, VIEW_AXIOMS, P, V, before, view_one
 
 
 def decided_views(s: State) -> State:

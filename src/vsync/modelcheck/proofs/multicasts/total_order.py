@@ -13,12 +13,18 @@ from collections.abc import Callable, Sequence
 
 from z3 import And, Not, Or
 
-from vsync.prove.chain import assume, link, replacing
-from vsync.prove.language import Formula, Invariant, State, Term, exists, forall, given
-from vsync.prove.multicasts import causal_order, flush, numbering, same_numbers, virtual_synchrony
-from vsync.prove.multicasts.causal_order import BASICS
-from vsync.prove.multicasts.order_actions import all_noted, deliver_rest, has_least_final_place, note, release
-from vsync.prove.multicasts.state import (
+from vsync.modelcheck.proofs.chain import assume, link, replacing
+from vsync.modelcheck.proofs.language import Formula, Invariant, State, Term, exists, forall, given
+from vsync.modelcheck.proofs.multicasts import causal_order, flush, numbering, same_numbers, virtual_synchrony
+from vsync.modelcheck.proofs.multicasts.causal_order import BASICS
+from vsync.modelcheck.proofs.multicasts.order_actions import (
+    all_noted,
+    deliver_rest,
+    has_least_final_place,
+    note,
+    release,
+)
+from vsync.modelcheck.proofs.multicasts.state import (
     M,
     by_clock,
     by_number,
@@ -29,8 +35,8 @@ from vsync.prove.multicasts.state import (
     view,
     waiting,
 )  # fmt: skip
-from vsync.prove.multicasts.system import SYSTEM
-from vsync.prove.sorts import P, before
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.sorts import P, before
 
 CLOSING = ("PriorWhenClosed", "KeptWhenClosed")
 

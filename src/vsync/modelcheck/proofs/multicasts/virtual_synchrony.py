@@ -11,14 +11,14 @@ Spec: `spec/CbcastLists.tla`, `spec/ListProperties.tla`, `spec/proofs/PRVirtualS
 
 from z3 import And, Not, Or
 
-from vsync.prove.chain import assume, link, replacing
-from vsync.prove.language import Invariant, Least, exists, forall, given
-from vsync.prove.multicasts import causal_order, flush
-from vsync.prove.multicasts.causal_order import BASICS
-from vsync.prove.multicasts.flush_actions import advance, nothing_deliverable
-from vsync.prove.multicasts.state import M, cause, causes_delivered, stable, view
-from vsync.prove.multicasts.system import SYSTEM
-from vsync.prove.sorts import P
+from vsync.modelcheck.proofs.chain import assume, link, replacing
+from vsync.modelcheck.proofs.language import Invariant, Least, exists, forall, given
+from vsync.modelcheck.proofs.multicasts import causal_order, flush
+from vsync.modelcheck.proofs.multicasts.causal_order import BASICS
+from vsync.modelcheck.proofs.multicasts.flush_actions import advance, nothing_deliverable
+from vsync.modelcheck.proofs.multicasts.state import M, cause, causes_delivered, stable, view
+from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.sorts import P
 
 INVARIANTS = (
     Invariant(

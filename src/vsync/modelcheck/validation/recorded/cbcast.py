@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from vsync.engines.recorded.writing import (
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
     Line,
     Names,
     Steps,
@@ -21,7 +22,6 @@ from vsync.engines.recorded.writing import (
     variable,
     what_is_wrong,
 )
-from vsync.errors import InputError
 
 
 def _process_steps(trace: Sequence[Line]) -> Steps:

@@ -12,8 +12,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, record, set_of, truth, what_is_wrong
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
+    Line,
+    Names,
+    Steps,
+    Writer,
+    record,
+    set_of,
+    truth,
+    what_is_wrong,
+)
 from vsync.protocols.failure_detector import Pace
 from vsync.protocols.heartbeats import FEW
 from vsync.site.linked_site import of_link

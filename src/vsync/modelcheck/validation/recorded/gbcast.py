@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import (
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
     Line,
     Names,
     Steps,
@@ -25,7 +26,6 @@ from vsync.engines.recorded.writing import (
     what_is_wrong,
     word,
 )
-from vsync.errors import InputError
 
 MODULES: Final = ("Flush", "CbcastLists", "Abcast", "Gbcast")
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, record, set_of, word
+from vsync.modelcheck.validation.recorded.writing import Line, Names, record, set_of, word
 from vsync.types import Address
 
 #: The actions that TraceSystem checks, with the arguments that it needs.

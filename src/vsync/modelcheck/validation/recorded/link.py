@@ -13,8 +13,18 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, record, set_of, truth, what_is_wrong
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
+    Line,
+    Names,
+    Steps,
+    Writer,
+    actions,
+    record,
+    set_of,
+    truth,
+    what_is_wrong,
+)
 from vsync.protocols.link import QUEUE_MAX, WINDOW
 from vsync.types import Address
 

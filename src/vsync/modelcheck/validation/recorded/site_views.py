@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import (
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
     Line,
     Names,
     Steps,
@@ -21,7 +22,6 @@ from vsync.engines.recorded.writing import (
     truth,
     what_is_wrong,
 )
-from vsync.errors import InputError
 from vsync.protocols.site_views import EVICTED, WITNESSES, earlier
 from vsync.types import Address
 

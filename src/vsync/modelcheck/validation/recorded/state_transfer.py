@@ -15,7 +15,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import (
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
     Line,
     Names,
     Steps,
@@ -26,7 +27,6 @@ from vsync.engines.recorded.writing import (
     truth,
     what_is_wrong,
 )
-from vsync.errors import InputError
 
 _ACTIONS: Final = (
     "HearUpdate", "HearView", "HearEnd", "HearFailure", "Ask", "ReceiveAsk", "SendBlock", "ReceiveBlock",

@@ -12,8 +12,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, TypeVar
 
-from vsync.engines.recorded import gbcast, groups, site_views
-from vsync.engines.recorded.writing import (
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded import gbcast, groups, site_views
+from vsync.modelcheck.validation.recorded.writing import (
     Line,
     Steps,
     Writer,
@@ -23,7 +24,6 @@ from vsync.engines.recorded.writing import (
     truth,
     what_is_wrong,
 )
-from vsync.errors import InputError
 from vsync.protocols.site_views import WITNESSES
 
 _LAYERS: Final = {"SiteViews": "views", **dict.fromkeys(gbcast.MODULES, "casts"), "Groups": "groups"}

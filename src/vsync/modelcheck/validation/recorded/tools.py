@@ -8,8 +8,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Steps, Writer, actions, record, truth, what_is_wrong, word
 from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
+    Line,
+    Steps,
+    Writer,
+    actions,
+    record,
+    truth,
+    what_is_wrong,
+    word,
+)
 
 MODULES: Final = ("CoordinatorCohort", "Semaphores", "Recovery", "Transactions", "Migration")
 

@@ -22,21 +22,21 @@ The same code runs in virtual time and in real processes. A driver uses a worklo
 
 from typing import Final
 
-from vsync.campaign.workloads.counter import Counters
-from vsync.campaign.workloads.election import Elections
-from vsync.campaign.workloads.first_come import FirstCome
-from vsync.campaign.workloads.isolation import Isolation
-from vsync.campaign.workloads.locks import Locks
-from vsync.campaign.workloads.map import Maps
-from vsync.campaign.workloads.order import Order
-from vsync.campaign.workloads.queue import Queues
-from vsync.campaign.workloads.recovery import Durability
-from vsync.campaign.workloads.register import Register
-from vsync.campaign.workloads.replicas import Replicas
-from vsync.campaign.workloads.standby import Standby
-from vsync.campaign.workloads.state import StateTransfer
-from vsync.campaign.workloads.transactions import Transactions
-from vsync.campaign.workloads.workload import Fault, Workload
+from vsync.testing.campaign.workloads.counter import Counters
+from vsync.testing.campaign.workloads.election import Elections
+from vsync.testing.campaign.workloads.first_come import FirstCome
+from vsync.testing.campaign.workloads.isolation import Isolation
+from vsync.testing.campaign.workloads.locks import Locks
+from vsync.testing.campaign.workloads.map import Maps
+from vsync.testing.campaign.workloads.order import Order
+from vsync.testing.campaign.workloads.queue import Queues
+from vsync.testing.campaign.workloads.recovery import Durability
+from vsync.testing.campaign.workloads.register import Register
+from vsync.testing.campaign.workloads.replicas import Replicas
+from vsync.testing.campaign.workloads.standby import Standby
+from vsync.testing.campaign.workloads.state import StateTransfer
+from vsync.testing.campaign.workloads.transactions import Transactions
+from vsync.testing.campaign.workloads.workload import Fault, Workload
 
 WORKLOADS: Final[dict[str, type[Workload]]] = {
     "register": Register,

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from vsync import tools
-from vsync.campaign.workloads.hosting import Hosting
-from vsync.campaign.workloads.workload import Session
+from vsync.testing.campaign.workloads.hosting import Hosting
+from vsync.testing.campaign.workloads.workload import Session
 from vsync.testing.histories import COUNTER, Verdict, check_linearizable
 
 

@@ -8,9 +8,9 @@ from random import Random
 from typing import Any, ClassVar, Final, Generic, TypeVar
 
 from vsync import tools
-from vsync.campaign.workloads.recovery import Logged
-from vsync.campaign.workloads.workload import Session
-from vsync.tools.background import in_background
+from vsync.testing.campaign.workloads.recovery import Logged
+from vsync.testing.campaign.workloads.workload import Session
+from vsync.tools.rpc.background import in_background
 
 TICKS_PER_START: Final = 12
 

@@ -9,7 +9,7 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.campaign.workloads.workload import Session, Workload, check_agreement
+from vsync.testing.campaign.workloads.workload import Session, Workload, check_agreement
 from vsync.testing.histories import Verdict, check_mutual_exclusion
 
 USE_SECONDS: Final = 0.1

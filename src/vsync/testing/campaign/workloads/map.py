@@ -8,11 +8,11 @@ from collections.abc import AsyncIterator
 from typing import Final
 
 from vsync import tools
-from vsync.campaign.workloads.hosting import Hosting
-from vsync.campaign.workloads.workload import Session, check_agreement
+from vsync.testing.campaign.workloads.hosting import Hosting
+from vsync.testing.campaign.workloads.workload import Session, check_agreement
 from vsync.testing.histories import REGISTER, Operation, Verdict, check_linearizable
 from vsync.testing.histories.verdict import violated
-from vsync.tools.background import in_background
+from vsync.tools.rpc.background import in_background
 
 TTL_SECONDS: Final = 1
 KEYS: Final = ("a", "b", "c")

@@ -8,10 +8,10 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.campaign.workloads.workload import Session, Workload
 from vsync.node import Message
+from vsync.testing.campaign.workloads.workload import Session, Workload
 from vsync.testing.histories import Verdict, check_order
-from vsync.tools.background import in_background
+from vsync.tools.rpc.background import in_background
 
 GROUPS: Final = ("prices", "orders")
 

@@ -6,12 +6,12 @@ import contextlib
 from typing import Final
 
 from vsync import tools
-from vsync.campaign.workloads.hosting import Hosting
-from vsync.campaign.workloads.locks import LONG_STEPS, work_timely
-from vsync.campaign.workloads.workload import Session
+from vsync.testing.campaign.workloads.hosting import Hosting
+from vsync.testing.campaign.workloads.locks import LONG_STEPS, work_timely
+from vsync.testing.campaign.workloads.workload import Session
 from vsync.testing.histories import Operation, Verdict, check_mutual_exclusion
 from vsync.testing.histories.verdict import violated
-from vsync.tools.background import in_background
+from vsync.tools.rpc.background import in_background
 
 TICKS_PER_JOB: Final = 4
 

@@ -11,9 +11,9 @@ from typing import Any
 import attrs
 
 from vsync import tools
-from vsync.campaign.workloads.workload import Session, Workload, node_of
+from vsync.testing.campaign.workloads.workload import Session, Workload, node_of
 from vsync.testing.histories import Model, Operation, Verdict, check_durable, check_linearizable
-from vsync.tools.prefetch import RECORD_BYTES
+from vsync.tools.members.prefetch import RECORD_BYTES
 
 
 class Logged(Workload):

@@ -8,10 +8,10 @@ import zlib
 from typing import Any
 
 from vsync import tools
-from vsync.campaign.workloads.generations import Replica
-from vsync.campaign.workloads.workload import Session, Workload, check_agreement
 from vsync.node import Refused
-from vsync.node.bodies import UNREADABLE
+from vsync.node.values.bodies import UNREADABLE
+from vsync.testing.campaign.workloads.generations import Replica
+from vsync.testing.campaign.workloads.workload import Session, Workload, check_agreement
 from vsync.testing.histories import Verdict
 from vsync.testing.histories.verdict import violated
 

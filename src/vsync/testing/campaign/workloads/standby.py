@@ -10,11 +10,11 @@ import asyncio
 from random import Random
 from typing import Any
 
-from vsync.campaign.workloads.generations import Replica
-from vsync.campaign.workloads.workload import Session, Workload
 from vsync.node import Group, Message
+from vsync.testing.campaign.workloads.generations import Replica
+from vsync.testing.campaign.workloads.workload import Session, Workload
 from vsync.testing.histories import Verdict, check_mutual_exclusion
-from vsync.tools.background import in_background
+from vsync.tools.rpc.background import in_background
 
 
 class Standby(Workload):
