@@ -1,6 +1,7 @@
 """Coverage: the parts of the specification that no trace exercises, and the parts of the code that no run reaches.
 
-``spec/traces/coverage.toml`` explains each part that is not covered. An uncovered part without an explanation is a gap.
+``spec/checks/traces/coverage.toml`` explains each part that is not covered. An uncovered part without an explanation is
+a gap.
 
 The *scripted* runs come first: the scenarios, and the recipes of the recorded traces. Then rounds of *seeded* runs
 follow until no gap is left, so no verdict depends on what one seed does. For the same reason, only the scripted runs
@@ -40,7 +41,7 @@ from vsync_dev.recorded.catalogue import recipes
 from vsync_dev.recorded.recipes import RUNS, write
 from vsync_dev.statements import Statement, StatementCoverage
 
-EXPLANATIONS: Final = "spec/traces/coverage.toml"
+EXPLANATIONS: Final = "spec/checks/traces/coverage.toml"
 RUNS_PER_ROUND: Final = 10
 """A round has this many runs of sites and of the textbook CBCAST, one with a large view, and one on whole nodes."""
 ROUNDS_MAX: Final = 60
@@ -84,7 +85,7 @@ class Explanation:
 
 @frozen(kw_only=True)
 class Explained:
-    """The contents of ``spec/traces/coverage.toml``.
+    """The contents of ``spec/checks/traces/coverage.toml``.
 
     Coverage is measured for these ``modules`` of the specification. TLC checks these recorded ``traces`` besides those
     of the scenarios. The runs on whole nodes cycle through the configurations in ``nodes``.

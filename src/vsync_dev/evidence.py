@@ -1,8 +1,8 @@
 """Derives the evidence for each behaviour of the shipped system, as the tables of `docs/concepts/verification.md`.
 
-`spec/seams.toml` gives the table of `docs/concepts/composition.md`. It and `spec/behaviours.toml` only say where to
-look. What is found there comes from the lists of models, the trace modules, `spec/traces/coverage.toml`, the proofs,
-and the verdicts that Apalache has given on the present modules.
+`spec/checks/seams.toml` gives the table of `docs/concepts/composition.md`. It and `spec/checks/behaviours.toml` only
+say where to look. What is found there comes from the lists of models, the trace modules,
+`spec/checks/traces/coverage.toml`, the proofs, and the verdicts that Apalache has given on the present modules.
 """
 
 import re
@@ -56,7 +56,9 @@ class Evidence:
         self.models = load_models(directory)
         self.behaviours = tuple(
             Behaviour(name=name, leaves_out=table.pop("except", ""), **table)
-            for name, table in tomllib.loads((directory / "behaviours.toml").read_text(encoding="utf-8")).items()
+            for name, table in tomllib.loads(
+                (directory / "checks" / "behaviours.toml").read_text(encoding="utf-8")
+            ).items()
         )
         self.specified = [behaviour for behaviour in self.behaviours if behaviour.module]
         for behaviour in self.specified:
@@ -103,7 +105,7 @@ class Evidence:
 
     def apalache(self) -> Iterator[Row]:
         """Yields for each proof: its name, the sizes, and Apalache's current verdicts on it and on its mistakes."""
-        models = proof_models(self._directory / "apalache" / "apalache.toml")
+        models = proof_models(self._directory / "checks" / "apalache" / "apalache.toml")
         for holds in (model for model in models if not model.planted):
             planted = next((model for model in models if model.planted and model.proof == holds.proof), None)
             found = _given(planted, f"finds all {len(planted.planted)}") if planted else "none"
@@ -116,7 +118,9 @@ class Evidence:
         """
         composed = [model for model in self.models if model.checks == COMPOSED]
         twins = StoredTwins(composed)
-        for name, seam in tomllib.loads((self._directory / "seams.toml").read_text(encoding="utf-8")).items():
+        for name, seam in tomllib.loads(
+            (self._directory / "checks" / "seams.toml").read_text(encoding="utf-8")
+        ).items():
             if not (bugs := [model for model in composed if model.by == name]):
                 raise InputError(f"no model of {COMPOSED} violates {name} of seams.toml: plant a bug that does")
             for bug in bugs:
@@ -134,7 +138,7 @@ class Evidence:
 
     def _check(self, behaviour: Behaviour) -> None:
         """Raises InputError if a behaviour names what the specification lacks."""
-        path = self._directory / f"{behaviour.module}.tla"
+        path = next(self._directory.glob(f"*/{behaviour.module}.tla"), self._directory / f"{behaviour.module}.tla")
         modules = self._modules(path) if path.is_file() else {}
         if missing := [name for name in behaviour.actions if not resolve(modules, behaviour.module, name)]:
             raise InputError(f"{behaviour.module} has no {missing[0]}: correct {behaviour.name} in behaviours.toml")
@@ -160,7 +164,7 @@ class Evidence:
 
     def _traces(self, behaviour: Behaviour) -> str:
         """Returns which trace module has all actions of a behaviour, and whether the tests give it such steps."""
-        coverage = tomllib.loads((self._directory / "traces" / "coverage.toml").read_text(encoding="utf-8"))
+        coverage = tomllib.loads((self._directory / "checks" / "traces" / "coverage.toml").read_text(encoding="utf-8"))
         untaken = {each["action"] for each in coverage.get("untaken", ())}
         steps = {f"{behaviour.module}!{action}" for action in behaviour.actions}
         names = [name for name, modules in self._trace_modules.items() if _validates(modules, behaviour)]
@@ -171,7 +175,10 @@ class Evidence:
 
     @cached_property
     def _trace_modules(self) -> dict[str, dict[str, Module]]:
-        return {path.stem: self._modules(path) for path in sorted((self._directory / "traces").glob("Trace*.tla"))}
+        return {
+            path.stem: self._modules(path)
+            for path in sorted((self._directory / "checks" / "traces").glob("Trace*.tla"))
+        }
 
     def _proofs(self, behaviour: Behaviour) -> Iterator[Proof]:
         named = (PROOFS[name] for name in behaviour.proofs)

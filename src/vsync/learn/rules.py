@@ -62,7 +62,7 @@ class Rule:
 
 def module_of(name: str) -> Path:
     """Return the file of the module in a name such as `Flush!Confirm`."""
-    modules = {path.stem: path for path in spec_directory().glob("*.tla")}
+    modules = {path.stem: path for path in spec_directory().glob("*/*.tla")}
     if (module := name.partition("!")[0]) not in modules:
         raise InputError(f"the specification has no module {module!r}: write a rule like Flush!Confirm")
     return modules[module]

@@ -3,8 +3,8 @@
 It runs the scenarios and the recipes of the recorded traces, and then seeded runs: until no gap is left, or `--runs N`.
 It counts the actions that they take, and the statements of `vsync.protocols` and `vsync.site` that they reach. TLC
 checks the traces of the scenarios, with `--sample N` also those of the first N runs, and counts the expressions of the
-specification that it evaluates. Each gap needs an explanation in `spec/traces/coverage.toml`. Outdated explanations
-are reported, too. The Python package `coverage`, which is in the extra `test`, counts the statements.
+specification that it evaluates. Each gap needs an explanation in `spec/checks/traces/coverage.toml`. Outdated
+explanations are reported, too. The Python package `coverage`, which is in the extra `test`, counts the statements.
 
 JSON: `modules` and `machines`, lists of objects (`name`, `exercised` or `reached`, `of`); `actions`, how often each
 was taken; `explained`, a list of sentences and reasons; `gaps`, a list of sentences; `runs`, the number of seeded

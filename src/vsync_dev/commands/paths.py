@@ -11,7 +11,7 @@ number, 0 for the initial state), `action`, `variable`, `specified`, `implemente
 `mutants`: `mutant`, `models`, `killed`, `by` (the model), `difference`, `unseen` (why none is expected to kill
 it, or null). With `--list` only `model`, `checks` and `note`.
 
-Spec: `spec/paths/Paths*.tla`.
+Spec: `spec/checks/paths/Paths*.tla`.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """Describes the chain of proofs for `vsync dev prove --list`: what each link proves, assumes and leaves out.
 
-Spec: `spec/Theorems.tla`.
+Spec: `spec/service/Theorems.tla`.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,6 +1,6 @@
 """The part of `vsync dev prove` that needs z3: it checks the proofs, and reports the results as text and JSON.
 
-Spec: `spec/proofs/PR*.tla`.
+Spec: `spec/checks/proofs/PR*.tla`.
 """
 
 import argparse
@@ -38,7 +38,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     proofs = _selected(arguments.name)
     if arguments.write:
         for proof in (*proofs, MULTICASTS):
-            path = spec_directory() / "proofs" / f"{module_name(proof)}.tla"
+            path = spec_directory() / "checks" / "proofs" / f"{module_name(proof)}.tla"
             path.write_text(write(proof), encoding="utf-8")
             terminal.say(f"written: {path}")
     elif arguments.list:

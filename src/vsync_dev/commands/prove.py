@@ -14,7 +14,7 @@ JSON: `proofs`, a list of objects: `proof`, `title`, `proves`, `abstracts`, `act
 
 z3 is imported only when the command runs, by `vsync_dev.commands.proof_reports`.
 
-Spec: `spec/proofs/PR*.tla`.
+Spec: `spec/checks/proofs/PR*.tla`.
 """
 
 import argparse
@@ -45,7 +45,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument("--planted", action="store_true", help="refute proofs with planted mistakes instead")
     command.add_argument("--all", action="store_true", help="also print counts, times and every counterexample")
-    command.add_argument("--write", action="store_true", help="only write spec/proofs/PR*.tla again")
+    command.add_argument("--write", action="store_true", help="only write spec/checks/proofs/PR*.tla again")
     command.add_argument(
         "--effort", type=positive, metavar="N", help="multiply the bound on z3's work for each question"
     )

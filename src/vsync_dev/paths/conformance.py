@@ -1,6 +1,6 @@
 """Whether the state machines conform to the schedules of a model, and which mutants the schedules find.
 
-Spec: `spec/paths/Paths*.tla`.
+Spec: `spec/checks/paths/Paths*.tla`.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ A model for paths has a variable `step`: the name and the arguments of the actio
 becomes the label of the edges, and states that differ only in `step` are merged. TLC's own labels would not do: they
 name only whole disjuncts of the next-state relation, without arguments.
 
-Spec: `spec/paths/Paths*.tla`.
+Spec: `spec/checks/paths/Paths*.tla`.
 """
 
 from __future__ import annotations

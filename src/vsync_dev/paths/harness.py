@@ -4,7 +4,7 @@ After every step, each variable of the specification is compared with the state 
 harness derives the histories from the effects. In every state, the steps that the state machines offer must also be
 those that the specification allows: a path of the specification alone would not reveal a guard that is too weak.
 
-Spec: `spec/paths/Paths*.tla`.
+Spec: `spec/checks/paths/Paths*.tla`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The models whose paths the state machines follow.
 
-Spec: `spec/paths/Paths*.tla`.
+Spec: `spec/checks/paths/Paths*.tla`.
 """
 
 from __future__ import annotations

@@ -134,7 +134,7 @@ def test_names_are_those_of_the_specification() -> None:
     of_groups = FORMULAS_OF_GROUPS.keys()
     assert all(f"\n{name} ==\n" in spec_file("VSGroups.tla").read_text() for name in of_groups)
     assert (defined - helpers) | of_groups == GUARANTEES.keys(), (
-        "each formula in spec/VSProperties.tla needs a checker in src/vsync/check (or a place in `helpers` above), "
+        "each formula in spec/service/VSProperties.tla needs a checker in src/vsync/check (or a place in `helpers` above), "
         "and each checker a formula"
     )
     modules = {name: "VSGroups" if name in of_groups else "VSProperties" for name in GUARANTEES}
@@ -145,7 +145,7 @@ def test_names_are_those_of_the_specification() -> None:
 
 def test_each_guarantee_is_registered_with_tlc() -> None:
     """TLC evaluates each formula, and in the same scope as the checker."""
-    text, file = spec_file("TraceService.tla").read_text(), "spec/traces/TraceService.tla"
+    text, file = spec_file("TraceService.tla").read_text(), "spec/checks/traces/TraceService.tla"
     assert set(re.findall(r'"(\w+)" +-> \1', text)) == GUARANTEES.keys(), f"add the guarantee to Holds in {file}"
     for scope, across in (("AcrossGroups", True), ("InOneGroup", False)):
         listed = set(re.findall(r'"(\w+)"', text.partition(f"\n{scope} ==")[2].partition("}")[0]))

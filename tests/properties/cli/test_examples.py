@@ -100,5 +100,5 @@ def test_only_dangling_links_become_text() -> None:
     """Links to written files and folders, to anchors and to the web stay, and so does code."""
     kept = "[a](b.md#c) [d](../traces/) [e](#f) [g](https://example.org/h) `x[i](j)`\n```\ny[k](l)\n```\n"
     names = ["docs/a.md", "docs/b.md", "traces/schema.json"]
-    page = kept + "[`Flush`](../spec/Flush.tla), [the\ncode](../src/vsync#top)"
+    page = kept + "[`Flush`](../spec/multicast/Flush.tla), [the\ncode](../src/vsync#top)"
     assert without_dangling_links("docs/a.md", page, names) == kept + "`Flush`, the\ncode"

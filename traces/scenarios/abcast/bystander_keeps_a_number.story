@@ -5,7 +5,7 @@ only because m2 waits for m1. It piggybacks both on m4, which is slow, and then 
 that know the number crash. 2.1 gets the number with m4, after it has sent its own Flush. So 3.1 must keep m2, and carry
 it in its Flush: otherwise 1.1 would not know the number, and would deliver m0 before m1, while 2.1 delivers m1 first.
 
-Source: spec/CbcastLists.tla, Forget; the proof same_numbers.
+Source: spec/multicast/CbcastLists.tla, Forget; the proof same_numbers.
 
 ---
 the system begins with 1.1, 2.1, 3.1, 4.1, 5.1, 6.1 and 7.1

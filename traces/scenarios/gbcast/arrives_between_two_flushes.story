@@ -2,7 +2,7 @@ A GBCAST reaches one survivor during a flush, and its sender crashes
 
 1.1 gets the GBCAST after its own Flush, and must keep it for the next flush, which takes it to 2.1.
 
-Source: spec/Gbcast.tla, Closed.
+Source: spec/multicast/Gbcast.tla, Closed.
 
 ---
 the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1

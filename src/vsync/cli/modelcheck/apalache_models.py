@@ -9,7 +9,7 @@ JSON: `models`, a list of objects, see `vsync.modelcheck.apalache.symbolic_model
 expected results, with `recorded`, the version of Apalache that gave that result on the present modules, or null; with
 `--counterexamples` also `counterexamples`, the paths of the written traces; with `--pin` also `pinned`.
 
-Spec: `spec/apalache/apalache.toml`.
+Spec: `spec/checks/apalache/apalache.toml`.
 """
 
 import argparse
@@ -49,7 +49,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     directory = arguments.spec_directory or spec_directory()
     own = directory / "apalache.toml"
-    path = own if own.is_file() else directory / "apalache" / own.name
+    path = next(iter(sorted(directory.rglob(own.name), key=lambda each: len(each.parts))), own)
     models = _select(all_models(path), arguments.name)
     if arguments.export:
         return _export(models, arguments, terminal)

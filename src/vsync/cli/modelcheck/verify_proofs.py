@@ -28,7 +28,7 @@ class ProofsReport:
 
 def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
     """Check the proofs that have a module in the specification at `directory`."""
-    selected = [each for each in PROOFS.values() if (directory / "proofs" / f"{module_name(each)}.tla").is_file()]
+    selected = [each for each in PROOFS.values() if any(directory.rglob(f"{module_name(each)}.tla"))]
     proofs: list[dict[str, Any]] = []
     problems, exits = [], [Exit.HOLDS]
     with terminal.progress("proofs", len(selected)) as meter:

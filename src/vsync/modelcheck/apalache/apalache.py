@@ -12,7 +12,7 @@ PATH. If it is missing, EngineMissing says what to do.
 A verdict counts only if the exit code, the line `EXITCODE` and the line with the outcome agree. A violation also needs
 a counterexample in the Informal Trace Format. Apalache runs in a fresh scratch directory, which is removed afterwards.
 
-Spec: `spec/apalache/`. The command line, the exit codes and the files are
+Spec: `spec/checks/apalache/`. The command line, the exit codes and the files are
 those of Apalache's manual ("Running the Tool") and of its source (`ExitCodes`).
 """
 

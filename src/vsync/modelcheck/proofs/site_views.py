@@ -12,7 +12,7 @@ The argument is that of Lamport's Part-Time Parliament, for each view: if a view
 later ballots propose the same view (`Bound`). One thing is added: only the owner of a ballot commits under it. So
 nothing is ever committed under a ballot whose owner has answered a later one.
 
-Spec: `spec/SiteViews.tla`, `spec/proofs/PRSiteViews.tla`. Paper: Birman and Joseph 1987, section 2.1.
+Spec: `spec/views/SiteViews.tla`, `spec/checks/proofs/PRSiteViews.tla`. Paper: Birman and Joseph 1987, section 2.1.
 """
 
 from z3 import And, Not, Or

@@ -2,7 +2,7 @@
 
 `site_views` describes what is proved, and what is left out.
 
-Spec: `spec/SiteViews.tla`, `spec/proofs/PRSiteViews.tla`.
+Spec: `spec/views/SiteViews.tla`, `spec/checks/proofs/PRSiteViews.tla`.
 """
 
 from collections.abc import Sequence

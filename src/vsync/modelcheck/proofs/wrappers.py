@@ -1,8 +1,8 @@
 """Makes models for Apalache from the proofs: two for each, one that holds and one with its planted mistakes.
 
-Apalache reads the module of a proof (`spec/proofs/PR*.tla`) unchanged, through a generated wrapper. The wrapper gives
-each sort a few elements and each variable a type, and lets the constants be anything that satisfies the axioms. So a
-second tool confirms, at those sizes, that the text which TLC compares with the specification is inductive.
+Apalache reads the module of a proof (`spec/checks/proofs/PR*.tla`) unchanged, through a generated wrapper. The wrapper
+gives each sort a few elements and each variable a type, and lets the constants be anything that satisfies the axioms.
+So a second tool confirms, at those sizes, that the text which TLC compares with the specification is inductive.
 
 There are two questions: the invariants and the guarantees hold initially, and they hold after every step from any state
 that satisfies the invariants. Each planted mistake must violate the second at the same sizes. One run finds them all,
@@ -30,7 +30,7 @@ and so is only for a proof that assumes nothing. As in z3, a third question then
 follow from the invariants, and the step assumes the lemmas. `hints` spares the run with the planted mistakes the
 queries that would find nothing, which are the hard ones.
 
-Spec: `spec/apalache/apalache.toml`.
+Spec: `spec/checks/apalache/apalache.toml`.
 """
 
 import itertools

@@ -3,7 +3,7 @@
 Apalache type-checks every definition that it sees, and replaces `X` by `OVERRIDE_X` only after that. So a definition
 that only TLC needs, or one like `NoMessage == <<>>`, would make it reject the whole model.
 
-Spec: `spec/apalache/`.
+Spec: `spec/checks/apalache/`.
 """
 
 import re

@@ -50,7 +50,7 @@ _JUNCTIONS: Final[Mapping[str, Rule]] = {"conj_list": "always", "land": "always"
 
 def spec_mutants(directory: Path) -> list[RuleMutant]:
     """All mutants of the protocol modules in a directory. Raises InputError if a module does not parse."""
-    modules = {path.stem: _parse(path, path.read_bytes()) for path in sorted(directory.glob("*.tla"))}
+    modules = {path.stem: _parse(path, path.read_bytes()) for path in sorted(directory.glob("*/*.tla"))}
     protocols = _protocols(modules, directory)
     scopes = {name: _Scope(_visible(name, modules), _instantiated(name, modules)) for name in protocols}
     used = {node.id for name, scope in scopes.items() for node in scope.used_by_actions(_replacements(name, directory))}
@@ -163,7 +163,7 @@ def _definitions(nodes: Iterable[Node]) -> dict[str, Node]:
 
 def _protocols(modules: Mapping[str, _Module], directory: Path) -> dict[str, str]:
     """The protocol of each module: the nearest one with a folder of models that is or extends it, or else itself."""
-    found = {name: name for name in modules if (directory / "models" / name).is_dir() and name not in NOT_PROTOCOLS}
+    found = {name: name for name in modules if any(directory.glob(f"*/models/{name}")) and name not in NOT_PROTOCOLS}
     for name in (waiting := list(found)):
         for below in modules[name].extends:
             if below in modules and below not in found and below not in NOT_PROTOCOLS:

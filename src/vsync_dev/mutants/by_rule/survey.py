@@ -42,7 +42,7 @@ class Survey:
         holding = [
             model
             for model in load_models(self.directory)
-            if model.verdict == "holds" and model.config.is_relative_to(self.directory / "models")
+            if model.verdict == "holds" and "models" in model.config.relative_to(self.directory).parts
         ]
         return {each.name: each for each in sorted(holding, key=lambda model: (size_of(model), model.name))}
 

@@ -1,6 +1,6 @@
 package main
 
-// Every message is *accepted* in causal order, by the rule of spec/Cbcast.tla.
+// Every message is *accepted* in causal order, by the rule of spec/multicast/Cbcast.tla.
 // A CBCAST is delivered as soon as it is accepted; an ABCAST then still waits
 // for its turn in the total order.
 //

@@ -1,6 +1,6 @@
 package main
 
-// A view change takes the two rounds of spec/Flush.tla:
+// A view change takes the two rounds of spec/multicast/Flush.tla:
 //
 //  1. A member that is told of a view stops multicasting, and sends "flush" with
 //     all messages that it holds: "now you have all that I had".

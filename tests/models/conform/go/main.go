@@ -8,9 +8,9 @@
 //	main.go    the lines to and from the harness (docs/reference/conform-protocol.md)
 //	link.go    reliable FIFO links over a network that loses, repeats and reorders
 //	node.go    the state of a member, and what it does with each input
-//	causal.go  causal order by vector timestamps, and stability (spec/Cbcast.tla)
+//	causal.go  causal order by vector timestamps, and stability (spec/multicast/Cbcast.tla)
 //	total.go   total order by a sequencer
-//	flush.go   view changes (spec/Flush.tla)
+//	flush.go   view changes (spec/multicast/Flush.tla)
 //
 // There is one goroutine, no clock, and no loop over a map, so the same inputs
 // give the same outputs.

@@ -6,7 +6,7 @@ package main
 // causal message, so it is never accepted before its ABCAST, and the flush gives
 // all survivors the same orders.
 //
-// Unlike spec/Abcast.tla, there are no proposals: they are needed only if
+// Unlike spec/multicast/Abcast.tla, there are no proposals: they are needed only if
 // messages go to different, overlapping sets of destinations.
 
 import "slices"

@@ -1,4 +1,5 @@
 """The transition system of the flush, CBCAST to lists and ABCAST, and the links of the chain that are about it.
 
-Spec: `spec/Flush.tla`, `spec/CbcastLists.tla`, `spec/Abcast.tla`, `spec/proofs/PRMulticasts.tla`.
+Spec: `spec/multicast/Flush.tla`, `spec/multicast/CbcastLists.tla`, `spec/multicast/Abcast.tla`,
+`spec/checks/proofs/PRMulticasts.tla`.
 """

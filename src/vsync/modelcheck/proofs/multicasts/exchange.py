@@ -5,7 +5,7 @@ told of view k accepts things only from members of k. So whatever it has of earl
 into k had before it was told of k (`FromEachOther`). That member's Flush carried it, unless it was stable, or everybody
 had it from an earlier flush (`Carried`). And a member sends Ready only when it has all those Flushes (`Heard`).
 
-Spec: `spec/Flush.tla`.
+Spec: `spec/multicast/Flush.tla`.
 """
 
 from z3 import And, Not, Or

@@ -1,6 +1,6 @@
 """The actions of the multicast system that move and drop messages: receiving, the flush, and forgetting.
 
-Spec: `spec/Flush.tla`, `spec/CbcastLists.tla`.
+Spec: `spec/multicast/Flush.tla`, `spec/multicast/CbcastLists.tla`.
 """
 
 from collections.abc import Callable

@@ -1,6 +1,6 @@
 """The actions of the multicast system that begin, number and deliver messages.
 
-Spec: `spec/CbcastLists.tla`, `spec/Abcast.tla`.
+Spec: `spec/multicast/CbcastLists.tla`, `spec/multicast/Abcast.tla`.
 """
 
 from z3 import And, Not, Or

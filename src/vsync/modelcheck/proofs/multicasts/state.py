@@ -6,7 +6,8 @@ earlier. So each run of the protocol is a run of this system, with the values th
 
 There is no network. A packet that was sent may arrive at any time, any number of times, or never.
 
-Spec: `spec/proofs/MCProveMulticasts.tla` defines each relation that is no ghost in terms of `spec/Abcast.tla`.
+Spec: `spec/checks/proofs/MCProveMulticasts.tla` defines each relation that is no ghost in terms of
+`spec/multicast/Abcast.tla`.
 """
 
 from z3 import And, Not, Or

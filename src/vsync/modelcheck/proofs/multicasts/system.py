@@ -4,7 +4,7 @@ The sequence of views is rigid. For a run of the whole stack it is the sequence 
 of the run: `decided_views` says how to read it from a state of the proof `site_views`. What is decided or installed
 there stays so, and therefore the last state of a run has every view that a process was told of.
 
-Spec: `spec/proofs/PRMulticasts.tla`.
+Spec: `spec/checks/proofs/PRMulticasts.tla`.
 """
 
 from z3 import And, Not, Or
