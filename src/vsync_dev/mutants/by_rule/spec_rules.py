@@ -174,7 +174,7 @@ def _protocols(modules: Mapping[str, _Module], directory: Path) -> dict[str, str
 
 def _replacements(module: str, directory: Path) -> frozenset[str]:
     """The operators that models put in place of others, if the module is named after the protocol that they check."""
-    folders = (each for each in directory.glob("models/*") if module.startswith(each.name) and module != each.name)
+    folders = (each for each in directory.glob("*/models/*") if module.startswith(each.name) and module != each.name)
     settings = (value for folder in folders for path in folder.glob("*.cfg") for value in settings_of(path).values())
     return frozenset(re.split(r"\W", value)[-1] for value in settings if value.startswith("<-"))
 
