@@ -48,7 +48,7 @@ class Actions:
         self._changing: dict[Definition, bool] = {}
         self._combinators: set[Definition] = set()
         folder = spec_directory().resolve()
-        self._of_protocols = {name for name, module in modules.items() if module.path.resolve().parent == folder}
+        self._of_protocols = {name for name, each in modules.items() if each.path.resolve().parent.parent == folder}
         self._protocol_variables = {name for module in self._of_protocols for name in modules[module].variables}
 
     def next_of(self, specification: str) -> str:
