@@ -77,6 +77,14 @@ MODULES: dict[str, str] = {
 }
 
 NAMES: dict[str, dict[str, object]] = {
+    "modelcheck.catalog.models": {
+        name: f"modelcheck.catalog.{module}:{name}"
+        for module, names in {
+            "running": "ModelEvent ModelFinished ModelProgressed ModelResult ModelStarted differences_from run_models",
+            "reports": "results_json results_table",
+        }.items()
+        for name in names.split()
+    },
     "tools.rpc.batches": {
         name: f"tools.members.reply_batch:{name}" for name in ("ANSWERS_BYTES_MAX", "Held", "ReplyBatch")
     },

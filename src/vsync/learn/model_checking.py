@@ -19,7 +19,8 @@ from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.findings import described_steps
-from vsync.modelcheck.catalog.models import Model, ModelResult, load_models, select
+from vsync.modelcheck.catalog.models import Model, load_models, select
+from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.tla.pruned import definitions_in
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.tlc import Verdict, run_tlc

@@ -44,7 +44,9 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
 from vsync.jobs.runner import run_seeds
-from vsync.modelcheck.catalog.models import Model, ModelResult, results_json
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.reports import results_json
+from vsync.modelcheck.catalog.running import ModelResult
 from vsync.sim.mutants.planting import Mutant
 from vsync.traces.writer import write_whole
 from vsync_dev.commands import mutants_by_rule

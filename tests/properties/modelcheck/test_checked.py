@@ -7,7 +7,8 @@ import pytest
 
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import FILE, CheckedModels
-from vsync.modelcheck.catalog.models import load_models, run_models
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.twins import with_twins
 
 FILES = {

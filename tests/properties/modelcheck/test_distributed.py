@@ -10,7 +10,8 @@ import pytest
 
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.models import load_models, run_models, select
+from vsync.modelcheck.catalog.models import load_models, select
+from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.tlc import distributed
 from vsync.modelcheck.tlc.distributed import _Cluster
 from vsync.modelcheck.tlc.tlc import run_tlc

@@ -11,21 +11,17 @@ from rich.console import Console
 
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.models import (
-    Model,
+from vsync.modelcheck.catalog.models import Model, load_models, models_to_verify, select
+from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.catalog.reports import results_json, results_table
+from vsync.modelcheck.catalog.running import (
     ModelEvent,
     ModelFinished,
     ModelResult,
     ModelStarted,
     differences_from,
-    load_models,
-    models_to_verify,
-    results_json,
-    results_table,
     run_models,
-    select,
 )
-from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.tlc.reached import watching
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict
 

@@ -7,8 +7,9 @@ import pytest
 
 from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.modelcheck.catalog.models import load_models, run_models
+from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.twins import StoredTwins, fixed, with_twins
 from vsync.modelcheck.tla.configurations import read_config, settings_of
 

@@ -13,7 +13,7 @@ from vsync.cli.modelcheck import model_report
 from vsync.cli.terminal import Terminal
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog import findings
-from vsync.modelcheck.catalog.models import ModelResult
+from vsync.modelcheck.catalog.running import ModelResult
 
 STATES_MAX = 30
 """Of a longer counterexample, only the beginning and the end are printed."""

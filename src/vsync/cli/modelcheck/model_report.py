@@ -7,7 +7,8 @@ from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted
 from vsync.modelcheck.catalog.findings import Step
-from vsync.modelcheck.catalog.models import Model, ModelResult
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.running import ModelResult
 
 MODEL_LINES_MAX = 18
 """With more models than this, the report has a line for each module, so that it fits a screen."""

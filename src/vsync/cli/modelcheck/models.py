@@ -8,7 +8,7 @@ workers on this host. That mode cannot check temporal properties, so models that
 A name that is a file selects a model of your own: see `vsync.cli.modelcheck.own_models`.
 `--export` writes the models into a folder instead of checking them: see `vsync.cli.modelcheck.exported_models`.
 
-JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.models.results_json`; with `--list` only the expected
+JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.reports.results_json`; with `--list` only the expected
 results (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`,
 the names of the models whose counts were rewritten. If one model is checked and violated, `found` is its
 counterexample: a list of `state`, `action` and `changes`. With `--counterexamples` it is `counterexamples`, the paths
@@ -32,20 +32,17 @@ from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels
-from vsync.modelcheck.catalog.models import (
-    Model,
+from vsync.modelcheck.catalog.models import Model, load_models, select
+from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.catalog.reports import results_json, results_table
+from vsync.modelcheck.catalog.running import (
     ModelEvent,
     ModelFinished,
     ModelProgressed,
     ModelResult,
     ModelStarted,
-    load_models,
-    results_json,
-    results_table,
     run_models,
-    select,
 )
-from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.twins import with_twins
 from vsync.modelcheck.tlc.tlc import Verdict
 

@@ -21,7 +21,9 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders
-from vsync.modelcheck.catalog.models import Model, ModelResult, results_json
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.reports import results_json
+from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import reason_of_failure
 

@@ -36,7 +36,9 @@ from vsync.cli.simulation.scenario import ScenarioReport
 from vsync.cli.terminal import Terminal
 from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import spec_directory
-from vsync.modelcheck.catalog.models import ModelResult, load_models, models_to_verify, results_json
+from vsync.modelcheck.catalog.models import load_models, models_to_verify
+from vsync.modelcheck.catalog.reports import results_json
+from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import with_twins
 from vsync.modelcheck.tlc.tlc import find_jar, find_java
 from vsync.sim.scenario import read_scenario

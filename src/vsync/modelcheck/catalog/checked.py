@@ -18,8 +18,9 @@ from typing import Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.modelcheck.catalog.models import Model, ModelResult, differences_from
+from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.pins import update_tables
+from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.tla.tla_source import modules_used, without_comments
 from vsync.modelcheck.tlc.reached import watched_modules
 

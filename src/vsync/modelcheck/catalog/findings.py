@@ -11,7 +11,7 @@ from typing import Any
 import attrs
 
 from vsync.errors import InputError
-from vsync.modelcheck.catalog.models import ModelResult
+from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.tla.behaviours import Behaviour, write_trace
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.values import read_state

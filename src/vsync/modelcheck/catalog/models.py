@@ -1,4 +1,4 @@
-"""Runs the models of the specification with TLC, and compares the results with `models.toml`.
+"""Reads the models from `models.toml`, and selects among them.
 
 Each folder with models has a `models.toml`. Each of its tables is one model, named after a configuration beside it:
 
@@ -36,41 +36,23 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
 A "planted bug" model shows that a property can fail. A "reached" model claims that an interesting case never occurs.
 Both are as expected only if TLC finds a violation of exactly the named property.
 
-The number of distinct states of a complete run does not depend on the number of workers. The depth does, so it is
-compared only after runs with one worker. Small models run in parallel with one worker each. Long ones of the full tier
-run alone with all workers, but liveness is always checked with one (see `vsync.modelcheck.tlc.tlc`).
-
 Spec: each `models.toml` below `spec/`, and the configurations beside it.
 """
 
 import difflib
-import os
-import threading
 import tomllib
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor, as_completed
-from functools import partial
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
 import attrs
-from rich.markup import escape
-from rich.table import Table
 
-from vsync.errors import EngineError, InputError
-from vsync.jobs.interrupts import exit_on_signals
+from vsync.errors import InputError
 from vsync.modelcheck.tla.configurations import read_config
-from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.reached import kind_of, reached_in
+from vsync.modelcheck.tlc.reached import kind_of
 from vsync.modelcheck.tlc.tlc import (
-    Progress,
     RandomRuns,
-    TlcResult,
-    Verdict,
-    find_jar,
-    find_java,
-    run_tlc,
 )
 
 KINDS = ("safety", "refinement", "liveness", "planted bug", "reached")
@@ -135,61 +117,6 @@ class Model:
     def brief(self) -> bool:
         """Whether it takes a few seconds at most."""
         return self.length == "brief"
-
-
-@attrs.frozen(kw_only=True)
-class ModelResult:
-    """The result of a model.
-
-    `reasons` lists the differences from what is expected. `tlc` is None if TLC failed. `distributed` says whether TLC's
-    distributed mode checked it.
-    """
-
-    model: Model
-    tlc: TlcResult | None
-    reasons: tuple[str, ...]
-    distributed: bool = False
-
-    @property
-    def as_expected(self) -> bool:
-        """Whether the result is exactly as in `models.toml`."""
-        return not self.reasons
-
-    @property
-    def pinned(self) -> bool:
-        """Whether `models.toml` has all counts that can be pinned."""
-        model = self.model
-        has_counts = model.verdict == "holds" and model.random is None and model.kind != TWIN
-        return not has_counts or None not in (model.states, model.depth)
-
-
-@attrs.frozen(kw_only=True)
-class ModelStarted:
-    """TLC has started to check a model."""
-
-    model: Model
-    workers: int
-
-
-@attrs.frozen(kw_only=True)
-class ModelProgressed:
-    """TLC reports its progress with a model."""
-
-    model: Model
-    progress: Progress
-
-
-@attrs.frozen(kw_only=True)
-class ModelFinished:
-    """TLC has finished a model."""
-
-    result: ModelResult
-
-
-ModelEvent = ModelStarted | ModelProgressed | ModelFinished
-
-
-# ----------------------------------------------------------------------------------------- reading the models
 
 
 def load_models(path: Path) -> tuple[Model, ...]:
@@ -396,190 +323,3 @@ def _check_verdict(model: Model) -> None:
 
 def _one_of(words: Sequence[str]) -> str:
     return " or ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else words[0]
-
-
-# ----------------------------------------------------------------------------------------- running the models
-
-
-def run_models(
-    models: Sequence[Model],
-    *,
-    cores: int | None = None,
-    on_event: Callable[[ModelEvent], None] | None = None,
-    library: Sequence[Path] = (),
-    distributed: bool = False,
-) -> list[ModelResult]:
-    """Checks the models with TLC, several at a time, and returns the results in the order of the models.
-
-    The longest models start first. `cores` is the number of cores to use, all if None. `on_event` is called with each
-    event, from any thread but never from two at once. `library` names further directories of modules. With
-    `distributed`, models that TLC's distributed mode can check run in it, one after the other. If TLC fails on a model,
-    its result has the reason. On Ctrl-C and SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC
-    is missing.
-    """
-    find_java()
-    find_jar()
-    cores = max(1, cores or os.cpu_count() or 1)
-    runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library))
-    remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}
-    longest_first = sorted(models, key=lambda model: (-LENGTHS.index(model.length), -(model.states or 0)))
-    results: dict[str, ModelResult] = {}
-    with exit_on_signals():
-        for model in longest_first:
-            if model.name in remote:
-                results[model.name] = runner.run(model, max(cores, WORKERS_MIN), distributed=True)
-            elif model.runs_alone:
-                results[model.name] = runner.run(model, cores)
-        with ThreadPoolExecutor(max_workers=cores) as pool:
-            try:
-                others = [model for model in longest_first if model.name not in results]
-                futures: list[Future[ModelResult]] = [pool.submit(runner.run, model, 1) for model in others]
-                for future in as_completed(futures):
-                    results[future.result().model.name] = future.result()
-            except BaseException:
-                runner.stop.set()
-                pool.shutdown(cancel_futures=True)
-                raise
-    return [results[model.name] for model in models]
-
-
-def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
-    """Returns how `tlc` differs from what `model` expects; empty if it does not."""
-    if model.verdict == "violated":
-        return _violation_differences(model, tlc)
-    if tlc.verdict is not Verdict.HOLDS:
-        found = f" ({_names(tlc)})" if tlc.verdict.violated and tlc.verdict is not Verdict.DEADLOCK else ""
-        return (f"it should hold, but TLC reports {tlc.verdict.value}{found}: {tlc.message}",)
-    reasons = []
-    if model.states is not None and tlc.distinct != model.states:
-        reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are pinned")
-    if model.depth is not None and tlc.workers == 1 and tlc.depth != model.depth:
-        reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is pinned")
-    missed = [name for name in model.reaches if name not in reached_in(tlc.printed)]
-    reasons += [f"{name} is never false: the model does not reach that case" for name in missed]
-    return tuple(reasons)
-
-
-def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
-    """Returns how `tlc` differs from the violation that `model` expects."""
-    if tlc.verdict is Verdict.HOLDS:
-        what = {"planted bug": "the planted bug was not found", "reached": "the case was not reached"}
-        return (f"{model.by} should be violated, but holds: {what.get(model.kind, 'nothing was violated')}",)
-    if not tlc.verdict.violated:
-        return (f"{model.by} should be violated, but TLC reports {tlc.verdict.value}: {tlc.message}",)
-    if tlc.violated != model.by:
-        return (f"{model.by} should be violated, but TLC reports a violation of {_names(tlc)}",)
-    return ()
-
-
-def _names(tlc: TlcResult) -> str:
-    return tlc.violated or " or ".join(tlc.candidates) or "an unnamed property"
-
-
-@attrs.frozen(kw_only=True)
-class _Runner:
-    """The state that the threads of one `run_models` share."""
-
-    on_event: Callable[[ModelEvent], None]
-    library: tuple[Path, ...]
-    stop: threading.Event = attrs.field(factory=threading.Event)
-    lock: threading.Lock = attrs.field(factory=threading.Lock)
-
-    def report(self, event: ModelEvent) -> None:
-        with self.lock:
-            self.on_event(event)
-
-    def run(self, model: Model, workers: int, *, distributed: bool = False) -> ModelResult:
-        """Checks one model. If TLC fails, the result has the reason, unless TLC was stopped on purpose."""
-        self.report(ModelStarted(model=model, workers=workers))
-        tlc: TlcResult | None = None
-        try:
-            alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches, random=model.random)
-            check = run_distributed if distributed else alone
-            tlc = check(
-                model.module,
-                model.config,
-                workers=workers,
-                deadlock=model.deadlock,
-                heap_mb=model.heap_mb,
-                on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
-                library=self.library,
-                stop=self.stop,
-                brief=model.brief,
-            )
-            # what a distributed run prints stays with its workers
-            reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
-        except (EngineError, InputError) as error:
-            if self.stop.is_set():
-                raise
-            reasons = (str(error),)
-        result = ModelResult(model=model, tlc=tlc, reasons=reasons, distributed=distributed)
-        self.report(ModelFinished(result=result))
-        return result
-
-
-# ---------------------------------------------------------------------------------------reporting the results
-
-
-def results_table(results: Sequence[ModelResult]) -> Table:
-    """Returns the results as a table, with the reasons below each unexpected one."""
-    table = Table("", "Model", "Checks", "Kind", "TLC says", "Bounds")
-    for heading in ("States", "Depth", "Seconds"):
-        table.add_column(heading, justify="right")
-    for result in results:
-        model, tlc = result.model, result.tlc
-        table.add_row(
-            "[green]ok[/]" if result.as_expected else "[red]NOT OK[/]",
-            model.name,
-            model.checks,
-            model.kind,
-            _summary(result),
-            model.note,
-            "" if tlc is None or tlc.distinct is None else f"{tlc.distinct}",
-            "" if tlc is None or tlc.depth is None else f"{tlc.depth}",
-            "" if tlc is None else f"{tlc.seconds:.1f}",
-        )
-        for reason in result.reasons:
-            table.add_row("", "", "", "", f"[red]{escape(reason)}[/]")
-    return table
-
-
-def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
-    """Returns the results as JSON objects."""
-    return [
-        {
-            "model": result.model.name,
-            "checks": result.model.checks,
-            "kind": result.model.kind,
-            "tier": result.model.tier,
-            "note": result.model.note,
-            "expected": result.model.verdict,
-            "by": result.model.by,
-            "as_expected": result.as_expected,
-            "reasons": list(result.reasons),
-            "pinned": result.pinned,
-            "runs": result.model.random.runs if result.model.random else None,
-            "verdict": result.tlc.verdict.value if result.tlc else None,
-            "violated": result.tlc.violated if result.tlc else None,
-            "states": result.tlc.distinct if result.tlc else None,
-            "generated": result.tlc.generated if result.tlc else None,
-            "depth": result.tlc.depth if result.tlc else None,
-            "counterexample_length": len(result.tlc.counterexample) if result.tlc else None,
-            "seconds": round(result.tlc.seconds, 1) if result.tlc else None,
-            "workers": result.tlc.workers if result.tlc else None,
-            "distributed": result.distributed,
-            "tlc": result.tlc.version if result.tlc else None,
-        }
-        for result in results
-    ]
-
-
-def _summary(result: ModelResult) -> str:
-    """Returns TLC's verdict in a few words."""
-    if result.tlc is None:
-        return "failed"
-    if result.tlc.violated:
-        return f"violates {escape(result.tlc.violated)}"
-    if result.model.random and result.tlc.verdict is Verdict.HOLDS:
-        return f"holds in {result.model.random.runs} random runs"
-    return result.tlc.verdict.value + ("" if result.pinned else ", not pinned")

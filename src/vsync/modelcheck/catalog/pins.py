@@ -17,7 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from vsync.errors import EngineError
-from vsync.modelcheck.catalog.models import LIST, TWIN, ModelResult
+from vsync.modelcheck.catalog.models import LIST, TWIN
+from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.tlc.tlc import Verdict
 
 

@@ -1,0 +1,74 @@
+"""Presents the results of models: as a table for the terminal, and as JSON."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from rich.markup import escape
+from rich.table import Table
+
+from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.tlc.tlc import Verdict
+
+
+def results_table(results: Sequence[ModelResult]) -> Table:
+    """Returns the results as a table, with the reasons below each unexpected one."""
+    table = Table("", "Model", "Checks", "Kind", "TLC says", "Bounds")
+    for heading in ("States", "Depth", "Seconds"):
+        table.add_column(heading, justify="right")
+    for result in results:
+        model, tlc = result.model, result.tlc
+        table.add_row(
+            "[green]ok[/]" if result.as_expected else "[red]NOT OK[/]",
+            model.name,
+            model.checks,
+            model.kind,
+            _summary(result),
+            model.note,
+            "" if tlc is None or tlc.distinct is None else f"{tlc.distinct}",
+            "" if tlc is None or tlc.depth is None else f"{tlc.depth}",
+            "" if tlc is None else f"{tlc.seconds:.1f}",
+        )
+        for reason in result.reasons:
+            table.add_row("", "", "", "", f"[red]{escape(reason)}[/]")
+    return table
+
+
+def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
+    """Returns the results as JSON objects."""
+    return [
+        {
+            "model": result.model.name,
+            "checks": result.model.checks,
+            "kind": result.model.kind,
+            "tier": result.model.tier,
+            "note": result.model.note,
+            "expected": result.model.verdict,
+            "by": result.model.by,
+            "as_expected": result.as_expected,
+            "reasons": list(result.reasons),
+            "pinned": result.pinned,
+            "runs": result.model.random.runs if result.model.random else None,
+            "verdict": result.tlc.verdict.value if result.tlc else None,
+            "violated": result.tlc.violated if result.tlc else None,
+            "states": result.tlc.distinct if result.tlc else None,
+            "generated": result.tlc.generated if result.tlc else None,
+            "depth": result.tlc.depth if result.tlc else None,
+            "counterexample_length": len(result.tlc.counterexample) if result.tlc else None,
+            "seconds": round(result.tlc.seconds, 1) if result.tlc else None,
+            "workers": result.tlc.workers if result.tlc else None,
+            "distributed": result.distributed,
+            "tlc": result.tlc.version if result.tlc else None,
+        }
+        for result in results
+    ]
+
+
+def _summary(result: ModelResult) -> str:
+    """Returns TLC's verdict in a few words."""
+    if result.tlc is None:
+        return "failed"
+    if result.tlc.violated:
+        return f"violates {escape(result.tlc.violated)}"
+    if result.model.random and result.tlc.verdict is Verdict.HOLDS:
+        return f"holds in {result.model.random.runs} random runs"
+    return result.tlc.verdict.value + ("" if result.pinned else ", not pinned")
