@@ -1,11 +1,21 @@
 """Links: reliable FIFO channels between sites, over datagrams.
 
 The network may lose, duplicate, reorder, delay, truncate and corrupt datagrams. A link nevertheless delivers every
-message exactly once and in order, as long as both of its ends are running.
+message exactly once and in order, as long as both of its ends are running. The sender splits a message into numbered
+fragments, keeps a window of them in flight, and retransmits those that are not acknowledged. The receiver puts them
+back in order. A link never gives up by itself: whether a peer has failed is for the layers above to decide.
 
-- ``machine``: one end of one link (``LinkMachine``): fragments, acknowledgements, retransmission and flow control;
-- ``links``: all links of a site (``Links``), and which incarnations of its peers it ignores;
-- ``round_trip``: the retransmission timeout.
+- ``machine``: one end of one link (``LinkMachine``): fragments, acknowledgements, retransmission and flow control.
+  Begin here.
+- ``links``: all links of a site (``Links``), and which incarnations of its peers it ignores.
+- ``round_trip``: the retransmission timeout, estimated from measured round trips.
+
+There is no handshake, and both ends count from 1. Suppose that A sends fragment 1, and B delivers it and crashes before
+it acknowledges. B restarts and expects fragment 1, A retransmits, and B would deliver the message a second time. So a
+link joins two *incarnations*, every datagram names both, and one that is meant for another incarnation is dropped.
+
+Nodes run links over TCP too, because a connection that breaks loses what was in flight. The connections are in
+``vsync.node.net``, and the bytes of a datagram in ``vsync.wire.link_format``.
 
 Only the names that ``vsync.public`` lists are public.
 

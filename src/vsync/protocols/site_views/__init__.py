@@ -2,16 +2,29 @@
 
 The oldest site that is not suspected is the coordinator. It proposes the next view, and commits it when a majority of
 the current view has accepted. A site that is excluded shuts down. A minority cannot install views, unless witnesses
-vote with it or an operator evicts the other sites. When a host restarts, its new incarnation replaces the previous one
-in a single view, so a view never contains two sites of the same host.
+vote with it or an operator evicts the other sites. When a node restarts, its new incarnation replaces the previous one
+in a single view, so a view never contains two sites of the same node.
+
+Each view is one instance of Paxos, because a coordinator can fail halfway. Suppose that A, B and C are in view 1, and A
+proposes a view 2 that adds D. B accepts, so A commits and installs it, and crashes before anybody learns of that. B
+takes over. If it proposed what it wants now, a view of B and C, there would be two different views 2. So a new
+coordinator first asks a majority what they have accepted, and completes a proposal that may have been committed. A is
+then excluded by view 3.
 
 The modules, each of which builds on those above it:
 
-- ``definitions``: the operators of the specification that need no state, such as ``successor`` and ``majority``;
-- ``history``: the views that a site keeps, and which of them it attaches to its messages;
-- ``agreement``: ballots, proposals and commits. Read this one beside the specification;
-- ``machine``: the inputs of a site, their validation, and the choice of the next action;
-- ``witness``: how the persistent state of a crashed site votes in its place.
+- ``definitions``: the operators of the specification that need no state, such as ``successor`` and ``majority``.
+- ``history``: the views that a site keeps, and which of them it attaches to its messages.
+- ``agreement``: ballots, proposals, votes, commits, and the takeover by a new coordinator. Begin here, beside the
+  specification.
+- ``machine``: the inputs of a site, their validation, and the choice of the next action. It repeats a request to join,
+  tells excluded sites that they are out, and postpones a vote while a lease forbids it.
+- ``witness``: which votes must be stored, and how those of a crashed site vote in its place.
+
+This package only decides views. Suspicions come from ``vsync.protocols.failure_detector``, and
+``vsync.protocols.flush`` completes the multicasts of the old view before the new one takes effect. The votes are
+written to disk by ``vsync.node.storage.persistent_state``, and the views of process groups are in
+``vsync.protocols.groups``.
 
 Only the names that ``vsync.public`` lists are public.
 
