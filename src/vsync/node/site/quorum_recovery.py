@@ -1,7 +1,31 @@
 """Quorum recovery: a site that has lost its majority continues with the votes of witnesses, or on an operator's order.
 
-A *witness* is the stored vote of a site that has ended. Each node announces the witnesses that it has. Witnesses have
-no links: a request and its answer are frames, and the request is repeated until the answer arrives.
+Suppose that B and C crash together and restart. A alone is no majority of the old view, so it cannot install a view
+that admits their new sites, and these have no vote until it does. But B and C have stored the votes of their old sites.
+Such stored votes are a *witness*: they can still take part in the agreement on the next view, and do nothing else. The
+exchange is one *request* of the coordinator and one *reply* of the witness, for each phase of that agreement:
+
+1. A node announces its witnesses in its ``Hello``.
+2. A site that learns of witnesses in its view suspects their sites, which have certainly ended. If that leaves it no
+   majority, it counts the witnesses towards one. If an announcement shows a later view without it, it ends instead.
+3. The coordinator stores its own vote, and sends each witness the request that running sites get in this phase.
+   Witnesses have no links, so the request is a frame, and is repeated until the reply arrives.
+4. The witness promises, accepts or refuses as its site would have. Its node stores the changed votes, and then sends
+   the reply. ``vsync.node.site.witnesses`` holds this back while a lease that the node may have granted forbids it.
+5. The coordinator counts the reply like any other. If it has been outbid, it backs off before it sends another request.
+
+The code names these steps after the actions of the specification::
+
+    step                        function     frame or field
+    1  announce the witnesses   remembered   Hello.remembered
+    2  count them               _count_on
+    3  send a request           _summon      Summons
+    4  reply                    testify      Testimony
+    5  receive the reply        testified
+
+If the votes are lost for good, an operator can force quorum (``force_quorum``). There is no exchange then: the sites
+that the operator names are *evicted*, and count as if they had replied. Nothing proves that they have ended, so this
+can cause split brain if they are only partitioned.
 
 Spec: SiteViews (Summon, Testify, Overrule).
 """

@@ -1,4 +1,7 @@
-"""The witnesses of a node: the stored votes of its ended sites answer the sites that summon them.
+"""The witnesses of a node: the stored votes of its ended sites reply to the requests of a coordinator.
+
+``vsync.node.site.quorum_recovery`` explains the exchange. A node does not store the leases that it has granted, so a
+witness votes another site out only when any such lease must have expired, or that site is known to have ended.
 
 Spec: SiteViewsWitnesses (Testify), Lease.
 """
