@@ -1,1 +1,39 @@
-"""The application's side of a node. It reaches its site only through ``vsync.node.values.calls``."""
+"""The application's end of a node: groups, streams of events, and the process behind them.
+
+This code runs in the application's event loop. It reaches its site only through the calls and notices of
+``vsync.node.values.calls``, so it is the same with an embedded node and with a daemon. The other end is
+``vsync.node.server``. The ``Client`` that calls a service is one layer up, in ``vsync.tools.rpc``.
+
+All groups of a ``Node`` share one ``Process``. It sends calls in order, and puts each event into the stream of its
+group, where it waits until the application reads it. Begin with ``group``, and then read ``process``.
+
+- ``group``: ``Group``, the application's handle on a membership.
+- ``process``: sends calls, matches their answers, and routes notices. It reports a reader that is far behind, which
+  causes backpressure, and has the process excluded if it blocks others for too long.
+- ``joining``: joins and leaves a group, and retries a join whose state transfer has failed.
+
+Sending:
+
+- ``outbox``: batches the multicasts of one event-loop iteration.
+- ``senders``: the tasks that wait under backpressure, and the order in which they are woken.
+
+Receiving:
+
+- ``stream``: a queue of events for ``async for``. It decodes messages, and counts the unread bytes.
+- ``membership``: the stream of one group, with its current view. It decides when the state is saved for a joiner.
+- ``state``: calls the application's ``save`` and ``load``, and splits a state into pieces and joins them again.
+- ``merged``: all groups as one stream, for ``Node.events``.
+- ``monitor``: the stream of joins, leaves and failures, for ``Node.monitor``.
+- ``user_code``: turns a stray ``CancelledError`` from a callback into an ordinary error.
+
+Reaching the site:
+
+- ``attached``: connects and reconnects to a daemon. It also times the daemon's lease on its own clock, because a paused
+  daemon cannot report that its lease has expired.
+- ``journal``: records all calls and notices in a file, for ``vsync.testing.replay``.
+
+The application lags behind its site by the events that it has not read. Suppose that the oldest member has ten updates
+unread when a view adds a joiner. If it saved its state as soon as the site asked, the state would lack these ten, and
+the joiner would never get them, because they belong to the view before. So the request to save is an item in the
+stream. It is carried out when the reader reaches it, and the reader gets no further event until then.
+"""

@@ -1,0 +1,26 @@
+"""The rules by which a node becomes a site: bootstrapping a cluster, joining it, and restarting it. They do no I/O.
+
+The protocols assume that the first sites start with a common view, and that no incarnation of a node occurs twice. This
+package provides both. A *system* is one run of a cluster, from its first view on. A node that starts, or whose site has
+ended, makes an *attempt* to become a site, and decides from the ``Hello`` that each other node announces:
+
+- If a system is running, its oldest site grants the node a new incarnation, with which it joins.
+- If all nodes that may vote are looking for a system, one proposes a new one, the others pledge themselves to it, and
+  they start. With the setting ``new``, a majority of nodes that have never run is enough.
+- If only a majority is there, it may start a new system if its stored votes prove that the old one can never act again.
+
+A majority without that proof is not enough, because views shrink. Suppose that A and then B stop cleanly, and C
+continues in a view of its own. A and B start again while C is partitioned from them. They are two of three nodes, but
+if they started a system, it would run beside that of C: split brain. B has stored its vote for the view of C alone, so
+they know that C may have continued, and wait for it.
+
+- ``discovery``: the state machine of one attempt: proposing, pledging, and granting incarnations. Begin here.
+- ``majority_restart``: the pure functions that decide whether the stored votes allow a restart, and which of two
+  systems is the later.
+- ``roster``: what a node knows of the list of nodes, its own number in it, and the identity of its cluster.
+
+``vsync.node.supervision`` feeds these rules, stores and announces their results, and has the timeouts. The restart of a
+*service* from its logs is a separate matter, in ``vsync.tools.logs.restart``.
+
+Spec: Discovery, MajorityRestart, NodeListRestart.
+"""

@@ -1,0 +1,25 @@
+"""The site's end of a process: it makes the process's calls, and turns the site's effects into notices.
+
+The other end is ``vsync.node.client``, and ``vsync.node.values.calls`` defines what passes between them. Each process
+has one ``ProcessProxy``, which it reaches in one of three ways::
+
+    an application with an embedded node  -------------------------------------+
+    an application with a daemon  -- Unix socket --+-- ClientConnection -------+-- ProcessProxy -- Driver
+    an operator's command  -- tunnel, on TCP ------+
+
+- ``process_proxy``: queues the calls of one process, makes them in order while the site has a lease, and passes
+  deliveries on. It crashes the process, but not its site, when that has to be excluded. Begin here.
+- ``memberships``: the groups of one process, from the call to join until it has left. It decides which member saves the
+  state for a joiner, starts the stream, and tells a joiner to try again if its donor is gone.
+- ``client_connection``: one connection to a daemon. It stops reading from a process that sends faster than the site
+  accepts, excludes one that hangs, and reports a closed connection as a crash.
+- ``tunnel``: carries such a connection over the node's TCP port, so that a command such as ``vsync backup`` can run a
+  process at a remote node.
+- ``embedded``: opens and closes the whole node in this event loop: the supervisor, the listening ports, and the tick
+  that drives its timeouts. A daemon contains one, too.
+
+The failure detector watches sites, not processes. Suppose that a member attached to a daemon is stopped by a signal.
+Its socket stays open and the daemon keeps sending heartbeats, so nobody is suspected. Its unread events pile up, and
+backpressure would then stop all senders to its groups forever. So ``client_connection`` excludes a process that has
+hung for ``unread_seconds_max``, unless it holds the last copy of a state that a joiner is waiting for.
+"""

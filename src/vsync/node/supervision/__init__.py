@@ -1,0 +1,31 @@
+"""Carries out the lifecycle of a node: finds the cluster, starts a site in it, and replaces that site when it ends.
+
+``SiteSupervisor`` owns all that survives a site: the connections, the persistent state, the roster and the watermarks.
+Nodes coordinate mostly by describing themselves in a ``Hello``, and not by requests. Whenever a ``Hello`` arrives, a
+view is installed, a site ends or a second passes, ``reconsider`` looks at the whole situation, takes the steps that
+``vsync.node.lifecycle`` allows, stores the result, and announces it. So a lost announcement needs no retry: the next
+connection begins with the current one.
+
+- ``supervisor``: that loop. It also gives up an attempt to join that takes too long, suspects a site whose port refuses
+  connections, and stops the node if its storage fails. Begin with ``reconsider``.
+- ``restart_policy``: when a node gives up a site that has no majority, and when it offers its votes for a restart of
+  the cluster. Whether that restart is safe is decided in ``vsync.node.lifecycle.majority_restart``.
+- ``dispatch``: passes an incoming request, such as one for the status or an eviction, to the part that serves it.
+
+The list of nodes:
+
+- ``enrolment``: how a new or moved node asks to be put on the list (the setting ``join``).
+- ``node_changes``: serves a request to add, move or remove a node, refuses unsafe ones, and promotes a learner to a
+  voter. The operator's end is ``vsync.node.operations.admin``.
+- ``roster_keeper``: adopts and stores each new list, has its nodes dialled, and stops a node that was removed.
+
+Reports:
+
+- ``readiness``: why the node is not ready, and what the operator can do about it.
+- ``status``: the fields of ``vsync status``, on which the gauges and counters of the metrics are based.
+
+A running node decides its own removal. Suppose that A and B both have the latest log of a service, and C checks this
+and asks for a list without A. Before that list is agreed, the member at B fails, and the one at A acknowledges further
+updates by itself. A is then removed with the only log that has them. So the request is passed on to A, which checks and
+asks in one step, and from then on acknowledges nothing in a view that only it has logged.
+"""

@@ -1,0 +1,25 @@
+"""The values that pass between applications, sites and nodes, and the settings of a node.
+
+A node has three boundaries, and one module says what crosses each::
+
+    application  <--events--  process  --calls-->  site, at its node  <--frames-->  other nodes, operators
+                                       <--notices--
+
+- ``events``: what an application reads (``View``, ``Message`` and the like), the errors that it gets (``Refused``,
+  ``Excluded``), and the ``State`` that it provides for joiners.
+- ``calls``: the calls of a process and the notices of its site, and the interfaces through which they pass. This is
+  also the protocol of the daemon's socket, and what a journal stores. Begin here.
+- ``frames``: what goes over a connection to a node's port, its length prefix, and the wire versions. Besides datagrams
+  there are leases, state streams and operators' requests. The most important frame is ``Hello``, in which a node
+  describes itself to all others, again after every change.
+- ``bodies``: the MessagePack encoding of an application's messages, and of batches of them.
+- ``settings``: ``Settings``, how they are read from arguments, the environment and a TOML file, and how they and
+  addresses are validated.
+
+Nodes are upgraded one at a time, and a daemon apart from its applications, so both sides of a boundary may run
+different releases. Unknown keys of a frame are therefore skipped. Those of a call are rejected, but a call omits the
+fields that have their default, so an older daemon understands it as long as it uses nothing new.
+
+Several names occur more than once. ``calls.View`` is the notice from which the client makes an ``events.View``, and the
+protocols use ``vsync.types.View``. The packets inside a datagram are in ``vsync.messages``.
+"""
