@@ -26,6 +26,10 @@ def _restore(self: Any, chunks: list[bytes], changes: Any = ()) -> None:
 MODULES: dict[str, str] = {}
 
 NAMES: dict[str, dict[str, object]] = {
+    "tools.rpc.caller": {
+        "Reach": "tools.rpc.group_watches:WatchedDestinations",
+        "Watch": "tools.rpc.group_watches:GroupWatch",
+    },
     "tools.rpc.client": {"Client.way_to": "_resolve"},
     "tools.data.replicated": {
         "Replicated.chunks": _chunks,

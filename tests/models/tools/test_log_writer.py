@@ -23,7 +23,7 @@ from vsync.testing import simulate
 from vsync.tools.data.boards import Table
 from vsync.tools.logs import log
 from vsync.tools.logs.log import LogFile
-from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.batches import BatchCalls
 
 
 class Total:
@@ -67,11 +67,11 @@ async def test_concurrent_updates_share_writes_and_answers_but_not_their_outcome
     item, counts = tools.Item(client, "total"), Counter()
     await item.update(0)
     with pytest.MonkeyPatch.context() as patch:
-        for owner, name in ((LogFile, "append"), (Caller, "_answered")):
+        for owner, name in ((LogFile, "append"), (BatchCalls, "answered")):
             method = getattr(owner, name)
             patch.setattr(owner, name, lambda *given, name=name, call=method: counts.update([name]) or call(*given))
         assert await asyncio.gather(*(item.update(1) for _ in range(300))) == list(range(1, 301))
-    assert counts == {"append": 3, "_answered": 3}
+    assert counts == {"append": 3, "answered": 3}
 
     one, refused, two = await asyncio.gather(*map(item.update, (1, -1, 1)), return_exceptions=True)
     assert (one, type(refused), two) == (301, tools.EntryFailed, 302)

@@ -1,8 +1,11 @@
-"""The internals that release a663a14 offered as members of the public classes still work under their names."""
+"""The internals that earlier releases offered, most as members of the public classes, still work under their names."""
+
+from importlib import import_module
 
 import vsync
 from vsync import tools
 from vsync.testing import simulate
+from vsync.tools.rpc import group_watches
 
 
 class Total:
@@ -46,3 +49,9 @@ def test_old_members_do_what_they_did() -> None:
 
     assert simulate(main, nodes=1).results == {1: None}
     assert (len(views), heard) == (2, ["hi"])
+
+
+def test_classes_that_left_the_caller_keep_their_names() -> None:
+    """The old name in the old module gives the same class."""
+    caller = import_module("vsync.tools.caller")
+    assert (caller.Watch, caller.Reach) == (group_watches.GroupWatch, group_watches.WatchedDestinations)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import defaultdict
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Generic, NamedTuple, Self
 
@@ -92,10 +93,11 @@ class Election(Generic[T]):
         """
         data, process = checked_value("the value", value, self._decode), await self.node._running()
         caller, candidacy = Caller.of(process), _Candidacy(Service(self.node, self._group), process, data)
-        if (key := (self._group, asyncio.current_task())) in caller.candidates:
+        candidates = caller.share(_Candidates)
+        if (key := (self._group, asyncio.current_task())) in candidates.tasks:
             raise Refused(f"this task already leads {self.name!r}, and would wait for itself")
-        caller.candidates.add(key)
-        standing, is_lost = caller.detach(candidacy.stand()), False
+        candidates.tasks.add(key)
+        standing, is_lost = caller.detached.start(candidacy.stand()), False
 
         async def interrupt() -> None:
             await asyncio.wait([standing])
@@ -114,7 +116,7 @@ class Election(Generic[T]):
                 raise LockLost(f"this task may no longer lead {self.name!r}: {process.ended}") from None
             raise
         finally:
-            caller.candidates.remove(key)
+            candidates.tasks.remove(key)
             standing.cancel()
             if not is_lost:  # without a majority, leaving takes seconds, and the next leader would begin meanwhile
                 await asyncio.wait([standing])
@@ -156,6 +158,14 @@ class Election(Generic[T]):
                 return Leader(decoded(f"the value of the leader of {self.name!r}", data, self._decode), token, sender)
 
 
+class _Candidates:
+    """The candidates in one process, by the group of the election. A process joins a group once, so they take turns."""
+
+    def __init__(self) -> None:
+        self.tasks: set[tuple[str, object]] = set()  # those inside ``lead``, each with its group
+        self.turns: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+
 class _Candidacy:
     """A membership in the group of an election, in a task of its own. It ``is_decided`` by a token or an error."""
 
@@ -172,7 +182,7 @@ class _Candidacy:
         """Be a member until this is cancelled."""
         service, process = self._service, self._process
         try:
-            async with Caller.of(process).locks[service.name]:
+            async with Caller.of(process).share(_Candidates).turns[service.name]:
                 process.raise_if_ended()
                 async with service:
                     await service.until(lambda: service.rank == 0)

@@ -6,7 +6,9 @@ Paper: Birman and Joseph 1987, section 3.9.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+from collections import defaultdict
 from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING, Generic, Self
 
@@ -66,13 +68,21 @@ class News(Generic[T]):
         """
         caller = Caller.of(await self.node._running())
         async with contextlib.AsyncExitStack() as block:
-            if (lock := caller.locks[self._name]).locked():  # a process joins a group once, so this takes another
+            lock = caller.share(_Subscriptions).locks[self._name]
+            if lock.locked():  # a process joins a group once, so this takes another
                 node = await block.enter_async_context(self.node.spawn())
             else:
                 node = self.node
                 await block.enter_async_context(lock)
             group = await block.enter_async_context(node.join(self._name, messages=self._postings))
             yield _Postings(group, caller, self.subject)
+
+
+class _Subscriptions:
+    """For the group of each subject, a lock that one process holds while it is a member."""
+
+    def __init__(self) -> None:
+        self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
 
 class _Postings(Generic[T]):
@@ -89,5 +99,5 @@ class _Postings(Generic[T]):
             event = await anext(self._group)
             if isinstance(event, Message | Unreadable):
                 body = event.body if isinstance(event, Message) else event
-                if self._caller.passes("news", event.sender, body, self._subject):
+                if self._caller.filters.accepts("news", event.sender, body, self._subject):
                     return event

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections import OrderedDict
+from collections import OrderedDict, defaultdict
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
@@ -183,9 +183,7 @@ class Queue(Generic[T]):
         return caller
 
     def _returns(self, caller: Caller) -> _Returns:
-        key = self._hosted.client.name, self.name
-        returns: _Returns = caller.returns.get(key) or caller.returns.setdefault(key, _Returns())
-        return returns
+        return caller.share(_ReturnsOfProcess).by_queue[self._hosted.client.name, self.name]
 
     async def _claim(self, caller: Caller, claim: Take) -> Stored:
         """Spec: Ownership!Begin. The answer to an update comes when all members have logged it."""
@@ -223,7 +221,7 @@ class Queue(Generic[T]):
                     returns.end(number)
                 await asyncio.sleep(RETRY_SECONDS)
 
-        return caller.detach(persist())
+        return caller.detached.start(persist())
 
     def _job(self, stored: Stored) -> Job[T]:
         body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, self._decode)
@@ -256,6 +254,13 @@ class _Returns:
     async def wait_for_earlier(self) -> None:
         last = self._last
         await self._waiters.until(lambda: next(iter(self._in_flight), last + 1) > last, queue=self)
+
+
+class _ReturnsOfProcess:
+    """The jobs that one process is giving back, by the names of service and queue. All its handles share this."""
+
+    def __init__(self) -> None:
+        self.by_queue: defaultdict[tuple[str, str], _Returns] = defaultdict(_Returns)
 
 
 class _ClientOfProcess(Client):

@@ -22,10 +22,11 @@ from vsync.node.values.events import Excluded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import ITEM, Replica
 from vsync.tools.members.service import Service
-from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import ENTRIES, OWN, raw
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import ALL, Replies, Unanswered
 
 LOGGED: Final = OWN + "logged"
@@ -135,7 +136,7 @@ class Item(Generic[D]):
         self.client = checked_client(client)
         self.name = name
         self._entry = f"update {name}"
-        self._resolved: tuple[Caller, Watch, Primitive] | None = None
+        self._resolved: tuple[Caller, GroupWatch, Primitive] | None = None
 
     @overload
     async def update(self: Item[_UpdatesToScalar[A, R]], change: A) -> R: ...
@@ -328,10 +329,10 @@ def item_of_tool(client: Client, name: str, new: Callable[[], Any]) -> Item[Any]
 
 
 async def update_everywhere(
-    caller: Caller, watch: Watch, entry: str, change: object, kind: Primitive, returns: Any
+    caller: Caller, watch: GroupWatch, entry: str, change: object, kind: Primitive, returns: Any
 ) -> Any:
     """Send an update at once, wait until all members have applied and logged it, and return its result."""
-    batch = caller.ask_all(watch, entry, change, kind)
+    batch = caller.batches.ask(watch, entry, change, kind)
     await batch.waiting[index := len(batch.waiting) - 1]
     if batch.results:
         try:
@@ -354,16 +355,21 @@ async def update_everywhere(
     return replies[0].body
 
 
-async def _caught_up_everywhere(caller: Caller, watch: Watch) -> None:
+class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
+    """For each group, a round of one process to all members that has yet to begin, so that others can share it."""
+
+
+async def _caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
     """Wait until all members have applied every update that this process knows of, and logged it if they log."""
-    if watch.barrier is None:
-        watch.barrier = asyncio.Task(_barrier(caller, watch))  # never an eager one
-        watch.barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
-    await asyncio.shield(watch.barrier)
+    barriers = caller.share(_Barriers)
+    if (barrier := barriers.get(watch)) is None:
+        barrier = barriers[watch] = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
+        barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+    await asyncio.shield(barrier)
 
 
-async def _barrier(caller: Caller, watch: Watch) -> None:
-    watch.barrier = None
+async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> None:
+    del barriers[watch]
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
     while (await caller.ask(watch, entry, body, "cbcast", ALL)).failed:
         pass

@@ -186,7 +186,7 @@ async def _copy_service(node: Node, caller: Caller, name: str, credentials: str,
 
 
 async def _copy_from(caller: Caller, name: str, member: Address, credentials: str, file: IO[bytes]) -> int:
-    watch = await caller.watch(name)
+    watch = await caller.watches.of(name)
     if credentials:
         with contextlib.suppress(CallFailed):  # only a service with check_joins exchanges them for those of its group
             credentials = (await caller.ask(watch, ADMIT, credentials, "cbcast", 1, str))[0].body

@@ -23,7 +23,7 @@ from vsync.node import Excluded, Refused
 from vsync.node.host.log import Log
 from vsync.node.site.watermarks import TOKENS
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
-from vsync.tools.locking.sessions import Attachments, Session
+from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
 from vsync.tools.locking.wait_graph import tasks_awaiting
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member
@@ -408,7 +408,7 @@ class Semaphores:
     def _latest_session(self) -> Session | None:
         """That of the client's process, which another handle may have begun."""
         process = self.service.node._process
-        return (process and Caller.of(process).sessions.get(self.service.name)) or self._session
+        return (process and Caller.of(process).share(ClientSessions).get(self.service.name)) or self._session
 
     def _inherited(self, holder: _Holder, name: str) -> list[int]:
         claims = self._replica.machine.holders(name) if self._replica else ()

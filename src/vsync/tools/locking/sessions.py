@@ -1,7 +1,7 @@
 """Sessions: how a process uses the semaphores and stores of a service, as a member or as a client.
 
 Both send the same ordered requests. A member finds the outcomes in its own replica. A client first *attaches*: each
-member then sends it its outcomes, and the oldest detaches it when its process has ended (see ``presence``).
+member then sends it its outcomes, and the oldest detaches it when its process has ended (see ``members.presence``).
 
 A member attaches too, before it sends a request that release a663a14 does not know. A member of that release answers
 an attachment with an error, and cannot join while anybody is attached. So all members compute the same locks.
@@ -23,10 +23,11 @@ from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.member import Member
 from vsync.tools.members.presence import presence_of, until_gone
 from vsync.tools.members.service import Service
-from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.entries import Entry, Handler, body_of
 from vsync.tools.rpc.envelopes import OWN, Answer, raw
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import ALL, CallFailed, EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -122,13 +123,13 @@ class Attachments:
 
         if presence and presence not in self._watched and member.group.view.rank == 0:
             self._watched.add(presence)
-            member.caller.detach(detach_when_gone())
+            member.caller.detached.start(detach_when_gone())
 
 
 class Session:
     """One process's use of one service. It ends when the process may have lost its locks; ``ended`` then says why."""
 
-    def __init__(self, caller: Caller, watch: Watch, member: Member | None) -> None:
+    def __init__(self, caller: Caller, watch: GroupWatch, member: Member | None) -> None:
         self.caller, self.watch, self.member = caller, watch, member
         self.ended = ""
         self.shared: dict[type, Any] = {}  # what the handles of each tool keep together
@@ -147,8 +148,9 @@ class Session:
             caller, watch, _ = await client._resolve(entry)
         except Refused as error:
             raise Refused(f"{client.name!r} has no such semaphores or store: add the tool to its members") from error
-        if not (session := caller.sessions.get(client.name)) or session.ended or session.watch is not watch:
-            session = caller.sessions[client.name] = cls(caller, watch, None)
+        sessions = caller.share(ClientSessions)
+        if not (session := sessions.get(client.name)) or session.ended or session.watch is not watch:
+            session = sessions[client.name] = cls(caller, watch, None)
         await session.attach()
         return session
 
@@ -177,7 +179,7 @@ class Session:
     async def attach(self) -> None:
         """Attach this process, unless it is attached. Raises ``EntryFailed`` if a member refuses."""
         if not (attaching := self._attaching):
-            attaching = self._attaching = self.caller.detach(self._attach())
+            attaching = self._attaching = self.caller.detached.start(self._attach())
         if not attaching.done():
             await asyncio.wait([attaching])
         self.check()
@@ -224,7 +226,7 @@ class Session:
             self._refusal = error if isinstance(error, CallFailed) else EntryFailed(str(error))
         else:
             if not self.member:
-                caller.detach(self._stay_attached(members))
+                caller.detached.start(self._stay_attached(members))
 
     async def _stay_attached(self, members: set[Address]) -> None:
         """After each departure, ask whether the members know this client: a joiner may be left without a state."""
@@ -239,3 +241,7 @@ class Session:
             reason = "all members that knew of them have failed or left"
         finally:
             self.end(reason)
+
+
+class ClientSessions(dict[str, Session]):
+    """The latest session of one process at each service of which it is a client, by the name of the service."""

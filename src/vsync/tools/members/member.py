@@ -35,9 +35,10 @@ from vsync.tools.members.reply_batch import ReplyBatch
 from vsync.tools.members.rollout import RECOVERY, Rollout
 from vsync.tools.members.states import ServiceState, TransientState
 from vsync.tools.rpc.background import Work, in_background
-from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entries, Entry, Handler, body_of
 from vsync.tools.rpc.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -52,7 +53,7 @@ class Member:
 
     group: Group
     caller: Caller
-    watch: Watch
+    watch: GroupWatch
 
     def __init__(self, service: Service) -> None:
         self.service = service
@@ -167,7 +168,7 @@ class Member:
 
     async def drained(self) -> None:
         """Wait until this member has served its own requests, and all that its process has received."""
-        own, received, group = self.watch.last, self.group._event_count, self.group
+        own, received, group = self.watch.last_request, self.group._event_count, self.group
         await self.until(
             lambda: self._last_own_request >= own and group._event_count - group.behind >= received, queue="drained"
         )
@@ -211,9 +212,9 @@ class Member:
         self.doubts.reset()
         async with self.get_admitted(create) as self.group:
             self.caller = Caller.of(self.group._process)
-            self.watch = await self.caller.watch(self.name)
+            self.watch = await self.caller.watches.of(self.name)
             self.watch.entries |= self.entries.required
-            self._last_own_request, self.members, self.is_open = self.watch.last, (), True
+            self._last_own_request, self.members, self.is_open = self.watch.last_request, (), True
             try:
                 for initialise in self.on_create if self.group.brought_state else ():
                     await initialise()

@@ -32,9 +32,10 @@ from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.events import Excluded
 from vsync.tools.logs.log import CHANGES, CHUNKS, Record, parts_of
 from vsync.tools.members.replica import CHECKPOINT, REST, Copy, Replica
-from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -108,7 +109,7 @@ class Prefetch:
             return
         caller = Caller.of(await member.service.node._running())
         try:
-            watch, ticket = await caller.watch(member.name), next(caller.tickets)
+            watch, ticket = await caller.watches.of(member.name), next(caller.tickets)
             fetch = Fetch(watch.members[0], ticket, 0, names, member.service.credentials)
             async with contextlib.aclosing(self._records(caller, watch, fetch)) as records:
                 with stray_cancellation_as_error():
@@ -122,7 +123,7 @@ class Prefetch:
             for name, copy in copies.items():
                 replicas[name].copy = copy
 
-    async def _records(self, caller: Caller, watch: Watch, fetch: Fetch) -> AsyncGenerator[Record, None]:
+    async def _records(self, caller: Caller, watch: GroupWatch, fetch: Fetch) -> AsyncGenerator[Record, None]:
         async def ask(number: int) -> Piece:
             body = replace(fetch, number=number)
             replies = await caller.ask(watch, PREFETCH, body, "cbcast", 1, Piece, among=[fetch.member])

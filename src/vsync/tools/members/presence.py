@@ -26,6 +26,12 @@ from vsync.tools.rpc.replies import Unanswered
 PRESENCE: Final = OWN + "presence "
 
 
+class _Presence:
+    """The one attempt of a process to join the group that ends with it."""
+
+    joining: asyncio.Task[None] | None = None
+
+
 def name_of(process: Process) -> str:
     """Return a name of the process that no other has, even after a restart of the cluster."""
     return f"{process.system[:12]}/{process.address}"
@@ -39,11 +45,12 @@ async def presence_of(process: Process) -> str:
         call = calls.Join(PRESENCE + name, "", True, False)
         await anext(await join(process, call, None, Any, Log(process.settings.address)))
 
-    if caller.presence is None:
-        caller.presence = caller.detach(appear())
-    if not caller.presence.done():
-        await asyncio.wait([caller.presence])
-    caller.presence.result()
+    presence = caller.share(_Presence)
+    if presence.joining is None:
+        presence.joining = caller.detached.start(appear())
+    if not presence.joining.done():
+        await asyncio.wait([presence.joining])
+    presence.joining.result()
     process.raise_if_ended()
     return name
 
@@ -51,7 +58,7 @@ async def presence_of(process: Process) -> str:
 async def until_gone(process: Process, name: str) -> None:
     """Wait until the process with this name, from ``presence_of``, has ended. Raises ``Excluded``."""
     with contextlib.suppress(Unanswered):
-        await (await Caller.of(process).watch(PRESENCE + name)).ended.wait()
+        await (await Caller.of(process).watches.of(PRESENCE + name)).ended.wait()
     process.raise_if_ended()
 
 

@@ -77,7 +77,7 @@ class ReplyBatch:
                     each()
                 elif each.caller == self._member.process.address and self._member.doubts.are_none():
                     self._member.process.raise_if_ended()
-                    self._member.caller._answered(each.caller, each)  # a member's own reply needs no multicast
+                    self._member.caller.batches.answered(each.caller, each)  # its own reply needs no multicast
                 else:
                     self._member.doubts.post(((each.caller,), "cbcast"), each)
 

@@ -15,9 +15,10 @@ from vsync.node import Group, Node, Refused, View
 from vsync.node.values.events import State
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import APPLICATION
-from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import SIGNAL, Client
 from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of, synchronous
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.types import Address
 
 H = TypeVar("H", bound=Handler)
@@ -271,7 +272,7 @@ class Service(Client):
     def _has_own_save(self) -> bool:
         return type(self).save is not Service.save
 
-    async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
+    async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, GroupWatch, Primitive]:
         if self._member.rollout.pending and self.is_open:
             await self._member.rollout.usable(entry)
         return await super()._resolve(entry, by)

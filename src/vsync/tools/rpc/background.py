@@ -1,13 +1,14 @@
-"""Background tasks that belong to a block: they are cancelled when it ends, and their first error ends it."""
+"""Background tasks: those that end with a block (``in_background``), and those that outlast whoever began them."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import Final
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from typing import Any, Final
 
 from vsync.node.client.user_code import stray_cancellation_as_error
+from vsync.node.values.events import Excluded
 
 RETRY_SECONDS: Final = 0.2
 """The pause before a tool looks again for a group that does not exist."""
@@ -45,3 +46,21 @@ async def in_background(*works: Work) -> AsyncIterator[None]:
         await asyncio.gather(*tasks, return_exceptions=True)
     if errors:
         raise errors[0]
+
+
+class DetachedTasks:
+    """Work of one process that the cancellation of a task must not interrupt. It has to end when the process does."""
+
+    def __init__(self) -> None:
+        self._running: set[asyncio.Task[None]] = set()  # the event loop keeps only weak references
+
+    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run work in a task of its own. Any error but ``Excluded`` goes to the event loop's exception handler."""
+        self._running.add(task := asyncio.create_task(work))
+        task.add_done_callback(self._ended)
+        return task
+
+    def _ended(self, task: asyncio.Task[None]) -> None:
+        self._running.remove(task)
+        if not task.cancelled() and not isinstance(task.exception(), Excluded):
+            task.result()

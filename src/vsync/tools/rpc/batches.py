@@ -2,7 +2,7 @@
 
 Each update is still a request of its own, with its own id, filters and errors. The request only says that its caller
 understands ``Answers``. A member may always answer singly: it does so for errors and large results, and one of an older
-release knows no other way.
+release knows no other way. This is the caller's half; ``vsync.tools.members.reply_batch`` has the member's.
 
 Spec: CoordinatorCohort (Answered, Unanswered).
 Paper: Birman and Joseph 1987, section 3.2.
@@ -11,17 +11,17 @@ Paper: Birman and Joseph 1987, section 3.2.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from msgspec import Raw
 
-from vsync.tools.rpc.envelopes import Answer
+from vsync.messages import Primitive
+from vsync.node.client.process import Process
+from vsync.tools.rpc.envelopes import Answer, Answers
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import ALL, CallMachine
 from vsync.types import Address
-
-if TYPE_CHECKING:
-    from vsync.tools.rpc.caller import Watch
 
 
 class BatchCall:
@@ -31,7 +31,7 @@ class BatchCall:
     request, unless a member has failed, has answered singly, or differs from the others.
     """
 
-    def __init__(self, watch: Watch, first: int, batch: int) -> None:
+    def __init__(self, watch: GroupWatch, first: int, batch: int) -> None:
         self.watch, self.first, self.batch = watch, first, batch
         self.waiting: list[asyncio.Future[None]] = []  # one for each request
         self.results: list[Any] | None = None
@@ -83,3 +83,57 @@ class BatchCall:
             else:
                 call.answered(member, answer if isinstance(answer, Answer) else Answer(member, 0, "reply", answer))
         return call
+
+
+class BatchCalls:
+    """The batched calls in flight of one process. ``post`` is that of its ``Caller``."""
+
+    def __init__(self, process: Process, post: Callable[..., int]) -> None:
+        self.by_number: dict[int, BatchCall] = {}  # each under the numbers of all its requests
+        self._process = process
+        self._post = post
+        self._loop = asyncio.get_running_loop()
+
+    def ask(self, watch: GroupWatch, entry: str, body: object, kind: Primitive) -> BatchCall:
+        """Send a request that wants all replies, without waiting. It is the last one of the call that is returned."""
+        number = self._post(watch, entry, body, kind, wants_replies=True, batched=True)
+        call, batch = self.by_number.get(number - 1), self._process.outbox.batches
+        if call is None or call.batch != batch:
+            call = BatchCall(watch, number, batch)
+        self.by_number[number] = call
+        call.waiting.append(self._loop.create_future())
+        return call
+
+    def delivered(self, call: BatchCall) -> None:
+        """Note that the requests of a call have been delivered, and so to the present members."""
+        call.delivered(call.watch.members)
+        if call.is_over:
+            self._finish(call)
+
+    def answered(self, member: Address, answer: Answer | Answers) -> None:
+        """Note a member's answers. It does not know where one batch ends, so they may cover several calls."""
+        number, rest = answer.number, answer.bodies if isinstance(answer, Answers) else [answer]
+        while rest and (call := self.by_number.get(number)):
+            size = call.first + len(call.waiting) - number
+            call.answered(member, number, rest[:size])
+            if call.is_over:
+                self._finish(call)
+            number, rest = number + size, rest[size:]
+
+    def member_gone(self, watch: GroupWatch, member: Address) -> None:
+        """Stop waiting for a member that has failed or left a group."""
+        for call in dict.fromkeys(self.by_number.values()):
+            if call.watch is watch:
+                call.gone(member)
+                if call.is_over:
+                    self._finish(call)
+
+    def process_ended(self) -> None:
+        """Wake all who wait, although their calls are not over."""
+        for call in dict.fromkeys(self.by_number.values()):
+            self._finish(call)
+
+    def _finish(self, call: BatchCall) -> None:
+        for number in range(call.first, call.first + len(call.waiting)):
+            del self.by_number[number]
+        call.finish()

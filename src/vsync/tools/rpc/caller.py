@@ -1,10 +1,23 @@
-"""The caller: the state that a process keeps for all its group RPC calls.
+"""The caller: it sends the requests of one process, and routes each answer to the call that waits for it.
 
-It monitors each group that it calls, and also sends each request to itself. That copy is ordered with the changes of
-the group's membership, so the caller knows exactly who received the request, and needs no timeout.
+The life of one call:
 
-Every ABCAST of the tools is uniform. Otherwise a member could act and reply in an order that the survivors of its
-failure do not share.
+1. The process watches the group of the service (``group_watches``), so it learns of each join and each failure.
+2. ``post`` gives the request the next number, and multicasts it to the group *and to the calling process itself*.
+3. That *own copy* comes back to ``intercept``. It is ordered with the changes of the group, so the members that the
+   watch shows at that moment are exactly those that got the request. The call now waits for them.
+4. Each answer comes to ``intercept``, and finds its call (``pending_call``) by the number. A member that fails or
+   leaves comes to ``notify``, and is no longer waited for. So a call needs no timeout.
+5. When the call has enough replies, or no more can come (``replies``), ``ask`` returns or raises.
+
+Updates of replicated data take the same steps, but many of them at once (``batches``).
+
+Why the own copy? A caller sends an update to the members a and b, and c joins before it is delivered. A caller that
+waited for the members it knew when sending would return while c has yet to apply the update. If c joins just after the
+delivery instead, a caller that waited for the latest members would wait forever, because c never got the request.
+
+Why is each ABCAST sent as a uniform one? Otherwise a could deliver the request x before y, reply, and fail, while b and
+c deliver y before x. The caller would hold a result that no surviving replica has computed.
 
 Spec: CoordinatorCohort (the caller).
 Paper: Birman and Joseph 1987, sections 3.2 and 4.
@@ -12,14 +25,11 @@ Paper: Birman and Joseph 1987, sections 3.2 and 4.
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
-from collections import defaultdict
-from collections.abc import Callable, Collection, Coroutine
+from collections.abc import Callable, Collection
 from itertools import count
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
-from attrs import Factory, define
 from msgspec import Raw
 from msgspec.structs import replace
 
@@ -28,133 +38,57 @@ from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.values import calls
 from vsync.node.values.bodies import UNREADABLE, batch_of, decoder_of
-from vsync.node.values.events import Excluded, no_group
-from vsync.tools.rpc.batches import BatchCall
-from vsync.tools.rpc.envelopes import OWN, Answer, Answers, Ask, is_envelope, raw
+from vsync.node.values.events import Excluded
+from vsync.tools.rpc.background import DetachedTasks
+from vsync.tools.rpc.batches import BatchCalls
+from vsync.tools.rpc.envelopes import Answer, Answers, Ask, is_envelope, raw
+from vsync.tools.rpc.filter_chain import FilterChain
+from vsync.tools.rpc.group_watches import GroupWatch, GroupWatches, WatchedDestinations
+from vsync.tools.rpc.pending_call import PendingCall
 from vsync.tools.rpc.replies import CallMachine, Replies, Unanswered, Wants
 from vsync.types import Address
+
+P = TypeVar("P")
 
 _decode: Final = decoder_of(Ask | Answer | Answers)
 _split: Final = decoder_of(list[Raw])
 
 
-@define(eq=False)
-class Watch:
-    """The caller's knowledge of a group. When the group is gone, the next one of its name gets a new watch."""
-
-    name: str
-    monitor: int  # the id of the call that began it
-    address: Address | None = None
-    members: list[Address] = Factory(list)
-    is_gone: bool = False
-    entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
-    last: int = 0  # the number of the last request to it
-    ended: asyncio.Event = Factory(asyncio.Event)  # set when it is gone, or this process has ended
-    barrier: asyncio.Task[None] | None = None  # a round to all members that has yet to begin, and can be shared
-
-    def includes(self, watch: Watch, member: Address) -> bool:
-        """Whether a request to this group goes to this member of a group."""
-        return watch is self
-
-
-@define
-class Reach:
-    """The destinations of a request to a list: ``whole`` services, and ``single`` members with their services."""
-
-    name: str
-    watches: dict[str, Watch]
-    whole: tuple[str, ...]
-    single: dict[Address, str]
-
-    @property
-    def members(self) -> list[Address]:
-        """Who would get the request now; a process once for each of its services."""
-        watches = self.watches.values()
-        return [each for watch in watches for each in watch.members if self.includes(watch, each)]
-
-    def includes(self, watch: Watch, member: Address) -> bool:
-        """Whether the request goes to this member of a group."""
-        is_listed = watch.name in self.whole or self.single.get(member) == watch.name
-        return is_listed and self.watches[watch.name] is watch
-
-
-@define
-class _Call:
-    """A call that waits. ``heirs`` has the members that have passed the request on, each with who has it now."""
-
-    to: Watch | Reach
-    entry: str
-    machine: CallMachine
-    is_filtered: bool = True
-    done: asyncio.Event = Factory(asyncio.Event)
-    heirs: dict[Address, Address] = Factory(dict)
-
-    def gone(self, member: Address) -> None:
-        for each in [member] * (member not in self.heirs) + [old for old, new in self.heirs.items() if new == member]:
-            self.machine.gone(each)
-
-    def finish_if_over(self) -> None:
-        if self.machine.is_over:
-            self.done.set()
-
-
 class Caller:
-    """Sends the requests of one process, and intercepts their replies as its ``Process.tap``."""
+    """The calls of one process. As its ``Process.tap``, it sees its notices and direct messages in delivery order."""
 
     def __init__(self, process: Process) -> None:
         self.process = process
-        self.presence: asyncio.Task[None] | None = None  # joins the group that ends with this process
-        self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)  # for groups that tasks join in turn
-        self.candidates: set[tuple[str, object]] = set()  # the elections that it is in, each with the task
-        self.returns: dict[tuple[str, str], Any] = {}  # the jobs that it is giving back, by service and queue
-        self.tickets = count(1)  # for what tools have to tell apart within the process
-        self.sessions: dict[str, Any] = {}  # as a client of locks, by service
-        self.listeners: dict[int, Callable[[Any], object]] = {}  # for the outcomes of posted requests, by number
-        self.filters: list[Callable[..., bool]] = []  # each takes the fields of an `Arrival`
-        self._detached: dict[asyncio.Task[None], None] = {}
-        self._loop = asyncio.get_running_loop()
-        self._watches: dict[str, Watch] = {}
-        self._monitors: dict[int, Watch] = {}
-        self._calls: dict[int, _Call] = {}
-        self._batched: dict[int, BatchCall] = {}  # by the number of each of its requests
-        self._own_copies = 0  # how many more requests of a batch are being delivered; they need no decoding
-        # Addresses repeat when the cluster restarts. The ids of requests do not, because their numbers start elsewhere.
-        run = hashlib.blake2b(process.system.encode(), digest_size=7).digest() if process.system else b""
-        self._number = int.from_bytes(run)
+        self.watches = GroupWatches(process, self._member_gone)
+        self.batches = BatchCalls(process, self.post)
+        self.filters = FilterChain()
+        self.listeners: dict[int, Callable[[Any], object]] = {}  # for the answers to posted requests, by number
+        self.detached = DetachedTasks()
+        self.tickets = count(1)  # numbers for whatever a tool has to tell apart within the process
+        self._calls: dict[int, PendingCall] = {}  # by the number of the request
+        self._number = _initial_number(process.system)  # that of the last request
+        self._copies_to_skip = 0  # the own copies of a batch that follow its first; they need no decoding
+        self._shared: dict[type, Any] = {}
 
     @classmethod
     def of(cls, process: Process) -> Caller:
-        """The caller of this process."""
+        """Return the caller of this process; the first call makes it."""
         if not isinstance(process.tap, Caller):
             process.tap = cls(process)
         return process.tap
 
-    def detach(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Run work that the cancellation of its caller must not interrupt. It has to end when the process does."""
+    def share(self, kind: type[P]) -> P:
+        """Return this process's one object of a class, in which a tool keeps its state; the first call makes it."""
+        if kind not in self._shared:
+            self._shared[kind] = kind()
+        shared: P = self._shared[kind]
+        return shared
 
-        def ended(task: asyncio.Task[None]) -> None:
-            del self._detached[task]
-            if not task.cancelled() and not isinstance(task.exception(), Excluded):
-                task.result()
-
-        self._detached[task := asyncio.create_task(work)] = None
-        task.add_done_callback(ended)
-        return task
-
-    async def watch(self, name: str) -> Watch:
-        """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
-        if (watch := self._watches.get(name)) is None:
-            id = self.process.send(calls.Monitor(name))
-            watch = self._watches[name] = self._monitors[id] = Watch(name, id)
-        if not watch.address:
-            await self.process.until(lambda: watch.address or watch.is_gone, topic=watch.monitor)
-        if watch.is_gone:
-            raise Unanswered(no_group(name))
-        return watch
+    # -- Sending --------------------------------------------------------------------------------
 
     def post(
         self,
-        watch: Watch,
+        watch: GroupWatch,
         entry: str,
         body: object,
         kind: Primitive,
@@ -167,13 +101,14 @@ class Caller:
             raise Unanswered(f"all members of {watch.name!r} have failed or left")
         to = (watch.address, self.process.address) if wants_replies else (watch.address,)
         route: Route = to, "uniform" if kind == "abcast" else kind
-        self.process.post(route, Ask(self._number + 1, entry, kind, wants_replies, raw(body), batched))
-        watch.last = self._number = self._number + 1
-        return self._number
+        number = self._number + 1  # a request that cannot be sent uses up no number
+        self.process.post(route, Ask(number, entry, kind, wants_replies, raw(body), batched))
+        watch.last_request = self._number = number
+        return number
 
     async def ask(
         self,
-        watch: Watch,
+        watch: GroupWatch,
         entry: str,
         body: object,
         kind: Primitive,
@@ -184,29 +119,30 @@ class Caller:
         is_filtered: bool = False,
     ) -> Replies:
         """Send a request, subject to backpressure, and wait for the replies; if given, only from ``among``."""
-        call = _Call(watch, entry, CallMachine(wants, returns, among), is_filtered)
+        call = PendingCall(watch, entry, CallMachine(wants, returns, among), self.filters if is_filtered else None)
         await self.process.wait_for_capacity((watch.address,))
-        return await self._collect(self.post(watch, entry, body, kind, wants_replies=bool(wants)), call)
+        return await self._wait_for_replies(self.post(watch, entry, body, kind, wants_replies=bool(wants)), call)
 
     async def ask_listed(
-        self, reach: Reach, entry: str, body: object, kind: Primitive, wants: Wants, returns: Any
+        self, to: WatchedDestinations, entry: str, body: object, kind: Primitive, wants: Wants, returns: Any
     ) -> Replies:
-        """Like ``ask``, but to a list of destinations."""
-        call, groups = _Call(reach, entry, CallMachine(wants, returns)), [reach.watches[name] for name in reach.whole]
-        await self.process.wait_for_capacity(tuple(watch.address for watch in reach.watches.values()))
-        if gone := [watch.name for watch in reach.watches.values() if watch.is_gone]:
-            raise Unanswered(f"all members of {gone[0]!r} have failed or left")
-        single = {each: name for each, name in reach.single.items() if each in reach.watches[name].members}
-        reach.single = single
-        to = dict.fromkeys([*(each.address for each in groups if each.address), *single, self.process.address])
-        ask = Ask(self._number + 1, entry, kind, bool(wants), raw(body), single=single or None)
-        self.process.post((tuple(to), "uniform" if kind == "abcast" else kind), ask)
-        self._number += 1
-        for watch in groups:
-            watch.last = self._number
-        return await self._collect(self._number, call)
+        """Like ``ask``, but to a list of services and single members, in one multicast."""
+        call = PendingCall(to, entry, CallMachine(wants, returns), self.filters)
+        await self.process.wait_for_capacity(tuple(watch.address for watch in to.watches))
+        addresses = dict.fromkeys([*to.resolve(), self.process.address])
+        ask = Ask(self._number + 1, entry, kind, bool(wants), raw(body), single=to.single or None)
+        self.process.post((tuple(addresses), "uniform" if kind == "abcast" else kind), ask)
+        self._number = ask.number
+        for name in to.whole:
+            to.by_name[name].last_request = ask.number
+        return await self._wait_for_replies(ask.number, call)
 
-    async def _collect(self, number: int, call: _Call) -> Replies:
+    def narrow(self) -> None:
+        """Let the calls stop waiting for members that were removed from their ``among``."""
+        for call in self._calls.values():
+            call.narrow()
+
+    async def _wait_for_replies(self, number: int, call: PendingCall) -> Replies:
         if not call.machine.wants:
             return call.machine.replies
         self._calls[number] = call
@@ -218,163 +154,85 @@ class Caller:
             raise Excluded(self.process.ended)
         return call.machine.result(f"{call.entry!r} of {call.to.name!r}")
 
-    def passes(self, kind: str, sender: Address, body: Any, about: str = "") -> bool:
-        """Whether all filters of the process accept an arrival."""
-        return all(each(kind, sender, body, about) for each in self.filters)
-
-    def ask_all(self, watch: Watch, entry: str, body: object, kind: Primitive) -> BatchCall:
-        """Send a request that wants all replies, as ``post`` does. It is the last one of the call that is returned."""
-        number = self.post(watch, entry, body, kind, wants_replies=True, batched=True)
-        call, batch = self._batched.get(number - 1), self.process.outbox.batches
-        if call is None or call.batch != batch:
-            call = BatchCall(watch, number, batch)
-        self._batched[number] = call
-        call.waiting.append(self._loop.create_future())
-        return call
-
-    def narrow(self) -> None:
-        """Let the calls stop waiting for members that were removed from their ``among``."""
-        for call in self._calls.values():
-            call.machine.narrow()
-            call.finish_if_over()
-
-    # -- For the process ------------------------------------------------------------------------
-
-    def intercept_own(self, bodies: bytes) -> bool:
-        """Consume a batch of this process at once if it is the requests of one ``BatchCall``; return whether it was."""
-        try:
-            asks = _split(bodies) if self._batched and not self._own_copies else ()
-            first = _decode(asks[0]) if asks else None
-        except UNREADABLE:
-            return False
-        if type(first) is not Ask or not (batch := self._batched.get(first.number)):
-            return False
-        if (first.number, len(asks)) != (batch.first, len(batch.waiting)):
-            return False
-        batch.delivered(batch.watch.members)
-        self._finish_if_over(batch)
-        return True
+    # -- Receiving: the process calls these -----------------------------------------------------
 
     def intercept(self, sender: Address, body: bytes) -> bool:
-        """Consume a message for this process if it is its own request or an answer to one; return whether it was."""
-        if self._own_copies and is_envelope(body):
-            self._own_copies -= 1
+        """Handle a message that was sent to this process itself. Return False if it belongs in the node's inbox."""
+        if self._copies_to_skip and is_envelope(body):
+            self._copies_to_skip -= 1
             return True
         try:
             envelope = _decode(body) if is_envelope(body) else None
         except UNREADABLE:
             envelope = None
-        if type(envelope) is Ask and envelope.single and self.process.address in envelope.single:
-            self._pass_to_service(envelope.single[self.process.address], sender, envelope)
-            if sender != self.process.address:
+        me = self.process.address
+        if type(envelope) is Ask:
+            service = envelope.single.get(me) if envelope.single else None
+            if service is not None:
+                self._pass_to_service(service, sender, envelope)
+            if sender == me:
+                self._own_copy_delivered(envelope.number)
+            if sender == me or service is not None:
                 return True
-        if envelope is None or (sender if type(envelope) is Ask else envelope.caller) != self.process.address:
-            return bool(self.filters) and not self._passes_encoded("message", sender, body)
-        if batch := self._batched.get(envelope.number):
-            if type(envelope) is not Ask:
-                self._answered(sender, envelope)
-            elif envelope.number == batch.first:
-                self._own_copies = len(batch.waiting) - 1
-                batch.delivered(batch.watch.members)
-                self._finish_if_over(batch)
-        elif call := self._calls.get(envelope.number):
-            if type(envelope) is Ask:
-                call.machine.delivered(call.to.members)
+        elif envelope is not None and envelope.caller == me:
+            if envelope.number in self.batches.by_number:
+                self.batches.answered(sender, envelope)
             elif type(envelope) is Answer:
-                self._record_answer(call, sender, envelope)
-            call.finish_if_over()
-        elif type(envelope) is Answer and (listener := self.listeners.get(envelope.number)):
-            listener(decoder_of(Any)(envelope.body))
+                if call := self._calls.get(envelope.number):
+                    call.answered(sender, envelope)
+                elif listener := self.listeners.get(envelope.number):
+                    listener(decoder_of(Any)(envelope.body))
+            return True
+        return bool(self.filters) and not self.filters.accepts_encoded("message", sender, body)
+
+    def intercept_own(self, bodies: bytes) -> bool:
+        """Take the own copies of one ``BatchCall`` in one step. Return False if these messages are anything else."""
+        try:
+            asks = _split(bodies) if self.batches.by_number and not self._copies_to_skip else ()
+            first = _decode(asks[0]) if asks else None
+        except UNREADABLE:
+            return False
+        if type(first) is not Ask or not (batch := self.batches.by_number.get(first.number)):
+            return False
+        if first.number != batch.first or len(asks) != len(batch.waiting):
+            return False
+        self.batches.delivered(batch)
         return True
 
     def notify(self, notice: calls.Notice) -> None:
-        """Follow the membership of the watched groups in the process's other notices."""
-        match notice:
-            case calls.Done(id, address, members) if id in self._monitors:
-                self._monitors[id].address, self._monitors[id].members = address, list(members)
-            case calls.Refusal(id) if id in self._monitors:
-                self._forget(id)
-            case calls.Happened(id, "ProcessJoined", who) if id in self._monitors:
-                self._monitors[id].members.append(who)
-            case calls.Happened(id, _, who) if id in self._monitors:
-                self._gone(id, who)
-            case calls.Excluded():
-                for call in self._calls.values():
-                    call.done.set()
-                for watch in self._watches.values():
-                    watch.ended.set()
-                for batch in dict.fromkeys(self._batched.values()):
-                    batch.finish()
-                self._batched.clear()
+        """Handle any other notice: the end of this process wakes all who wait, and the rest is for the watches."""
+        if isinstance(notice, calls.Excluded):
+            for call in self._calls.values():
+                call.done.set()
+            self.watches.process_ended()
+            self.batches.process_ended()
+        else:
+            self.watches.notify(notice)
+
+    def _own_copy_delivered(self, number: int) -> None:
+        if call := self._calls.get(number):
+            call.delivered()
+        elif (batch := self.batches.by_number.get(number)) and number == batch.first:
+            self._copies_to_skip = len(batch.waiting) - 1
+            self.batches.delivered(batch)
+
+    def _member_gone(self, watch: GroupWatch, member: Address) -> None:
+        for call in self._calls.values():
+            call.member_gone(watch, member)
+        self.batches.member_gone(watch, member)
 
     def _pass_to_service(self, name: str, sender: Address, ask: Ask) -> None:
-        """Put a request for this process among the events of its service. If it has left, the caller sees that."""
+        """Queue a request to this single member among the events of its service. If it has left, its caller sees so."""
         if membership := self.process.memberships.get(name):
             bodies = batch_of([bytes(raw(replace(ask, takes_batches=False)))])
             message = calls.Messages((membership.address,), ask.kind, sender, bodies)
             membership.put(message, next(self.process._positions))
 
-    def _record_answer(self, call: _Call, sender: Address, answer: Answer) -> None:
-        member = answer.instead_of or sender
-        if call.heirs.get(member, member) != sender:
-            return
-        if answer.heir:
-            call.heirs[member] = answer.heir
-            if not any(answer.heir in watch.members for watch in _watches_of(call.to)):
-                call.machine.gone(member)
-            return
-        is_own = call.entry.startswith(OWN) or call.to.name.startswith(OWN)
-        if (
-            self.filters
-            and call.is_filtered
-            and not is_own
-            and answer.what == "reply"
-            and not self._passes_encoded("reply", sender, answer.body, call.entry)
-        ):
-            answer = replace(answer, what="error", body=raw("a filter of the caller refused the reply"))
-        call.machine.answered(member, answer)
 
-    def _passes_encoded(self, kind: str, sender: Address, body: Any, about: str = "") -> bool:
-        try:
-            return self.passes(kind, sender, decoder_of(Any)(body), about)
-        except UNREADABLE:
-            return False
+def _initial_number(system: str) -> int:
+    """Return the number after which a process counts its requests. It differs for each start of the cluster.
 
-    def _answered(self, member: Address, answer: Answer | Answers) -> None:
-        """A member does not know where one batch ends, so its answers may cover several."""
-        number, rest = answer.number, answer.bodies if isinstance(answer, Answers) else [answer]
-        while rest and (batch := self._batched.get(number)):
-            size = batch.first + len(batch.waiting) - number
-            batch.answered(member, number, rest[:size])
-            self._finish_if_over(batch)
-            number, rest = number + size, rest[size:]
-
-    def _finish_if_over(self, batch: BatchCall) -> None:
-        if batch.is_over:
-            for number in range(batch.first, batch.first + len(batch.waiting)):
-                del self._batched[number]
-            batch.finish()
-
-    def _gone(self, monitor: int, member: Address) -> None:
-        watch = self._monitors[monitor]
-        watch.members.remove(member)
-        for call in self._calls.values():
-            if call.to.includes(watch, member) or (member in call.heirs.values() and watch in _watches_of(call.to)):
-                call.gone(member)
-                call.finish_if_over()
-        for batch in dict.fromkeys(self._batched.values()):
-            if batch.watch is watch:
-                batch.gone(member)
-                self._finish_if_over(batch)
-        if not watch.members:
-            self._forget(monitor)
-            self.process.send(calls.Unmonitor(monitor))
-
-    def _forget(self, monitor: int) -> None:
-        watch = self._watches.pop(self._monitors.pop(monitor).name)
-        watch.is_gone = True
-        watch.ended.set()
-
-
-def _watches_of(to: Watch | Reach) -> list[Watch]:
-    return [to] if isinstance(to, Watch) else list(to.watches.values())
+    Addresses repeat after a restart. If numbers did too, a new request would have the ``Request.id`` of an old one, and
+    a system that uses the id as an idempotency key would drop it.
+    """
+    return int.from_bytes(hashlib.blake2b(system.encode(), digest_size=7).digest()) if system else 0

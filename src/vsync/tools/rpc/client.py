@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.values.events import T
-from vsync.tools.rpc.caller import Caller, Watch
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import mismatch
 from vsync.tools.rpc.envelopes import ENTRIES
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import ALL, QUORUM, Replies, Wants
 
 if TYPE_CHECKING:
@@ -130,10 +131,10 @@ class Client:
         replies: Replies[T] = await caller.ask(watch, entry, body, kind, 1, returns)
         return replies[0].body
 
-    async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
+    async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, GroupWatch, Primitive]:
         """Return the caller, the current group, and the multicast for this entry."""
         caller = await self._caller()
-        watch = await caller.watch(self.name)
+        watch = await caller.watches.of(self.name)
         if entry not in watch.entries:
             (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
             watch.entries |= reply.body

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.values.events import T
-from vsync.tools.rpc.caller import Reach
 from vsync.tools.rpc.client import ANY, Client, check_wants
 from vsync.tools.rpc.envelopes import TOOLS
+from vsync.tools.rpc.group_watches import WatchedDestinations
 from vsync.tools.rpc.replies import ALL, Replies, Wants
 from vsync.types import Address
 
@@ -75,5 +75,5 @@ class Destinations(Client):
         if old := [name for name in self._single.values() if TOOLS not in watches[name].entries]:
             raise Refused(f"{old[0]!r} runs an older release, whose members cannot be called singly: upgrade it")
         caller.process.raise_if_ended()
-        reach = Reach(self.name, watches, tuple(self._whole), self._single)
-        return await caller.ask_listed(reach, entry, body, by or next(iter(required), "cbcast"), wants, returns)
+        to = WatchedDestinations(self.name, watches, tuple(self._whole), self._single)
+        return await caller.ask_listed(to, entry, body, by or next(iter(required), "cbcast"), wants, returns)

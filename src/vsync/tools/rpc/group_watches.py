@@ -1,0 +1,125 @@
+"""What a calling process knows of the groups that it calls: their addresses, their members and their entries.
+
+The first use of a name begins a monitor at the site, which lasts until the group has no members. A later group of the
+same name gets a new watch, so whoever holds the old one can tell that the members it dealt with are all gone.
+
+This is not ``Map.watch``, which follows keys (``vsync.tools.data.maps``).
+
+Paper: Birman and Joseph 1987, sections 3.2 and 3.7.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+
+from attrs import Factory, define
+
+from vsync.messages import Primitive
+from vsync.node.client.process import Process
+from vsync.node.values import calls
+from vsync.node.values.events import no_group
+from vsync.tools.rpc.replies import Unanswered
+from vsync.types import Address
+
+
+@define(eq=False)
+class GroupWatch:
+    """One group, as of the last notice that this process has received."""
+
+    name: str
+    monitor: int  # the id of the call to the site that began the monitor
+    address: Address | None = None  # None until the site has answered
+    members: list[Address] = Factory(list)
+    is_gone: bool = False
+    entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
+    last_request: int = 0  # the number of this process's last request to the group
+    ended: asyncio.Event = Factory(asyncio.Event)  # set when the group is gone, or this process has ended
+
+    @property
+    def watches(self) -> Collection[GroupWatch]:
+        """The groups that a request to this destination involves."""
+        return (self,)
+
+    def includes(self, watch: GroupWatch, member: Address) -> bool:
+        """Whether a request to this group goes to this member of a group."""
+        return watch is self
+
+
+@define
+class WatchedDestinations:
+    """The destinations of one request to a list: ``whole`` services, and ``single`` members with their services."""
+
+    name: str
+    by_name: dict[str, GroupWatch]
+    whole: tuple[str, ...]
+    single: dict[Address, str]
+
+    @property
+    def watches(self) -> Collection[GroupWatch]:
+        """The groups that the request involves."""
+        return self.by_name.values()
+
+    @property
+    def members(self) -> list[Address]:
+        """Who would get the request now; a process once for each of its services."""
+        return [each for watch in self.by_name.values() for each in watch.members if self.includes(watch, each)]
+
+    def includes(self, watch: GroupWatch, member: Address) -> bool:
+        """Whether the request goes to this member of a group."""
+        is_listed = watch.name in self.whole or self.single.get(member) == watch.name
+        return is_listed and self.by_name[watch.name] is watch
+
+    def resolve(self) -> list[Address]:
+        """Drop the single processes that are no members, and return the addresses to send to. Raises ``Unanswered``."""
+        if gone := [watch.name for watch in self.by_name.values() if watch.is_gone]:
+            raise Unanswered(f"all members of {gone[0]!r} have failed or left")
+        self.single = {each: name for each, name in self.single.items() if each in self.by_name[name].members}
+        return [*(address for name in self.whole if (address := self.by_name[name].address)), *self.single]
+
+
+class GroupWatches:
+    """The watches of one process. ``on_gone`` is called for each member that has failed or left."""
+
+    def __init__(self, process: Process, on_gone: Callable[[GroupWatch, Address], None]) -> None:
+        self._process = process
+        self._on_gone = on_gone
+        self._by_name: dict[str, GroupWatch] = {}
+        self._by_monitor: dict[int, GroupWatch] = {}
+
+    async def of(self, name: str) -> GroupWatch:
+        """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
+        if (watch := self._by_name.get(name)) is None:
+            id = self._process.send(calls.Monitor(name))
+            watch = self._by_name[name] = self._by_monitor[id] = GroupWatch(name, id)
+        if not watch.address:
+            await self._process.until(lambda: watch.address or watch.is_gone, topic=watch.monitor)
+        if watch.is_gone:
+            raise Unanswered(no_group(name))
+        return watch
+
+    def notify(self, notice: calls.Notice) -> None:
+        """Apply a notice of the site, if it is about one of the monitors."""
+        match notice:
+            case calls.Done(id, address, members) if watch := self._by_monitor.get(id):
+                watch.address, watch.members = address, list(members)
+            case calls.Refusal(id) if watch := self._by_monitor.get(id):
+                self._forget(watch)
+            case calls.Happened(id, "ProcessJoined", member) if watch := self._by_monitor.get(id):
+                watch.members.append(member)
+            case calls.Happened(id, _, member) if watch := self._by_monitor.get(id):
+                watch.members.remove(member)
+                self._on_gone(watch, member)
+                if not watch.members:
+                    self._forget(watch)
+                    self._process.send(calls.Unmonitor(id))
+
+    def process_ended(self) -> None:
+        """Wake those who wait for the end of a group."""
+        for watch in self._by_name.values():
+            watch.ended.set()
+
+    def _forget(self, watch: GroupWatch) -> None:
+        del self._by_name[watch.name], self._by_monitor[watch.monitor]
+        watch.is_gone = True
+        watch.ended.set()

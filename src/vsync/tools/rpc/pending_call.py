@@ -1,0 +1,76 @@
+"""One call in flight: it passes what the caller learns on to its ``CallMachine``, and wakes the task that waits.
+
+Two things stand between an answer and the machine. The filters of the process may refuse a reply. And a member that
+migrates may pass the request on to an *heir*, whose answer or failure then counts as that of the member.
+
+Spec: CoordinatorCohort (the caller).
+Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from msgspec.structs import replace
+
+from vsync.tools.rpc.envelopes import OWN, Answer, raw
+from vsync.tools.rpc.filter_chain import FilterChain
+from vsync.tools.rpc.group_watches import GroupWatch, WatchedDestinations
+from vsync.tools.rpc.replies import CallMachine
+from vsync.types import Address
+
+
+class PendingCall:
+    """A call that waits for replies. ``done`` is set when its machine is over, or the process has ended."""
+
+    def __init__(
+        self, to: GroupWatch | WatchedDestinations, entry: str, machine: CallMachine, filters: FilterChain | None
+    ) -> None:
+        self.to = to
+        self.entry = entry
+        self.machine = machine
+        self.done = asyncio.Event()
+        self._filters = filters
+        self._heirs: dict[Address, Address] = {}  # for each member that has passed the request on, who has it now
+
+    def delivered(self) -> None:
+        """Note that the request has been delivered, and so to the present members."""
+        self.machine.delivered(self.to.members)
+        if self.machine.is_over:
+            self.done.set()
+
+    def answered(self, sender: Address, answer: Answer) -> None:
+        """Note an answer, unless its sender does not have the request, or no longer has it."""
+        member = answer.instead_of or sender
+        if self._heirs.get(member, member) != sender:
+            return
+        if answer.heir:
+            self._heirs[member] = answer.heir
+            if not any(answer.heir in watch.members for watch in self.to.watches):
+                self.machine.gone(member)
+        else:
+            self.machine.answered(member, self._filtered(self._filters, sender, answer) if self._filters else answer)
+        if self.machine.is_over:
+            self.done.set()
+
+    def member_gone(self, watch: GroupWatch, member: Address) -> None:
+        """Stop waiting for a member that has failed or left a group, and for those whose heir it was."""
+        inherited = [old for old, heir in self._heirs.items() if heir == member]
+        if self.to.includes(watch, member) or (inherited and watch in self.to.watches):
+            for each in inherited if member in self._heirs else [member, *inherited]:
+                self.machine.gone(each)
+            if self.machine.is_over:
+                self.done.set()
+
+    def narrow(self) -> None:
+        """Stop waiting for the members that were removed from the machine's ``among``."""
+        self.machine.narrow()
+        if self.machine.is_over:
+            self.done.set()
+
+    def _filtered(self, filters: FilterChain, sender: Address, answer: Answer) -> Answer:
+        """Turn a reply that a filter refuses into an error. No filter sees those of the tools' own entries."""
+        is_exempt = answer.what != "reply" or self.entry.startswith(OWN) or self.to.name.startswith(OWN)
+        if is_exempt or filters.accepts_encoded("reply", sender, answer.body, self.entry):
+            return answer
+        return replace(answer, what="error", body=raw("a filter of the caller refused the reply"))
