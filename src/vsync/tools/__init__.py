@@ -11,7 +11,24 @@ at every member before it joins:
 - ``Clock``, ``Sensors``, ``Migration``, ``check_joins`` and ``check_senders`` add time, migration and access control.
 
 ``Election``, ``News``, ``watching``, ``Launcher`` and ``launch`` need no service of yours.
-The submodules are internal.
+
+The subpackages are internal; what follows is for those who read them. The tools are ordinary applications of
+``vsync.node``. Most work in the same way: a request is multicast to the members of a service, each member applies it to
+its own copy of the state, and all see failures at the same point among the requests. So the copies agree without a
+further protocol. A subpackage imports only those listed before it, and its docstring names its modules.
+
+- ``rpc``: one call, from ``Client`` to the handler and back; when it is complete; batching; filters.
+- ``logs``: the log file and the backup file, and the rules that decide whose log restarts a service.
+- ``members``: a ``Service`` as one member runs it: joining and state transfer, coordinator-cohort, diverged replicas,
+  adding a tool in a rolling upgrade, access control, and noticing that a client has failed.
+- ``data``: replicated items and their reads; ``Map`` with its watches and lifetimes, ``Queue``, ``Counter``, ``Board``.
+- ``durability``: what a member does with its log: writing before it replies, checkpoints, restarting; backup and
+  restore.
+- ``locking``: semaphores, ``Store`` and its transactions, and the detection of deadlocks.
+- ``coordination``: elections, clocks, the scheduler, configuration, migration, monitors, news and the launcher.
+
+Begin with ``rpc/caller.py``, ``members/member.py`` and ``data/replicated.py``, which together carry one update. The
+specifications are in ``spec/tools``, and ``vsync.blocking`` wraps some of the tools for programs without asyncio.
 """
 
 from vsync.messages import Primitive

@@ -1,0 +1,34 @@
+"""Replicated data: items with a replica at each member, and the map, queue, counter and board that are made of them.
+
+An *item* is a deterministic state machine. An update is multicast to all members, by default in total order, and
+returns when all have applied it, and logged it if they have logs. A read goes to one replica. Each structure has two
+halves: its data, which runs at every member, and a handle, which members and clients call. Begin with ``replicated``,
+then read ``counters`` as the smallest example. Applying an update at a member is in ``members.replica``; ``Store`` and
+its transactions are in ``vsync.tools.locking``.
+
+- ``replicated``: ``Replicated`` and ``Item``: sending an update and waiting for all members, and plain and linearizable
+  reads.
+- ``hosted``: what maps, queues and the scheduler add to an item: waiting for a change, which for a client is a long
+  poll; removing what a failed process owned; the size limits of values and pages.
+- ``maps``: the handle ``Map``: put, compare-and-set, paged scans, and watches. A watch keeps its revision here, at the
+  reader, and resumes from it after a failure, or raises ``Compacted``.
+- ``map_data``: the map's state machine: revisions, the comparison of a compare-and-set, and the deletion of keys that
+  have expired or lost their owner.
+- ``map_upkeep``: the timers of a map: it decides when a key's lifetime (``ttl``) ends, and when the history is trimmed.
+- ``map_history``: the recent changes that watches read, and how many of them are kept.
+- ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
+- ``queues``: the handle ``Queue``: a worker waits for a job, works on it under a lease, and reports how it ended.
+- ``queue_data``: the queue's state machine: which job goes to which worker, how attempts count, and where a failed job
+  goes: back into the queue, or aside.
+- ``counters``: ``Counter``.
+- ``boards``: ``Board``, and the table of values that boards and stores are made of.
+
+What an update does never depends on a clock, or on who is alive. If each member deleted a key when its own timer ran
+out, a compare-and-set could arrive just before that at a and just after it at b, and the replicas would differ from
+then on. So the oldest member sends the expiry as an update, which is ordered like any other. It names the key's
+revision, so that it does not delete a value that was put meanwhile. What a failed process owned is also removed by an
+update.
+
+A plain read is not linearizable. The member a applies x=1 and shows it to a reader, which then asks b, where the update
+has yet to arrive, and sees x=0. So a linearizable read, after it has read, waits until all members have what it saw.
+"""

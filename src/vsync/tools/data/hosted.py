@@ -1,10 +1,11 @@
-"""What maps, queues, boards and schedulers share: one replicated item that members host, and any process uses.
+"""What maps, queues and schedulers share: one replicated item that members host, and any process uses.
 
 Beyond ``Replicated``, a process can wait for a change. The data announces each change under a topic, and only those are
 woken who wait for a prefix of that topic. A client's wait is a long poll at one member.
 
-Parts of the data may have an owner, a process that is named by ``presence``. The oldest member watches all owners, and
-sends an update for each that is gone. It needs only the data for that, so the next one can take over at any time.
+Parts of the data may have an owner, a process that is named by ``members.presence``. The oldest member watches all
+owners, and sends an update for each that is gone. It needs only the data for that, so the next one can take over at any
+time.
 
 Spec: Ownership (Notice).
 """

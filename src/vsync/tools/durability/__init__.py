@@ -1,0 +1,27 @@
+"""Durability: members log their updates, a service restarts after all its members have failed, and backups are made.
+
+This package has the procedures. The formats of the files, and the rules that decide whose log restarts a service, are
+in ``vsync.tools.logs``. What is logged are the replicated items of a service, and so its maps, queues, counters,
+boards, stores and schedules. Restarting the cluster of nodes itself is the job of ``vsync.node.lifecycle``.
+
+``Recovery`` wraps the join of a service. If the group is running, the member joins it, gets the state, and replaces its
+log with a checkpoint of that. If not, it waits in a *lobby*, a group in which the waiting members show each other how
+far their logs go. One of them reloads its log and creates the group, and the others join. From then on each member
+writes updates in batches, and lets its replies go only after the write. Begin with ``Recovery._serving``.
+
+- ``recovery``: ``Recovery`` and ``force_recovery``: the lobby, replaying a log, raising the watermarks, and what
+  happens to a joiner whose log is ahead of the group.
+- ``log_writer``: the write path: when updates are written and acknowledged (group commit), and when a checkpoint is
+  taken to compact the log.
+- ``backups``: ``backup``: a process collects a checkpoint of each logged service, and then the watermarks, into a file.
+- ``backup_source``: the member's side of that: it checks the caller, takes the checkpoint, and hands it out in pieces.
+- ``restoring``: ``restore``: it makes the data directory of a new cluster from backups or from old directories, and
+  moves the fencing tokens ahead.
+
+A member applies an update before it has logged it, but must not reply that early. Otherwise all members could reply,
+and lose power before their writes are done: the caller was told of an update that no log has.
+
+A joiner writes nothing until an older member has logged a view that includes it. Suppose that a runs alone, b joins,
+and a fails before it has logged that view. Then b would go on logging updates, while the log of a says that a was the
+last member. After b has failed too, that log would give a no reason to wait for b.
+"""

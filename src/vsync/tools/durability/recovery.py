@@ -3,8 +3,8 @@
 Whoever finds no group waits in a lobby, a group in which each shows the position (``Mark``) of its log.
 ``vsync.tools.logs.restart`` has the rules by which they decide.
 
-Logs can be added to a running service (``rollout``). To the specification, that is a forced start from an empty log by
-whichever member writes first, which the others join, and one update that has the state so far.
+Logs can be added to a running service (``members.rollout``). To the specification, that is a forced start from an empty
+log by whichever member writes first, which the others join, and one update that has the state so far.
 
 Spec: Recovery.
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.

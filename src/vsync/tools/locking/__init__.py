@@ -1,0 +1,39 @@
+"""Distributed locks: semaphores with fencing tokens, and nested transactions with two-phase locking.
+
+There is no lock server. Each request for a lock, and each release, is multicast to the members of a service in total
+order. Each member feeds it to the same state machine, so all compute the same grants and the same deadlocks. A member
+finds the outcome of its own request in its replica. A client first *attaches*, and then the members send it its
+outcomes. The failure of a holder is one more input in that order. Semaphores and transactions have a machine each, and
+neither sees the waits of the other. Begin with ``sessions``, then read ``semaphores`` and ``claims``.
+
+Semaphores:
+
+- ``semaphores``: ``Semaphores``, and its entries at the members: holding, releasing, interrupting a holder that has
+  lost its lease, and keeping fencing tokens increasing across restarts.
+- ``claims``: their state machine: the queue of each semaphore, who is granted next and with which token, what becomes
+  of a failed holder's permit, and the detection of deadlocks among *semaphores*.
+
+Transactions:
+
+- ``transactions``: ``Store`` and ``Transaction``, at the process that runs one: taking locks, buffering writes, commit
+  and abort.
+- ``stores``: the members' side: the entries that lock and read, and that apply a commit to all its stores at once.
+- ``locks``: the state machine of their locks: it grants requests, and passes a child's locks to its parent.
+- ``lock_table``: that machine's indexes, and which locks on keys and prefixes conflict.
+- ``deadlocks``: the detection of deadlocks among *transactions*, and the choice of the victim.
+- ``retries``: the next attempt of a victim keeps its age, so that it does not starve.
+
+Both:
+
+- ``sessions``: attaching a client, detaching it when its process has failed, and telling it that its locks are lost
+  when all members that knew of them are gone.
+- ``wait_graph``: reachability in a graph of waits, and which asyncio tasks of one process await each other.
+
+A lock alone cannot protect an outside resource. The holder a pauses just before a write, is excluded, and b gets the
+semaphore; then a wakes up and writes. So each grant has a fencing token, and the resource rejects a smaller one than it
+has seen. If a restarted service counted from 1 again, the resource would reject every new holder and still accept a. So
+a token is handed out only after a watermark, which outlasts the service, has been raised to cover it.
+
+A child transaction's locks go to its parent when it commits. If they were released, another transaction could read the
+old value of a key that the child has written, and update it; the parent's commit would then overwrite that update.
+"""

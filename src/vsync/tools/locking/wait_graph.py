@@ -1,4 +1,7 @@
-"""Who waits for whom: among the holders of locks, and among the tasks of one event loop."""
+"""Who waits for whom: among the holders of locks, and among the tasks of one event loop.
+
+Deadlocks are detected in ``claims`` for semaphores, and in ``deadlocks`` for transactions.
+"""
 
 from __future__ import annotations
 

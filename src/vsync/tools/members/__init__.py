@@ -1,0 +1,33 @@
+"""A service as one of its members runs it: joining, serving requests, giving its state to joiners, and leaving.
+
+``Service`` is what an application sees, and the ``Member`` behind it is what tools see. Before the service joins, each
+tool adds its entries, its state and its background work to the member. Then one task reads the events of the group, and
+passes each request to its entry and each view to the tools. All members see a view at the same point among the
+requests, so they can divide work by rank without a message. Begin with ``service``, and then read ``Member.serving``.
+
+- ``service``: ``Service``, the public interface.
+- ``member``: the join, the loop that dispatches events, the hooks for tools, and the wait for a lease and for earlier
+  events that precedes a local read (``caught_up``).
+- ``replica``: one member's copy of an item. It applies updates, makes checkpoints, and replays stored changes. The
+  calls that update and read an item are in ``vsync.tools.data``.
+- ``reply_batch``: holds the replies to updates, to send many in one message, and with a log only after the write.
+- ``states``: packs the states of all tools into the one stream that a joiner gets.
+- ``prefetch``: a joiner copies large items before it joins, so that updates need not wait for the whole transfer.
+- ``rollout``: a tool that is added in a rolling upgrade stays disabled until all members have it.
+- ``cohorts``: ``coordinated`` and ``external``: which one member acts on a request, and who takes over if it fails.
+- ``divergence``: a member at which an update raises finds out whether it succeeded elsewhere, and if so leaves.
+- ``presence``: how members learn that a client which owns a lock, a key or a job has failed; and how a block that works
+  on a job or leads an election is interrupted when its node loses the lease.
+- ``departure``: ``LockLost``, and why a member that ends with it stays until another one has the state.
+- ``protection``: access control: ``check_joins`` and ``check_senders``.
+
+Replicas agree only while updates do the same everywhere. Suppose that a deposit succeeds at a, but raises
+``MemoryError`` at b. If b just went on, it would serve a wrong balance, and hand it to joiners. Yet it cannot leave
+after every error, because a withdrawal without funds raises at all members, and none would remain. So b is *in doubt*:
+it asks the others how the update ended there, and until it knows, it holds back its replies, reads, log writes and
+state transfers. That is why answers throughout the tools go through ``member.doubts``.
+
+A coordinator sends its reply to the caller and to the group in one multicast. With two messages, it could fail between
+them: either the caller has its reply and a cohort repeats the action, or the cohorts stand down and the caller never
+gets one.
+"""
