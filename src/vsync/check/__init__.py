@@ -1,7 +1,35 @@
 """Checks traces against the guarantees of virtual synchrony, and explains violations.
 
 `check_file` checks a trace file, `check_events` a list of events, and `LiveChecker` the lines of a running system. All
-three give a `CheckResult`. Only the names that `vsync.public` lists are public.
+three give a `CheckResult`, which says for each guarantee whether it held, was violated, or was not checked, and why.
+docs/guides/checking-traces.md is the manual. Only the names that `vsync.public` lists are public.
+
+Begin reading with `checker`. Its `TraceChecker` passes each event to one small checker for each guarantee; these are in
+`guarantees/`. When the events end, `survivors/` asks whether the processes that look alive could all still continue.
+`results` defines the verdicts, and decides which of several related violations is reported. `live` feeds the same
+checker line by line.
+
+A file takes a longer path, which `file_check` directs, because it may be large, incomplete, or from a system that
+promises less:
+
+1. `profiles` selects the guarantees that this kind of system promises.
+2. `gaps` finds where logs are missing, begin late or end early, and `normalized` sets aside what cannot be held against
+   the system because of its gaps and its profile.
+3. If the trace is long, `prefilter/` picks out the few messages that may be involved in a violation.
+4. The `TraceChecker` checks the trace, or those messages. Every reported violation comes from it.
+
+The second step keeps missing events from being reported as violations. Suppose that p and q both deliver m and then
+install the next view, but the log collector drops q's delivery and marks a gap there. Taken literally, the trace
+violates Virtual Synchrony. Since the gap may hide that delivery, only the order of m is checked.
+
+For presenting a result, `explanations/` shrinks a violating trace and argues why it is wrong, and `show/` draws
+space-time diagrams. `wording` describes events in sentences, `origins` adds the file and line of the original log, and
+`summary` counts what happened in each view. `cycles` finds contradictory delivery orders, for the prefilter and for
+`survivors/`.
+
+The trace format is in `vsync.traces`. Linearizability and other properties of what *clients* saw are checked in
+`vsync.testing.histories`, liveness in `vsync.testing.campaign.progress`, and `vsync.modelcheck.validation` has TLC
+check traces against the specification itself.
 """
 
 from vsync.check import guarantees  # noqa: F401 (first, because it registers the checkers in their order)

@@ -1,4 +1,38 @@
-"""The trace format with its reader and writer, and the in-memory forms of a trace that the checkers use.
+"""The trace format, with the code that reads and writes traces and holds them in memory.
 
-Only the names that `vsync.public` lists are public.
+A trace is the record of one run: a JSON Lines file with a header, and then one line for each event, such as a
+multicast, a delivery or the install of a view. Nodes, simulators and other systems all produce this format. Nothing
+here decides whether a run was correct; that is the job of `vsync.check`. Begin with `format`, which defines the header
+and the events, and has the reader that validates them.
+
+Writing:
+
+- `writer` writes a whole trace, and gives the file its name only when it is complete.
+- `recorder` lets any Python program log its own events, with one call for each.
+- `adapters/` converts the text logs of other systems, such as Corosync and JGroups.
+
+From files to lines:
+
+- `files` opens files and pipes, limits the length of lines, and recognizes misspelt event names.
+- `decoding` decompresses a stream and converts UTF-16; `json_lines` parses it, and tolerates a truncated last line.
+- `joined` combines the log files of several nodes into one trace, and `rotated` puts the parts of a node's rotated
+  trace back in order for it. (Rotated text logs of other systems are ordered in `adapters/rotation`.)
+- `concatenated` does the opposite: it splits a file that contains several traces.
+
+From lines to something that can be checked:
+
+- `merge` sorts events into causal order, and `groups` decides to which groups each event belongs.
+- `record` holds a trace as indexed event objects, for explanations and diagrams.
+- `compact` holds a trace as arrays of integers, so that long traces fit in memory. It decodes lines quickly with
+  `rows`, and numbers the messages with `message_numbers`.
+- `spans` splits a compact trace into what each process did in each of its views.
+- `view_numbers` numbers views that have no numbers, or that share one across a partition.
+
+Only the order of each process's own lines has a meaning. Suppose that p multicasts m, q delivers it, and somebody puts
+q's log before p's. A checker that followed the file would see q deliver a message that nobody has sent. So `merge`
+holds back the delivery, and all later events of q, until the multicast has been read. Timestamps play no part in this,
+because the clocks of two hosts may disagree.
+
+docs/reference/trace-format.md specifies the format. A node writes its own trace in `vsync.node.site.recorder`. Only the
+names that `vsync.public` lists are public.
 """

@@ -1,4 +1,30 @@
-"""Registers the checkers of all guarantees, in the order in which results list them.
+"""One checker for each guarantee of virtual synchrony, named after its formula in the specification.
+
+A checker sees one event at a time, together with everything that happened before, and returns a violation at the first
+event that makes its formula false. It uses no other checker and no code of the protocols, so a mistake there cannot
+hide itself. Begin with `properties`, which has the base class `Checker`, the `Violation` and the registry; then read
+`SelfInclusion` in `membership`, the simplest case. `histories` is the index of past events that all checkers read: the
+views and deliveries of each process, and the causal past of each multicast. (It has nothing to do with the client
+histories of `vsync.testing.histories`.)
+
+- `membership`: views, their order, the ranks of members, the primary component, and the state at a join. `succession`
+  tracks for it whether some member survives from each view to the next.
+- `multicasts`: single messages are not invented, duplicated, attributed to the wrong sender or delivered in another
+  view.
+- `no_loss`: no message is lost at a view change (Virtual Synchrony, Atomicity, Uniform Agreement, Safe Indication).
+- `order`: FIFO and causal order.
+- `total_order`: the order of ABCASTs, uniform ABCASTs and GBCASTs.
+- `failure_order`: processes see failures in one order, across groups.
+- `clean_failure`: a process that has seen another fail, in any group, delivers nothing more from it.
+- `custom`: guarantees that users write as functions.
+
+One event often breaks several guarantees. If p multicasts a and then b, and q delivers b and then a, both FIFO and
+Causal are false, but there is only one bug. The table `FOLLOWS` in `properties` lets the result report FIFO, and list
+Causal as following from it. Each checker also counts how often its guarantee was exercised: a run without a view change
+says nothing about Virtual Synchrony, so the result is "not checked" rather than "held".
+
+Importing this package registers the checkers, in the order in which results list them.
+docs/contributing/add-a-guarantee.md shows how to add one.
 
 Spec: VSProperties, VSGroups. Paper: 2.4, 3.1, 3.2.
 """

@@ -1,10 +1,27 @@
 """The prefilter scans a whole compact trace, and picks out the few messages that may violate a guarantee: the suspects.
 
-It reports no violation itself. Leaving out all events of a message never creates a violation. So the checker gets only
-the events of the suspects, with all installs, leaves and crashes, and whatever it finds there is true of the whole
-trace. The prefilter must merely miss nothing, and the tests compare it with the checker for that.
+The `TraceChecker` keeps about a kilobyte for each event, which is too much for a long trace. The prefilter works on
+arrays of integers instead (`vsync.traces.compact`), and reports no violation itself. Leaving out all events of a
+message never creates a violation. So the checker gets only the events of the suspects, with all installs, leaves and
+crashes, and whatever it finds there is true of the whole trace. The prefilter must merely miss nothing, and the tests
+compare it with the checker for that.
 
-It knows only the guarantees in `COVERED`. If any other is to be checked, the checker gets the whole trace.
+Begin with `find_suspects` below, which runs the scans and collects their findings in a `Suspects` (`suspects`):
+
+- `messages` finds invented and duplicated messages, wrong senders, and failures that are seen in different orders.
+- `causal_order` finds deliveries that break FIFO or causal order, without vector clocks.
+- `total_order` finds ABCASTs that are delivered in contradictory orders.
+- `view_delivery` finds, view by view, the messages that a process lacks or has delivered in the wrong view.
+
+Last come the conflicts at the end of the logs (`vsync.check.survivors`). Separately, `membership` recognizes views that
+are plainly in order; if there are no suspects either, the checker need not run at all.
+
+Missing nothing includes the messages that only connect the evidence. Suppose that p multicasts a; q delivers it and
+multicasts b; r delivers b and multicasts c; and s delivers c before a. Given only a and c, the checker would see no
+reason why s had to deliver a first. So the whole chain is suspected, b included.
+
+The prefilter knows only the guarantees in `COVERED`. If any other is to be checked, the checker gets the whole trace.
+`vsync.check.file_check` decides which path a trace takes.
 
 Spec: VSProperties, VSGroups. Paper: 2.4, 3.1.
 """

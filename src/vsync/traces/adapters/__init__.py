@@ -1,7 +1,25 @@
-"""Converts the logs of other systems to traces (docs/guides/other-systems.md). Each event names its file and line.
+"""Converts the text logs of other systems to traces, for `vsync import` (docs/guides/other-systems.md).
 
-`rotation` orders the files of a log, and `envelopes` recovers the lines that programs printed. `notes`, `spread` and
-`patterns` turn these into events.
+A log passes through three stages, and each resulting event names the file and line that it came from. Begin with
+`events_of` below, and follow it into `notes`.
+
+1. Files become lines. `rotation` puts rotated files (`a.log.2.gz`, `a.log.1`, `a.log`) back together, oldest first, and
+   notices a missing one. `lines` reads a file in any supported encoding or compression.
+2. Lines become what the program printed. `envelopes` strips what Docker, `docker compose` and the journal put around a
+   line, and colour codes. `journald` parses the journal's multi-line formats for it.
+3. Printed lines become events. `notes` reads the `vsync:` lines that the sample clients of Corosync and JGroups print,
+   and `spread` reads the output of Spread's `spuser`. For any other system, `patterns` applies the user's regular
+   expressions, which `pattern_file` loads and validates.
+
+The last stage has three helpers: `processes` decides which process printed a line, `members` parses the member list of
+a view, and `line_order` refuses logs that are reversed or were given twice.
+
+A wrong guess here would make a correct system look faulty. Suppose that q delivers a and then b, in the order in which
+they were sent, and its log is exported with `journalctl --reverse`. Converted as it stands, the log says that q
+delivered b before a. So input that is recognizably out of order or ambiguous is refused, with an error that says what
+to do. Where lines are known to be missing, the trace gets a gap mark, which the checker takes into account.
+
+The rotated traces of vsync's own nodes are joined elsewhere, in `vsync.traces.rotated`.
 """
 
 import io
