@@ -2,6 +2,33 @@
 
 The harness starts copies of a program, plays the network, the clock, the failure detector and the application for them,
 and checks each run. `check_program` is what `vsync conform` does, and `assert_conforms` the same for a test suite.
+`Settings` says what the program is tested for, and `run_scenario` makes one run with moves of your choice.
+docs/guides/conformance.md is the manual. (To test an application *on* vsync, use `vsync.testing`; `vsync.sim` simulates
+vsync's own protocols.)
+
+Begin reading with `run`, which plays one *scenario*: a list of moves such as multicasts, crashes and delays, defined in
+`moves`. It keeps the inputs of all nodes in one queue, advances virtual time, and lets one node take a step at a time.
+So, unless the test is in real time, a deterministic program always gives the same run.
+
+- `protocol` defines and parses the JSON lines that pass between the harness and a program.
+- `processes` starts the copies, limits their time and memory, and kills them. `reaper` kills them if the harness dies.
+- `network` decides when each packet arrives, if at all.
+- `application` records what the nodes deliver and install, and checks progress and that nobody is excluded without
+  cause.
+- `results` plays a scenario, passes its events to `vsync.check`, and says why the run failed.
+- `levels` has the settings, and the faults and guarantees of each level.
+
+`search` directs a whole test, and `pytest_helper` wraps it. After a first run, `repeatability` tells whether the
+program is deterministic, and `cost` counts the packets of each operation. Then `batches` has Hypothesis draw scenarios
+from `strategies`, while `isolation` keeps Hypothesis's global state from influencing them.
+
+A failing run is shrunk in three stages: by Hypothesis, in `batches`; move by move, in `shrinking`; and in `slicing`,
+down to the steps that the failure depends on. This works because any part of a scenario is a scenario. If n4 joins and
+then multicasts, and shrinking drops the join, the multicast is skipped; were it an error, the attempt would fail for a
+reason that has nothing to do with the program. `evidence` saves the result and reads it back for a replay, and
+`packets` finds the packets for its diagram.
+
+`reference` is vsync's own site as such a program, and `starters/` has small programs to begin with.
 """
 
 from importlib import import_module

@@ -5,8 +5,31 @@
 - ``replay`` runs the application again on the journal of a real node.
 - ``History`` records what clients asked and were told; ``check_linearizable`` and the other checkers check it.
 
-Every simulated run is also checked against the guarantees of virtual synchrony. The submodules are internal, except
-``callbacks``.
+Every simulated run is also checked against the guarantees of virtual synchrony. docs/guides/simulation.md is the
+manual. The submodules are internal, except ``callbacks``.
+
+A simulation runs the real code of nodes, tools and application in one Python process, and replaces the event loop and
+the network beneath them. (``vsync.sim`` simulates only the protocols, and ``vsync.conform`` tests other implementations
+of them.) Begin reading with ``simulation``, which puts these parts together:
+
+- ``virtual_loop`` is the asyncio event loop in which virtual time advances: when nothing is ready to run, its clock
+  jumps to the next timer. It knows to which simulated process each callback belongs, and can pause or kill one.
+- ``virtual_network`` simulates TCP connections and local sockets, with buffers and seeded delays.
+- ``cluster`` starts, crashes and pauses nodes, changes the node list, and loses or restores their files. ``hosts`` is
+  its other half, with partitions, bandwidth limits and clock skew.
+
+On top of that, ``searching`` draws the faults for ``search`` and watches the replicas. ``states`` compares their states
+and shows where they diverged, and ``service_states`` describes the difference for a ``tools.Service``. ``failures``
+shrinks a failing run, lists its steps in the error, and writes its trace.
+
+Shrinking relies on the same seed giving the same run, down to details that asyncio leaves open. When a ``TaskGroup``
+cancels two tasks, it takes them from a set, ordered by their addresses in memory. If each sends a message as it ends,
+the order of these messages could change from one attempt to the next, and a failure would come and go. So tasks and
+futures hash by a counter here, and the loop refuses to run functions in threads.
+
+The rest of the package: ``journals`` implements ``replay``; ``histories/`` has the checkers of client histories;
+``campaign/`` is vsync's own random test of nodes and tools; ``callbacks/`` is the older, frozen test interface; and
+``local`` starts a cluster of real processes on this host, for demos, benchmarks and tests.
 """
 
 from vsync.testing.cluster import Cluster, Faults, Part

@@ -1,4 +1,16 @@
-"""Small programs that pass the level `fifo` and fail the level `causal`, for `vsync conform --init`."""
+"""Small programs that pass the level `fifo` and fail the level `causal`, for `vsync conform --init`.
+
+A starter saves its user the plumbing: it speaks the harness's protocol on standard input and output, and has reliable
+FIFO links over a network that loses, duplicates and reorders packets. It stops short of causal order on purpose, so
+that the user sees both a passing test and a counterexample before changing a line.
+
+The programs are `python.txt`, `go.txt` and `javascript.txt`; read the first. They are templates, which nothing here
+imports or runs. `STARTERS` gives the file name of each and the commands that build and run it, and `write_starter`
+copies one into a folder.
+
+The assignments have other starters, in `learn/course/starters`. A complete program for all levels is
+`vsync.conform.reference`.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,26 @@
 
 The checkers know nothing of the protocols. They see only a ``History``, so they also find faults in the layers above
 the protocols, and in the application itself. ``docs/guides/histories.md`` is the manual.
+
+Begin with ``history``, which records each operation twice, before it starts and after it ends, in memory or in a file.
+A checker takes these operations and returns a ``Verdict`` (``verdict``): the property holds, is violated by a few
+operations that it names, or is undecided.
+
+- ``linearizability`` searches for an order of the operations that respects real time, and that a sequential model
+  accepts. ``models`` has those of a register, a counter and a key-value store.
+- ``serializability`` checks transactions that read and write keys.
+- ``exclusion`` checks locks and semaphores: mutual exclusion, and increasing fencing tokens.
+- ``durability`` checks that nothing disappears that was acknowledged or read.
+- ``order`` checks the causal or total order of messages, as applications see it.
+- ``graph`` finds cycles in what must come before what, for the checkers that need it.
+
+An operation has three possible outcomes, not two. Suppose that a client writes 1 and times out, the write takes effect
+a second later, and another client then reads 1. If the timeout were recorded as a failure, a correct system would seem
+to return a value that nobody wrote. So such an operation is *unknown*: it may take effect at any time after its start,
+or never. Only an operation that certainly had no effect is *failed*.
+
+Traces of multicasts and views are checked by ``vsync.check``, whose module ``guarantees.histories`` is unrelated to
+this package. ``vsync.testing.campaign.histories`` is a user of it.
 """
 
 from vsync.testing.histories.durability import check_durable
