@@ -1,5 +1,26 @@
-"""Four programming assignments, with staged tests, and their grading.
+"""Four programming assignments, with staged tests, and their grading (`vsync assignment`, `vsync grade`).
 
-`assignments` lists the stages. `multicast_stages` and `store_stages` test one stage, `submissions` finds and builds
-the students' programs, and `grading` runs the stages within limits. The handouts are pages of the manual.
+In three of them (causal order, total order and the flush) a student writes a program for `vsync.conform`. In the
+fourth, a student writes a replicated key-value store in Python, which runs on the simulated nodes of `vsync.testing`.
+Begin with `assignments`, which lists the stages of each with their points; `stages` defines what a stage can test.
+`handouts` assembles what a student gets: pages of the manual, from `docs/course`, and a program from `starters/`.
+
+A submission is graded like this:
+
+1. `submissions` finds the submissions of a class, unpacks each folder, archive or file into a scratch copy, and works
+   out how to build and run it.
+2. `grading` has a worker process build the program and test each stage, and adds up the points. The worker itself is
+   `vsync.cli.conformance.stage_worker`.
+3. A stage is of one of three kinds. A search makes random conformance runs, and then fixed ones from `scripted_runs`,
+   so that the cases in the handout do not depend on the seed. A budget limits the packets, bytes and delays of a fixed
+   run (`budgets`). For the store, `store_runs` injects faults and checks what the clients were told.
+4. `spreadsheet` writes the grades of the class as CSV.
+
+A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading
+of the whole class; as it is, the worker is killed at its time or memory limit, and the next stage gets a new one.
+Within the worker, `store_module` loads the student's module anew for each simulated process. A store that kept its data
+in a global variable would otherwise share it among all servers, and seem perfectly replicated without sending a
+message.
+
+The exercises inside the lessons are graded elsewhere, in `vsync.learn.grading`.
 """
