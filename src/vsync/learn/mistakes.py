@@ -1,4 +1,4 @@
-"""The broken protocols of the lessons: those in `mutants`, and some mistakes that beginners make."""
+"""The broken protocols of the lessons: those in `vsync.sim.mutants`, and some mistakes that beginners make."""
 
 from __future__ import annotations
 
