@@ -13,8 +13,8 @@ import pytest
 import vsync
 from vsync.check.checker import check_file
 from vsync.node.daemon import Daemon
+from vsync.node.host.environment import settings_of
 from vsync.node.net.network import Network
-from vsync.node.values.settings import settings_of
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.local import free_addresses
 from vsync.testing.virtual_loop import VirtualLoop

@@ -21,8 +21,8 @@ from support.pages import Block, Page
 from support.paths import ROOT
 from vsync.cli.parser import load_command
 from vsync.locate import examples_directory
+from vsync.node.host.environment import settings_of
 from vsync.node.host.metrics import http_response
-from vsync.node.values.settings import settings_of
 from vsync.testing.local import free_addresses
 
 COMMAND_SECONDS_MAX = 120

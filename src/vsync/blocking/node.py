@@ -17,8 +17,9 @@ from typing import Any, Final, Generic, Self, Unpack
 
 from vsync import node as asynchronous
 from vsync.errors import InputError
+from vsync.node.host.environment import SettingsArguments, settings_of
 from vsync.node.values.events import Excluded, Refused, T
-from vsync.node.values.settings import Settings, SettingsArguments, settings_of
+from vsync.node.values.settings import Settings
 
 Read = Callable[[], Awaitable[T]]
 Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]

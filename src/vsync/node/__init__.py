@@ -53,6 +53,7 @@ from vsync.effects import (
 )
 from vsync.errors import InputError, VsyncError
 from vsync.node.client.group import Group
+from vsync.node.host.environment import SettingsArguments
 from vsync.node.node import Destinations, Node
 from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
 from vsync.node.running import Main, run
@@ -72,7 +73,7 @@ from vsync.node.values.events import (
     View,
     WrongCredentials,
 )
-from vsync.node.values.settings import Settings, SettingsArguments
+from vsync.node.values.settings import Settings
 from vsync.types import Address
 
 __all__ = [

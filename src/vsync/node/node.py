@@ -26,12 +26,13 @@ from vsync.node.client.outbox import encode_body
 from vsync.node.client.process import Process, validated_route
 from vsync.node.client.state import transferable
 from vsync.node.client.stream import Stream
+from vsync.node.host.environment import SettingsArguments, settings_of
 from vsync.node.host.log import Log
 from vsync.node.net.network import Network
 from vsync.node.server.embedded import Embedded
 from vsync.node.values import calls
 from vsync.node.values.events import Event, Excluded, Majority, Message, NoGroup, State, T, Unreadable, no_group
-from vsync.node.values.settings import Settings, SettingsArguments, settings_of
+from vsync.node.values.settings import Settings
 from vsync.types import Address
 
 if TYPE_CHECKING:

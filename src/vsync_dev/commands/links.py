@@ -12,7 +12,7 @@ from rich.text import Text
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.values.settings import settings_of
+from vsync.node.host.environment import settings_of
 from vsync_dev.live.links import OVERHEAD_MAX, Network, load_links
 
 DESCRIPTION = (

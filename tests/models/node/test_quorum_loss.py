@@ -11,11 +11,11 @@ import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, counting, until
 from vsync.errors import InputError
 from vsync.modelcheck.validation.agreement import _check_protocol
+from vsync.node.host.environment import settings_of
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.net.network import Network
 from vsync.node.operations.force_quorum import find_quorum_loss
 from vsync.node.storage.persistent_state import PersistentState
-from vsync.node.values.settings import settings_of
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
 

@@ -14,9 +14,9 @@ import vsync
 from support.node_clusters import counting
 from vsync.check.checker import check_file
 from vsync.errors import InputError
+from vsync.node.host.environment import settings_of
 from vsync.node.host.log import Log
 from vsync.node.storage.append_file import AppendFile, Rotation
-from vsync.node.values.settings import settings_of
 from vsync.testing import crashes, replay, simulate
 from vsync.traces.joined import join
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from vsync.errors import InputError
-from vsync.node.values.settings import settings_of
+from vsync.node.host.environment import settings_of
 
 A, B = "127.0.0.1:7001", "127.0.0.1:7002"
 

@@ -18,8 +18,9 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.daemon import Daemon
 from vsync.node.host import systemd
+from vsync.node.host.environment import settings_of
 from vsync.node.host.forks import on_signals
-from vsync.node.values.settings import Settings, settings_of
+from vsync.node.values.settings import Settings
 
 _VALUES: Final = {
     "config": ("FILE", "a TOML file with settings"),

@@ -1,26 +1,17 @@
-"""The settings of a node. They come from arguments, the environment and a file, and are validated up front."""
+"""The settings of a node, validated up front, and the addresses in them. `vsync.node.host.environment` reads them."""
 
 from __future__ import annotations
 
 import hashlib
 import ipaddress
-import os
 import re
-import tomllib
-from collections.abc import Callable, Mapping, Sequence
-from pathlib import Path
-from typing import Annotated, Any, Final, TypedDict
+from typing import Annotated, Final
 
 import msgspec
 
 from vsync.errors import InputError
 
 PREFIX: Final = "VSYNC_"
-_LISTS: Final = ("cluster", "join", "machines", "keys")
-_ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
-_PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
-_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
-_TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
 _SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
 
 
@@ -187,81 +178,9 @@ def unread_ticks_max(settings: Settings) -> float:
     return max(settings.unread_seconds_max, 2)
 
 
-class SettingsArguments(TypedDict, total=False):
-    """The keyword arguments of ``run`` and ``Node``: the fields of ``Settings``, and ``config``.
-
-    ``config`` names a TOML file with further settings. A list may also be one comma-separated string. An argument that
-    is None counts as not given.
-    """
-
-    config: str | os.PathLike[str] | None
-    address: str | None
-    cluster: Sequence[str] | None
-    machines: Sequence[str] | None
-    socket: str | os.PathLike[str] | None
-    directory: str | os.PathLike[str] | None
-    listen: str | None
-    keys: Sequence[str | os.PathLike[str]] | os.PathLike[str] | None
-    insecure: bool | None
-    new: bool | None
-    trace: str | os.PathLike[str] | None
-    steps: bool | None
-    journal: str | os.PathLike[str] | None
-    rotate_bytes: int | None
-    rotate_files: int | None
-    metrics: str | None
-    unread_bytes_max: int | None
-    unread_seconds_max: float | None
-    failure_seconds: float | None
-    lease_seconds: float | None
-    trust_refusals: bool | None
-    processes_max: int | None
-    join: Sequence[str] | None
-    voting: bool | None
-
-
-def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:
-    """Combine arguments, the environment and the ``config`` file, in that precedence, or raise ``InputError``."""
-    names = (*Settings.__struct_fields__, "config")
-    values = {name: value for name in names if (value := environment.get(PREFIX + name.upper()))}
-    chosen: dict[str, Any] = values | {name: _plain(value) for name, value in given.items() if value is not None}
-    if "config" in chosen:
-        chosen = _read(Path(expanded(chosen.pop("config")))) | chosen
-    for name in _LISTS:
-        if isinstance(chosen.get(name), str):
-            text = chosen[name]
-            chosen[name] = text.replace(",", " ").split() if name in _ADDRESSES else split_list(text)
-    _rewrite(chosen, _ADDRESSES, _without_scheme)
-    _rewrite(chosen, _PATHS, expanded)
-    _rewrite(chosen, _SWITCHES, lambda text: _TRUTH.get(text.strip().lower(), text.strip()))
-    try:
-        return msgspec.convert(chosen, Settings, strict=False)
-    except msgspec.ValidationError as error:
-        raise InputError(f"invalid setting: {error}. The settings are {', '.join(names)}") from None
-
-
-def key_files(keys: Sequence[str | os.PathLike[str]] | None) -> list[str]:
-    """Return the key files that a caller has named; by default, those in ``VSYNC_KEYS``."""
-    files = split_list(os.environ.get(PREFIX + "KEYS", "")) if keys is None else keys
-    return [expanded(os.fspath(file)) for file in ([files] if isinstance(files, str | os.PathLike) else files)]
-
-
-def split_list(text: str) -> list[str]:
-    """Return the elements of a setting that is written with commas."""
-    return [each.strip() for each in text.split(",") if each.strip()]
-
-
-def expanded(path: str) -> str:
-    """Replace a leading ``~`` by the home directory, unless a file or folder has that very name.
-
-    Earlier releases took the path literally, and their data directories must still open.
-    """
-    return path if os.path.exists(path) else os.path.expanduser(path)
-
-
 def split(address: str, *, host_is_optional: bool = False) -> tuple[str, int]:
     """Return the host and the port of an address, or raise ``InputError``. An optional host may be empty."""
-    host, colon, port = _without_scheme(address).lower().rpartition(":")
+    host, colon, port = without_scheme(address).lower().rpartition(":")
     if not (host or (colon and host_is_optional)) or not port.isdecimal() or not 0 < int(port) < 1 << 16:
         raise InputError(f"invalid address {address!r}: write it like 127.0.0.1:7001 or [::1]:7001")
     if not _is_host(host := host.strip("[]")):
@@ -306,28 +225,6 @@ def _is_host(host: str) -> bool:
     return not re.search(r"[\s/\0]", host)
 
 
-def _without_scheme(address: str) -> str:
+def without_scheme(address: str) -> str:
+    """Return an address without a leading ``tcp://`` or ``http://``."""
     return found[1] if (found := _SCHEME.fullmatch(address.strip())) else address.strip()
-
-
-def _rewrite(values: dict[str, Any], names: Sequence[str], change: Callable[[str], object]) -> None:
-    """Apply ``change`` to the text of these settings, also in lists. Values of other types are reported later."""
-    for name in values.keys() & names:
-        if isinstance(value := values[name], list):
-            values[name] = [change(each) if isinstance(each, str) else each for each in value]
-        elif isinstance(value, str):
-            values[name] = change(value)
-
-
-def _plain(value: Any) -> Any:
-    if isinstance(value, list | tuple):
-        return [_plain(each) for each in value]
-    return os.fspath(value) if isinstance(value, os.PathLike) else value
-
-
-def _read(path: Path) -> dict[str, Any]:
-    try:
-        data = path.read_bytes()
-        return tomllib.loads(data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"))
-    except (OSError, ValueError) as error:
-        raise InputError(f"cannot read settings from the TOML file {path}: {error}") from None

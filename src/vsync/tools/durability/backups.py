@@ -20,6 +20,7 @@ from attrs import field, frozen
 from vsync.errors import InputError
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.attached import Attached
+from vsync.node.host.environment import key_files, settings_of
 from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
 from vsync.node.server.tunnel import TunnelNetwork
@@ -27,7 +28,6 @@ from vsync.node.site.watermarks import TOKENS, VIEW, logged_services
 from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import StorageError
 from vsync.node.values.events import T
-from vsync.node.values.settings import key_files, settings_of
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
 from vsync.tools.logs.file_thread import off_loop
