@@ -1,7 +1,8 @@
-"""What a node needs from its host: logging, metrics, systemd, forks, and waiting in the event loop.
+"""What a node needs from its host: settings, logging, metrics, systemd, forks, and waiting in the event loop.
 
 These modules know nothing of the protocols, and each can be read by itself.
 
+- ``environment``: reads the settings from arguments, environment variables and a TOML file, in that precedence.
 - ``log``: the structured log for operators, with its rate limit. It is not the log in which a service stores its
   updates (``vsync.tools.logs``), nor the trace (``vsync.node.site.recorder``).
 - ``metrics``: the HTTP endpoints ``/metrics``, ``/ready`` and ``/live``, the names of the metrics, and the latency

@@ -13,8 +13,7 @@ A node has three boundaries, and one module says what crosses each::
   there are leases, state streams and operators' requests. The most important frame is ``Hello``, in which a node
   describes itself to all others, again after every change.
 - ``bodies``: the MessagePack encoding of an application's messages, and of batches of them.
-- ``settings``: ``Settings``, how they are read from arguments, the environment and a TOML file, and how they and
-  addresses are validated.
+- ``settings``: ``Settings``, and how they and addresses are validated. ``vsync.node.host.environment`` reads them.
 
 Nodes are upgraded one at a time, and a daemon apart from its applications, so both sides of a boundary may run
 different releases. Unknown keys of a frame are therefore skipped. Those of a call are rejected, but a call omits the
