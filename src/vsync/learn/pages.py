@@ -163,7 +163,7 @@ def _rule(rule: Rule, lesson: Lesson) -> dict[str, Any]:
 
 
 def _editor() -> dict[str, Callable[[], bytes]]:
-    """The files of the code editor Ace, with its licence; none in the small installation."""
+    """The files of the code editor Ace, with its licence; none without the extra `editor`."""
     try:
         files = metadata.files("django-ace") or []
     except metadata.PackageNotFoundError:

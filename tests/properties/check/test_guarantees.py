@@ -134,7 +134,7 @@ def test_names_are_those_of_the_specification() -> None:
     of_groups = FORMULAS_OF_GROUPS.keys()
     assert all(f"\n{name} ==\n" in spec_file("VSGroups.tla").read_text() for name in of_groups)
     assert (defined - helpers) | of_groups == GUARANTEES.keys(), (
-        "each formula in spec/service/VSProperties.tla needs a checker in src/vsync/check (or a place in `helpers` above), "
+        "each formula in VSProperties.tla needs a checker in vsync.check.guarantees (or a place in `helpers` above), "
         "and each checker a formula"
     )
     modules = {name: "VSGroups" if name in of_groups else "VSProperties" for name in GUARANTEES}

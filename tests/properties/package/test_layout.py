@@ -1,13 +1,35 @@
-"""The node uses only the site's methods."""
+"""Folders are small and say what is in them, and the node uses only the site's methods."""
 
 import ast
+import re
 from pathlib import Path
 
+import pytest
+
 import vsync
+from support.paths import ROOT
 from vsync.site import Site
 from vsync.types import Address
 
 SOURCE = Path(vsync.__file__).parent
+FILES_MAX = 25
+FOLDERS = [path for path in sorted((ROOT / "src").rglob("*")) if path.is_dir() and path.name != "__pycache__"]
+PACKAGES = [folder for folder in FOLDERS if any(folder.glob("*.py"))]
+
+
+def test_a_folder_of_the_source_can_be_taken_in_at_a_glance() -> None:
+    sizes = {folder: sum(path.is_file() for path in folder.iterdir()) for folder in FOLDERS}
+    assert {folder: size for folder, size in sizes.items() if size > FILES_MAX} == {}
+
+
+@pytest.mark.parametrize("package", PACKAGES, ids=lambda folder: folder.relative_to(ROOT / "src").as_posix())
+def test_the_opening_docstring_of_a_package_names_all_its_parts(package: Path) -> None:
+    """A newcomer finds a behaviour from these docstrings, so a new module needs a sentence there."""
+    docstring = ast.get_docstring(ast.parse((package / "__init__.py").read_text(encoding="utf-8"))) or ""
+    named = set(re.findall(r"\w+", " ".join(re.findall(r"`+([^`]+)`+", docstring))))
+    parts = [*package.glob("[!_]*.py"), *(folder for folder in PACKAGES if folder.parent == package)]
+    assert docstring
+    assert sorted({part.stem for part in parts} - named) == []
 
 
 def parts_of_the_site_in(text: str) -> list[str]:
