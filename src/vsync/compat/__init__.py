@@ -4,7 +4,9 @@ Whatever a release offered keeps working after it is moved or renamed. The code 
 ``import vsync`` installs an import hook (`finder`), which answers for old module names, and adds the old members to a
 module just after the module has run (`members`). So no other module imports this package, except `vsync.public`.
 
-The other modules are tables, each for one part of the tree. Module names in them have no prefix ``vsync.``.
+The other modules are tables. `layout` has the moves into subpackages, and `check`, `cli`, `dev`, `node`, `sim`, `site`,
+`testing`, `tools` and `values` each have one part of the tree. `batch_effects` keeps two classes that nothing uses any
+more. Module names in the tables have no prefix ``vsync.``.
 
 - ``MODULES`` maps the old name of a module or package to its next name, which may be an old name in its turn.
   Importing the old name gives the same module object, so there is one copy of each class.

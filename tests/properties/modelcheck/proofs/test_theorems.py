@@ -1,4 +1,4 @@
-"""`spec/service/Theorems.tla` states what the chain proves, and its formulas hold in random runs of the specification."""
+"""`Theorems.tla` states what the chain proves, and its formulas hold in random runs of the specification."""
 
 import re
 from pathlib import Path
