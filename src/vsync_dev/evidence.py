@@ -22,8 +22,7 @@ from vsync.modelcheck.catalog.twins import StoredTwins
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.wrappers import proof_models
-from vsync.modelcheck.tla.configurations import constants_of, read_config
-from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve, without_comments
+from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
 
 COMPOSED: Final = "System"
 """The module that composes the others."""
@@ -72,7 +71,7 @@ class Evidence:
             refining = [model for model in holding if model.kind == "refinement"]
             composed = [model for model in self._models_of(each, COMPOSED) if model.verdict == "holds"]
             refined = dict.fromkeys(name for model in refining for name in self._refined_by(model))
-            module = f"[`{each.module}`](../../spec/{each.module}.tla)"
+            module = f"[`{each.module}`](../../spec/{self._file_of(each).relative_to(self._directory).as_posix()})"
             yield (
                 each.name,
                 f"{module}, except {each.leaves_out}" if each.leaves_out else module,
@@ -99,7 +98,7 @@ class Evidence:
     def ties(self) -> Iterator[Row]:
         """Yields for each model that compares the specification with a proof: its name, bounds and states."""
         for model in self.models:
-            if model.config.parent.name == "proofs" and model.verdict == "holds":
+            if model.folder.name == "proofs" and model.verdict == "holds":
                 states = f"{model.states:,}" if model.states else "random runs" if model.random else "not pinned"
                 yield _marked(f"`{model.name}`", model.in_ci), _bounds(model), states
 
@@ -136,9 +135,12 @@ class Evidence:
 
     # ------------------------------------------------------------------------------------------- the columns
 
+    def _file_of(self, behaviour: Behaviour) -> Path:
+        return next(self._directory.glob(f"*/{behaviour.module}.tla"), self._directory / f"{behaviour.module}.tla")
+
     def _check(self, behaviour: Behaviour) -> None:
         """Raises InputError if a behaviour names what the specification lacks."""
-        path = next(self._directory.glob(f"*/{behaviour.module}.tla"), self._directory / f"{behaviour.module}.tla")
+        path = self._file_of(behaviour)
         modules = self._modules(path) if path.is_file() else {}
         if missing := [name for name in behaviour.actions if not resolve(modules, behaviour.module, name)]:
             raise InputError(f"{behaviour.module} has no {missing[0]}: correct {behaviour.name} in behaviours.toml")
@@ -150,13 +152,13 @@ class Evidence:
             for model in self.models
             if model.checks == checks
             and (checks == behaviour.module or behaviour.module in self._modules(model.module))
-            and re.search(behaviour.models, f"{model.name} {model.note} {model.config.read_text(encoding='utf-8')}")
+            and re.search(behaviour.models, f"{model.name} {model.note} {model.config_text}")
         ]
 
     def _refined_by(self, model: Model) -> Iterator[str]:
         """Yields the modules of whose instances the properties of a model speak."""
         modules = self._modules(model.module)
-        for name in read_config(model.config).properties:
+        for name in model.configuration.listed.properties:
             if definition := resolve(modules, model.module.stem, name):
                 for used in re.findall(r"\w+(?:\([^()]*\))?!\w+", definition.body):
                     if found := resolve(modules, definition.module, re.sub(r"\(.*\)", "", used)):
@@ -193,7 +195,7 @@ def _bounds(model: Model) -> str:
     """Returns the note of a model if it states bounds of its own; else the sizes and numbers in its configuration."""
     if re.search(r"\b\d+ \w", model.note) and not re.search(r"(?i)^the same\b|\bas MC", model.note):
         return model.note
-    constants = re.findall(r"(\w+) *= *(?:([1-9]\d*)|\{(\w[\w, ]*)\})", without_comments(constants_of(model.config)))
+    constants = re.findall(r"(\w+) *= *(?:([1-9]\d*)|\{(\w[\w, ]*)\})", model.configuration.text())
     return ", ".join(f"{name} {number or len(elements.split(','))}" for name, number, elements in constants)
 
 

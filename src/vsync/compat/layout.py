@@ -1,5 +1,7 @@
 """The old names of the modules that moved when the flat packages were divided into subpackages."""
 
+from typing import Any
+
 _SUBPACKAGES = {
     "node": {
         "values": "events calls frames bodies settings",
@@ -76,7 +78,30 @@ MODULES: dict[str, str] = {
     "show": "check.show",
 }
 
+
+def _with_twins(models: Any) -> Any:
+    from contextlib import nullcontext
+
+    from vsync.modelcheck.catalog.twins import including_twins
+
+    return nullcontext(including_twins(models))
+
+
+def _settings_of(config: Any) -> dict[str, str]:
+    from vsync.modelcheck.tla.configurations import Configuration
+
+    return Configuration.read(config).settings
+
+
+def _replacements_in(config: Any) -> dict[str, str]:
+    from vsync.modelcheck.tla.configurations import Configuration
+
+    return Configuration.read(config).replacements
+
+
 NAMES: dict[str, dict[str, object]] = {
+    "modelcheck.catalog.twins": {"with_twins": _with_twins},
+    "modelcheck.tla.configurations": {"settings_of": _settings_of, "replacements_in": _replacements_in},
     "modelcheck.catalog.models": {
         name: f"modelcheck.catalog.{module}:{name}"
         for module, names in {

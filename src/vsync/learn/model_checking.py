@@ -49,7 +49,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
             return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
         if tlc.verdict is Verdict.HOLDS:
             sentence = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
-            return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config.read_text(encoding='utf-8'))}"}
+            return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config_text)}"}
         if not (tlc.violated and tlc.counterexample):
             problem = _in_the_editor(tlc.message.replace(directory, ""), changed, text.rstrip())
             return {"verdict": "not judged", "sentence": f"TLC cannot use this: {problem}"}
@@ -84,9 +84,7 @@ def _in_the_editor(message: str, module: str, text: str) -> str:
 def _without_its_bug(model: Model) -> str:
     """Return the configuration without the replacements that the module of a planted bug defines."""
     planted = definitions_in(model.module.read_text(encoding="utf-8")) if model.kind == "planted bug" else {}
-    return _REPLACEMENT.sub(
-        lambda found: "" if found[1] in planted else found[0], model.config.read_text(encoding="utf-8")
-    )
+    return _REPLACEMENT.sub(lambda found: "" if found[1] in planted else found[0], model.config_text)
 
 
 def _limits(config: str) -> str:

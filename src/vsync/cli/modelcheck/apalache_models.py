@@ -43,6 +43,7 @@ from vsync.modelcheck.apalache.symbolic_models import (
     write_counterexample,
 )
 from vsync.modelcheck.catalog.models import refuse_removed
+from vsync.modelcheck.catalog.results import find_results
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -69,7 +70,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     fields: dict[str, Any] = {"models": symbolic_json(results)}
     if arguments.pin:
         fields["pinned"] = pinned
-        terminal.say(f"pinned in {path}: {', '.join(pinned) or 'nothing new'}")
+        terminal.say(f"pinned in {find_results(path.parent) or path}: {', '.join(pinned) or 'nothing new'}")
     if arguments.counterexamples is not None:
         paths = [write_counterexample(result, arguments.counterexamples) for result in results]
         fields["counterexamples"] = [str(path) for path in paths if path is not None]

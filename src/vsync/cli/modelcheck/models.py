@@ -1,4 +1,4 @@
-"""`vsync models`: checks models of the specification with TLC, and compares the results with `models.toml`.
+"""`vsync models`: checks models of the specification with TLC, and compares the results with the expected ones.
 
 By default the quick models are checked, with `--full` all. The name of a model selects that model, even if it is slow.
 The name of a module selects the models that check it. A model counts as violated if its result is not the expected one,
@@ -19,7 +19,6 @@ Spec: each `models.toml` below `spec/`.
 
 import argparse
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -31,7 +30,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.checked import CheckedModels
+from vsync.modelcheck.catalog.checked import CheckedModels, forget_removed
 from vsync.modelcheck.catalog.models import Model, load_models, select
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.reports import results_json, results_table
@@ -43,7 +42,7 @@ from vsync.modelcheck.catalog.running import (
     ModelStarted,
     run_models,
 )
-from vsync.modelcheck.catalog.twins import with_twins
+from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tlc.tlc import Verdict
 
 LONG_RUN_MODELS = 100
@@ -51,7 +50,7 @@ LONG_RUN_MODELS = 100
 
 DESCRIPTION = (
     "Model-check the TLA+ specification with TLC: all quick models, the quick models of a module, or one model by "
-    "name. Each must give the verdict and the number of states that models.toml records; a model with a planted bug "
+    "name. Each must give its expected verdict and its recorded number of states; a model with a planted bug "
     "must be violated. Given a .cfg file, check a model of your own. Needs Java."
 )
 EXAMPLES = ("vsync models --list", "vsync models Flush", "vsync models MCFlush_ForwardsNothing")
@@ -72,7 +71,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
     parser.add_argument("--list", action="store_true", help="list the models without checking them")
     parser.add_argument(
-        "--pin", action="store_true", help="record the results in models.toml and checked.toml, or in apalache.toml"
+        "--pin", action="store_true", help="record the results in results.toml; if there is none, in the models' tables"
     )
     parser.add_argument("--cores", type=positive, metavar="N", help="the number of cores to use (default: all)")
     parser.add_argument(
@@ -121,16 +120,18 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     path, selected = select_models(arguments.spec_directory, arguments.name, full=full)
     more = Text(model_report.skipped(load_models(path), selected, arguments.name), style="dim")
     has_twins = arguments.changed or (full and not arguments.export and not arguments.list)
-    with with_twins(selected) if has_twins else nullcontext(selected) as models:
-        if arguments.changed and not (models := CheckedModels(path, models, module_folders()).changed()):
-            terminal.show(Text("No model has changed since TLC checked it."))
-            return Outcome(exit=Exit.HOLDS, fields={"models": []})
-        if arguments.export:
-            return exported_models.for_tlc(models, arguments, terminal)
-        if arguments.list:
-            terminal.show(*model_report.listed(models), *([more] if more else []))
-            return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
-        return _check(models, path, more, arguments, terminal)
+    models = including_twins(selected) if has_twins else selected
+    if arguments.pin and not arguments.export and not arguments.list:
+        forget_removed(path)
+    if arguments.changed and not (models := CheckedModels(path, models, module_folders()).changed()):
+        terminal.show(Text("No model has changed since TLC checked it."))
+        return Outcome(exit=Exit.HOLDS, fields={"models": []})
+    if arguments.export:
+        return exported_models.for_tlc(models, arguments, terminal)
+    if arguments.list:
+        terminal.show(*model_report.listed(models), *([more] if more else []))
+        return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
+    return _check(models, path, more, arguments, terminal)
 
 
 def _check(

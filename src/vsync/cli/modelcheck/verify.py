@@ -18,7 +18,6 @@ sentences), `proofs` (a list of `proof`, `verdict`, `refuted`, `not_refuted`) an
 import argparse
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import nullcontext
 from importlib import import_module
 from types import ModuleType
 from typing import Any
@@ -39,7 +38,7 @@ from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models, models_to_verify
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult
-from vsync.modelcheck.catalog.twins import with_twins
+from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tlc.tlc import find_jar, find_java
 from vsync.sim.scenario import read_scenario
 
@@ -76,8 +75,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     directory = arguments.spec_directory or spec_directory()
     known = load_models(directory)
     prover = _prover() if arguments.full else None  # a missing z3 is reported before the models, not after them
-    with with_twins(known) if arguments.full else nullcontext(models_to_verify(known)) as selected:
-        results = models.check_models(selected, terminal, cores=arguments.cores, verbose=arguments.full)
+    selected = including_twins(known) if arguments.full else models_to_verify(known)
+    results = models.check_models(selected, terminal, cores=arguments.cores, verbose=arguments.full)
     scenarios = _run_scenarios(terminal)
     campaign = campaigns.run_and_check(arguments, terminal)
     proofs = prover.check_proofs(directory, terminal) if prover else None

@@ -14,14 +14,14 @@
     verdict = "holds"                # holds, violated
     tlc = "MCAPAgreementStep"        # the model in models.toml that has TLC check the same
     note = "3 sites, 2 ballots"
-    apalache = "0.62.1"              # the version that gave the verdict, and
-    digest = "0123456789abcdef"      # a digest of what it was asked; `record_verdict` writes both
 
 If a violation is expected, `fails` names the question that finds it: "at first", "step" or "implies". A bounded model
 has `length`, the largest number of steps, instead of `start` and `implies`. Tables with the key `proof` are read by
 `vsync.modelcheck.proofs.wrappers`.
 
-A verdict counts as Apalache's only while the digest is that of the present modules and questions.
+`record_verdict` stores Apalache's version (`apalache`) and a `digest` of what it was asked in `results.toml`. If there
+is none, or if the model's table has these keys itself, they go into that table. A verdict counts as Apalache's only
+while the digest is that of the present modules and questions.
 
 Spec: `spec/checks/apalache/apalache.toml` and `spec/checks/apalache/AP*.tla`.
 """
@@ -49,7 +49,8 @@ from vsync.modelcheck.apalache.apalache import (
 )
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
 from vsync.modelcheck.apalache.itf import read_itf
-from vsync.modelcheck.catalog.pins import update_tables
+from vsync.modelcheck.catalog.results import APALACHE, find_results, read_results, update_results
+from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
 
 KINDS = ("bounded", "inductive")
@@ -73,7 +74,7 @@ class SymbolicModel:
 
     The model of a `proof` has `generated` modules around `module`, as `input_for` takes them. A model with
     `planted` mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict,
-    version and digest in its table.
+    version and digest of the last run that was pinned.
     """
 
     name: str
@@ -162,7 +163,19 @@ def load_symbolic_models(path: Path) -> tuple[SymbolicModel, ...]:
 
 
 def read_tables(path: Path) -> dict[str, dict[str, Any]]:
-    """Returns the tables of `apalache.toml` at `path`. Raises InputError if it has anything else."""
+    """Returns the tables of `apalache.toml` at `path`, with what `results.toml` records for each model.
+
+    Raises InputError if the file has anything but tables.
+    """
+    tables = _written_tables(path)
+    results = find_results(path.parent)
+    for name, entry in read_results(results)[APALACHE].items() if results else ():
+        if name in tables or "proof" in entry:  # the models of the proofs need no table
+            tables[name] = entry | tables.get(name, {})
+    return tables
+
+
+def _written_tables(path: Path) -> dict[str, dict[str, Any]]:
     try:
         tables = tomllib.loads(path.read_text(encoding="utf-8"))
     except OSError as error:
@@ -182,13 +195,17 @@ def recorded_in(table: Mapping[str, Any]) -> Recorded | None:
 
 
 def record_verdict(result: SymbolicResult, path: Path) -> bool:
-    """Writes an expected verdict into `apalache.toml` at `path`, and returns whether that changed the file."""
+    """Records the expected verdict of a model of `apalache.toml` at `path`, and returns whether it is new."""
     version = result.answers[-1].version if result.as_expected else None
     if version is None or result.digest is None:
         return False
     model = result.model
     keys = {"verdict": model.verdict, "apalache": version, "digest": result.digest}
-    return bool(update_tables(path, {model.name: {"proof": model.proof} | keys if model.proof else keys}))
+    entry = {model.name: {"proof": model.proof} | keys if model.proof else keys}
+    results = find_results(path.parent)
+    if results is None or "digest" in _written_tables(path).get(model.name, {}):
+        return bool(update_tables(path, entry))
+    return bool(update_results(results, APALACHE, entry))
 
 
 def _model(directory: Path, name: str, table: Any) -> SymbolicModel:

@@ -1,30 +1,35 @@
 """Records on which text TLC has given each model its expected result.
 
-Most models take too long for CI. So `checked.toml` has a digest of each model's input, and a test fails when that input
+Most models take too long for CI. So `results.toml` has a digest of each model's input, and a test fails when that input
 has changed since. The digest covers only what can affect the result: no comments, and no definition that the model
 does not use. A definition counts as used if its name occurs in anything that is used, in whichever module.
 
-Spec: `spec/checked.toml`.
+Earlier releases kept the digests in `checked.toml`. That file is still used in a directory without a `results.toml`.
+
+Spec: `spec/results.toml`.
 """
 
 import hashlib
 import re
 import tomllib
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
 import attrs
 
 from vsync.errors import InputError
-from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.catalog.pins import update_tables
+from vsync.modelcheck.catalog import results
+from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
+from vsync.modelcheck.catalog.toml_files import update_tables
+from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tla.tla_source import modules_used, without_comments
 from vsync.modelcheck.tlc.reached import watched_modules
 
 FILE: Final = "checked.toml"
+"""The record of earlier releases."""
 _TABLE: Final = "digests"
 _WORD: Final = re.compile(r"\w+")
 _SUBSCRIPT: Final = re.compile(r"^(?:[WS]F)?_")
@@ -35,7 +40,8 @@ class CheckedModels:
     """The record in a directory, for some models as they are now. A later edit does not count as checked."""
 
     def __init__(self, directory: Path, models: Sequence[Model], library: Sequence[Path]) -> None:
-        self._path = directory / FILE
+        self._directory = directory
+        self._results = results.find_results(directory)
         self._models = models
         roots = {model: watched_modules(model.module, model.reaches, library) for model in models}
         sources = {each: _Source(each, library) for each in set(roots.values())}
@@ -43,21 +49,38 @@ class CheckedModels:
 
     def changed(self) -> tuple[Model, ...]:
         """Returns the models that TLC has not checked in their present form. Raises InputError without a record."""
-        try:
-            recorded = tomllib.loads(self._path.read_text(encoding="utf-8"))
-        except (OSError, ValueError) as error:
-            raise InputError(
-                f"cannot read {self._path} ({error}): correct it; to begin a record, create it empty"
-            ) from error
-        digests = recorded.get(_TABLE, {})
+        digests = self._recorded()
         return tuple(model for model in self._models if digests.get(model.name) != self.digests[model.name])
 
     def record(self, result: ModelResult) -> None:
         """Records a result if it is as expected, apart from the counts, which are pinned with it."""
-        if not self._path.exists():
+        if result.tlc is None or differences_from(attrs.evolve(result.model, states=None, depth=None), result.tlc):
             return
-        if result.tlc and not differences_from(attrs.evolve(result.model, states=None, depth=None), result.tlc):
-            update_tables(self._path, {_TABLE: {result.model.name: self.digests[result.model.name]}})
+        name = result.model.name
+        if self._results:
+            results.update_results(self._results, results.MODELS, {name: {"digest": self.digests[name]}})
+        elif (self._directory / FILE).exists():
+            update_tables(self._directory / FILE, {_TABLE: {name: self.digests[name]}})
+
+    def _recorded(self) -> Mapping[str, object]:
+        if self._results:
+            entries = results.read_results(self._results)[results.MODELS]
+            return {name: entry.get("digest") for name, entry in entries.items()}
+        path = self._directory / FILE
+        if not path.exists():
+            raise InputError(f"there is no {results.FILE} in {self._directory}: to begin a record, create it empty")
+        try:
+            return dict(tomllib.loads(path.read_text(encoding="utf-8")).get(_TABLE, {}))
+        except (OSError, ValueError) as error:
+            raise InputError(f"cannot read {path} ({error}): correct it") from error
+
+
+def forget_removed(directory: Path) -> None:
+    """Removes the results of models that no longer exist from the `results.toml` that serves a directory."""
+    if path := results.find_results(directory):
+        present = {model.name for model in including_twins(load_models(path.parent))}
+        removed = results.read_results(path)[results.MODELS].keys() - present
+        results.update_results(path, results.MODELS, dict.fromkeys(removed))
 
 
 class _Source:
@@ -91,7 +114,7 @@ class _Source:
 
 
 def _digest(model: Model, source: _Source) -> str:
-    config = _compact(without_comments(model.config.read_text(encoding="utf-8-sig", errors="replace")))
+    config = _compact(without_comments(model.config_text))
     options = model.random.options if model.random else ()
     asked = " ".join((config, model.verdict, str(model.by), str(model.deadlock), *model.reaches, *options))
     return hashlib.blake2b((asked + source.used_by(asked)).encode(), digest_size=8).hexdigest()

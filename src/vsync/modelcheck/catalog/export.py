@@ -15,14 +15,14 @@ from vsync.modelcheck.tlc.tlc import find_jar, find_java
 def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
     """Returns the texts of the configuration and the modules of a model, by the names of their files."""
     modules = {f"{name}.tla": module.text for name, module in modules_used(model.module, library).items()}
-    return {model.config.name: model.config.read_text(encoding="utf-8-sig", errors="replace"), **modules}
+    return {f"{model.name}.cfg": model.config_text, **modules}
 
 
 def tlc_command(model: Model) -> tuple[str, ...]:
     """Returns the command that checks an exported model in its folder. The module `tlc` explains the options."""
     java = (str(find_java()), "-Xss8m", "-Dtlc2.value.impl.LazyValue.off=true", "-cp", str(find_jar()))
     options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))
-    return (*java, "tlc2.TLC", *options, "-config", model.config.name, model.module.stem)
+    return (*java, "tlc2.TLC", *options, "-config", f"{model.name}.cfg", model.module.stem)
 
 
 def write_files(files: Mapping[str, str], directory: Path) -> None:

@@ -1,6 +1,7 @@
 """Reads the models from `models.toml`, and selects among them.
 
-Each folder with models has a `models.toml`. Each of its tables is one model, named after a configuration beside it:
+Each folder with models has a `models.toml`, and each of its tables is one model. The model's configuration is the
+`.cfg` file of the same name beside it, or is generated from that of a `base`: see `vsync.modelcheck.catalog.bases`.
 
     [MCFlush]                        # MCFlush.cfg
     module = "MCFlush"               # the module with the bounds; that of the same name if left out
@@ -8,8 +9,6 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     kind = "safety"                  # safety, refinement, liveness, planted bug, reached
     tier = "quick"                   # quick: in every run; full: in thorough runs only
     verdict = "holds"                # holds, violated
-    states = 12345                   # distinct states, pinned; only where the verdict is "holds"
-    depth = 23                       # depth of the state graph, pinned likewise
     reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.modelcheck.tlc.reached`
     verify = true                    # whether `vsync verify` runs it; false if left out
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
@@ -25,31 +24,40 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     seed = 1                         # the same seed gives the same runs; 1 if left out
 
     [MCFlush_NoForward]
+    module = "MCFlush_Bugs"
     checks = "Flush"
     kind = "planted bug"
     tier = "quick"
     verdict = "violated"
     by = "VirtualSynchronyInv"       # the invariant or property that must be named, or "Deadlock"
     note = "as MCFlush, without forwarding"
+    base = "MCFlush"
+    CONSTANTS = ["Forward <- Keep"]
     fix = { "Forward <- Keep" = "" } # how to get the same model without the bug: see `vsync.modelcheck.catalog.twins`
 
 A "planted bug" model shows that a property can fail. A "reached" model claims that an interesting case never occurs.
 Both are as expected only if TLC finds a violation of exactly the named property.
+
+A model that holds also has pinned counts: its distinct `states`, and the `depth` of its state graph. They are in
+`results.toml` (see `vsync.modelcheck.catalog.results`), unless its table has keys of these names.
 
 Spec: each `models.toml` below `spec/`, and the configurations beside it.
 """
 
 import difflib
 import tomllib
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 import attrs
 
 from vsync.errors import InputError
-from vsync.modelcheck.tla.configurations import read_config
+from vsync.modelcheck.catalog import bases
+from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
+from vsync.modelcheck.catalog.results import MODELS, find_results, read_results
+from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
 from vsync.modelcheck.tlc.reached import kind_of
 from vsync.modelcheck.tlc.tlc import (
     RandomRuns,
@@ -81,11 +89,15 @@ REMOVED_MODELS: dict[str, str] = {
 
 @attrs.frozen(kw_only=True)
 class Model:
-    """One model: its files, and the result that TLC must give."""
+    """One model: its files, and the result that TLC must give.
+
+    `listed_in` is the `models.toml` with its table, and `pinned_in` the file that has its counts. A model that is given
+    as a `.cfg` file has neither.
+    """
 
     name: str
     module: Path
-    config: Path
+    _config: Path | GeneratedConfig
     checks: str
     kind: str
     tier: str
@@ -102,6 +114,29 @@ class Model:
     length: str
     heap_mb: int
     random: RandomRuns | None = None
+    base: str | None = None
+    listed_in: Path | None = None
+    pinned_in: Path | None = None
+
+    @property
+    def config(self) -> Path:
+        """The `.cfg` file for TLC. A generated one is written into a temporary directory when it is first needed."""
+        return self._config if isinstance(self._config, Path) else self._config.path()
+
+    @property
+    def config_text(self) -> str:
+        """The text of that file."""
+        return text_of(self._config) if isinstance(self._config, Path) else self._config.text
+
+    @property
+    def configuration(self) -> Configuration:
+        """The content of that file."""
+        return Configuration.parse(self.config_text)
+
+    @property
+    def folder(self) -> Path:
+        """The folder in which the model is stated."""
+        return (self.listed_in or self.config).parent
 
     @property
     def in_ci(self) -> bool:
@@ -122,29 +157,16 @@ class Model:
 def load_models(path: Path) -> tuple[Model, ...]:
     """Returns the models of the file `path` in its order; if it is a directory, of each `models.toml` below it.
 
-    Raises InputError with the name of the model if a table is not as described at the top of this module.
+    The models of several files are ordered by the module that they check. Bases and modules may be anywhere in the
+    directory, or in a directory above it that has the `results.toml`. Raises InputError with the name of the model if a
+    table is not as described at the top of this module.
     """
-    if not path.is_dir():
-        return _load(path, path.parent)
-    lists = sorted(path.rglob(LIST), key=lambda file: (file.parent.name, file))
+    lists = _lists_below(path) if path.is_dir() else [path]
     if not lists:
         raise InputError(f"there is no {LIST} in {path} or below it: name another directory")
-    models = tuple(model for file in lists for model in _load(file, path))
-    twice = [name for name, count in Counter(model.name for model in models).items() if count > 1]
-    if twice:
-        raise InputError(f"the model {twice[0]} appears twice in {path}: rename one of them")
-    return models
-
-
-def _load(path: Path, directory: Path) -> tuple[Model, ...]:
-    """Returns the models of one file. Modules may be beside it or anywhere in `directory`."""
-    try:
-        tables = tomllib.loads(path.read_text(encoding="utf-8"))
-    except OSError as error:
-        raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise InputError(f"{path} is not valid TOML: {error}") from error
-    return tuple(_model(path.parent, directory, name, table) for name, table in tables.items())
+    catalog = _Catalog(path if path.is_dir() else path.parent, lists)
+    models = [catalog.model(name) for name, (file, _) in catalog.tables.items() if file in lists]
+    return tuple(sorted(models, key=lambda model: model.checks) if len(lists) > 1 else models)
 
 
 def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None = None) -> tuple[Model, ...]:
@@ -185,7 +207,7 @@ def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
 
 
 _TYPES: dict[str, tuple[type, ...]] = {
-    **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length"), (str,)),
+    **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length", "base"), (str,)),
     **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed"), (int,)),
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
@@ -195,39 +217,90 @@ _TYPES: dict[str, tuple[type, ...]] = {
 _REQUIRED = ("checks", "kind", "tier", "verdict", "note")
 
 
-def _model(beside: Path, directory: Path, name: str, table: object) -> Model:
-    """Returns the model of one table, or raises InputError."""
-    if not isinstance(table, dict):
-        raise InputError(f"the key {name} is outside the tables of models.toml: put it into a table")
-    _check_keys(name, table)
-    for key, allowed in (("kind", KINDS), ("tier", TIERS), ("verdict", VERDICTS)):
-        if table[key] not in allowed:
-            raise InputError(f"{name}: unknown {key} {table[key]!r}: choose {_one_of(allowed)}")
-    model = Model(
-        name=name,
-        module=_module(f"{table.get('module', name)}.tla", beside, directory),
-        config=beside / f"{name}.cfg",
-        checks=table["checks"],
-        kind=table["kind"],
-        tier=table["tier"],
-        verdict=table["verdict"],
-        by=table.get("by"),
-        states=table.get("states"),
-        depth=table.get("depth"),
-        reaches=tuple(table.get("reaches", ())),
-        deadlock=table.get("deadlock", False),
-        verify=table.get("verify", False),
-        ci=table.get("ci", False),
-        note=table["note"],
-        length=_length(name, table),
-        heap_mb=table.get("heap_mb", 1024),
-        random=_random_runs(name, table),
-        fix=_fix(name, table),
-    )
-    _check_files(model)
-    _check_verdict(model)
-    _check_reaches(model)
-    return model
+class _Catalog:
+    """The tables of some lists of models, with all that they refer to: other tables, modules and results."""
+
+    def __init__(self, directory: Path, lists: Sequence[Path]) -> None:
+        self._results = find_results(directory)
+        self._counts = read_results(self._results)[MODELS] if self._results else {}
+        root = self._results.parent if self._results else directory
+        own = {file.resolve() for file in lists}
+        others = [file for file in _lists_below(root) if file.resolve() not in own] if self._results else []
+        self.tables: dict[str, tuple[Path, dict[str, Any]]] = {}
+        for file in (*lists, *others):
+            for name, table in _read_tables(file).items():
+                if name in self.tables:
+                    raise InputError(f"the model {name} appears twice in {root}: rename one of them")
+                self.tables[name] = (file, table)
+        self._root = root
+        self._configurations = Configurations({name: (file.parent, each) for name, (file, each) in self.tables.items()})
+
+    def model(self, name: str) -> Model:
+        """Returns the model of one table, or raises InputError."""
+        file, table = self.tables[name]
+        random = _random_runs(name, table)
+        in_table = self._results is None or "states" in table or "depth" in table
+        has_counts = table["verdict"] == "holds" and random is None
+        counts: Mapping[str, Any] = table if in_table else self._counts.get(name, {}) if has_counts else {}
+        model = Model(
+            name=name,
+            config=self._configurations.source(name),
+            module=self._module(name),
+            checks=table["checks"],
+            kind=table["kind"],
+            tier=table["tier"],
+            verdict=table["verdict"],
+            by=table.get("by"),
+            states=counts.get("states"),
+            depth=counts.get("depth"),
+            reaches=tuple(table.get("reaches", ())),
+            deadlock=table.get("deadlock", False),
+            verify=table.get("verify", False),
+            ci=table.get("ci", False),
+            note=table["note"],
+            length=_length(name, table),
+            heap_mb=table.get("heap_mb", 1024),
+            random=random,
+            fix=_fix(name, table),
+            base=table.get("base"),
+            listed_in=file,
+            pinned_in=file if in_table else self._results,
+        )
+        _check_verdict(model, self._configurations.content(name).listed)
+        _check_reaches(model)
+        return model
+
+    def _module(self, name: str) -> Path:
+        """Returns the module of a model: beside its list, or else the first one of that name in the directory."""
+        file, table = self.tables[name]
+        own = file.parent / f"{table.get('module', name)}.tla"
+        if found := own if own.is_file() else self._modules.get(own.name):
+            return found
+        raise InputError(f"{name}: there is no {own.name} beside models.toml: add it or set `module`")
+
+    @cached_property
+    def _modules(self) -> dict[str, Path]:
+        return {path.name: path for path in sorted(self._root.rglob("*.tla"), reverse=True)}
+
+
+def _lists_below(directory: Path) -> list[Path]:
+    """Returns the lists of models in a directory. Those in a folder `checks` come after the models that they add to."""
+    return sorted(directory.rglob(LIST), key=lambda file: ("checks" in file.relative_to(directory).parts, file))
+
+
+def _read_tables(path: Path) -> dict[str, dict[str, Any]]:
+    """Returns the tables of one list of models. Raises InputError unless each has the keys of a model."""
+    try:
+        tables = tomllib.loads(path.read_text(encoding="utf-8"))
+    except OSError as error:
+        raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
+    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+        raise InputError(f"{path} is not valid TOML: {error}") from error
+    for name, table in tables.items():
+        if not isinstance(table, dict):
+            raise InputError(f"the key {name} is outside the tables of models.toml: put it into a table")
+        _check_keys(name, table)
+    return tables
 
 
 def _fix(name: str, table: dict[str, Any]) -> tuple[tuple[str, str], ...]:
@@ -260,17 +333,14 @@ def _length(name: str, table: dict[str, Any]) -> str:
     return "brief" if (table["tier"], table["verdict"]) == ("quick", "violated") else "medium"
 
 
-def _module(name: str, beside: Path, directory: Path) -> Path:
-    """Returns the path of the module: beside the list, or the first one in `directory`."""
-    own = beside / name
-    return own if own.is_file() else next(iter(sorted(directory.rglob(name))), own)
-
-
 def _check_keys(name: str, table: dict[str, Any]) -> None:
-    """Raises InputError for a key that is unknown, missing or of the wrong type."""
+    """Raises InputError for a key that is unknown, missing, or has a wrong value."""
     for key, value in table.items():
+        if key in bases.KEYS:
+            continue
         if key not in _TYPES:
-            near = difflib.get_close_matches(key, _TYPES, n=1) or sorted(_TYPES)
+            near = difflib.get_close_matches(key.upper(), bases.KEYS, n=1, cutoff=0.8)
+            near = near or difflib.get_close_matches(key, [*_TYPES, *bases.KEYS], n=1) or sorted(_TYPES)
             raise InputError(f"{name}: unknown key {key!r}: did you mean {_one_of(near)}?")
         if not isinstance(value, _TYPES[key]) or (isinstance(value, bool) and _TYPES[key] != (bool,)):
             wanted = _one_of([kind.__name__ for kind in _TYPES[key]])
@@ -280,16 +350,9 @@ def _check_keys(name: str, table: dict[str, Any]) -> None:
     for key in _REQUIRED:
         if table.get(key, "") == "":
             raise InputError(f"{name}: the key {key} is missing or empty: add it")
-
-
-def _check_files(model: Model) -> None:
-    """Raises InputError if the configuration or the module is missing."""
-    for path, remedy in (
-        (model.config, "add it or rename the table"),
-        (model.module, "add it or set `module`"),
-    ):
-        if not path.is_file():
-            raise InputError(f"{model.name}: there is no {path.name} beside models.toml: {remedy}")
+    for key, allowed in (("kind", KINDS), ("tier", TIERS), ("verdict", VERDICTS)):
+        if table[key] not in allowed:
+            raise InputError(f"{name}: unknown {key} {table[key]!r}: choose {_one_of(allowed)}")
 
 
 def _check_reaches(model: Model) -> None:
@@ -301,7 +364,7 @@ def _check_reaches(model: Model) -> None:
         raise InputError(f"{model.name}: `reaches` is allowed only where the verdict is 'holds': remove it")
 
 
-def _check_verdict(model: Model) -> None:
+def _check_verdict(model: Model, listed: Listed) -> None:
     """Raises InputError if kind, verdict, `by` and the pinned counts contradict each other."""
     must_fail = model.kind in ("planted bug", "reached")
     if must_fail and model.verdict != "violated":
@@ -312,11 +375,10 @@ def _check_verdict(model: Model) -> None:
         return
     if model.states is not None or model.depth is not None:
         raise InputError(f"{model.name}: states and depth are allowed only where the verdict is 'holds'")
-    listed = read_config(model.config)
     nameable = (*listed.invariants, *listed.properties, *([DEADLOCK] if model.deadlock else []))
     if model.by not in nameable:
         raise InputError(
-            f"{model.name}: `by` is {model.by!r}, but {model.config.name} checks "
+            f"{model.name}: `by` is {model.by!r}, but its configuration checks "
             f"{', '.join(nameable) or 'nothing'}: correct one of them"
         )
 

@@ -1,27 +1,40 @@
-"""Reads TLC configurations (`.cfg`): the properties to check, and the values of the constants.
+"""Reads and writes TLC configurations (`.cfg`): the values of the constants, and the properties to check.
 
-A configuration has sections, each opened by a word such as INVARIANTS. Other syntax does not matter here.
+A configuration has sections, each opened by a word such as INVARIANTS. Values are kept as text, and nothing is
+rejected here: TLC reports what is wrong with a configuration.
+
+Order is preserved, because it can change the result of a run. Of several invariants that are false in a state, TLC
+names the first. It also sorts strings and model values by their first mention, which decides each CHOOSE and each
+random run.
 
 The notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
 """
 
 import re
-from collections.abc import Iterator
+import textwrap
+from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, Self
 
 import attrs
 
 from vsync.errors import InputError
 from vsync.modelcheck.tla.tla_source import without_comments
 
-_SECTIONS: Final = {
-    **{f"{word}{s}": word for word in ("CONSTANT", "CONSTRAINT", "ACTION_CONSTRAINT", "INVARIANT") for s in ("", "S")},
+CONSTANTS: Final = "CONSTANTS"
+_PLURALS: Final = (CONSTANTS, "CONSTRAINTS", "ACTION_CONSTRAINTS", "INVARIANTS")
+SECTIONS: Final = {
+    **{word: word for word in _PLURALS},
+    **{word.removesuffix("S"): word for word in _PLURALS},
     **{word: word for word in ("INIT", "NEXT", "SPECIFICATION", "SYMMETRY", "VIEW", "TYPE", "TYPE_CONSTRAINT")},
     **{word: word for word in ("ALIAS", "POSTCONDITION", "CHECK_DEADLOCK")},
-    **dict.fromkeys(("PROPERTY", "PROPERTIES"), "PROPERTY"),
+    **dict.fromkeys(("PROPERTY", "PROPERTIES"), "PROPERTIES"),
 }
-_WORD: Final = re.compile(r'\\\*[^\n]*|\(\*.*?\*\)|"[^"]*"|[^\s,]+', re.DOTALL)
+"""For each word that opens a section, the name of that section. TLC treats singular and plural alike."""
+
+_STRING: Final = r'"(?:[^"\\\n]|\\.)*"'
+_WORD: Final = re.compile(rf'{_STRING}|[^\s,"]+')
+_ASSIGNMENT: Final = re.compile(rf"{_STRING}|\b(?P<name>\w+(?:\([^()]*\))?)\s*(?P<sign>=|<-)")
 
 
 @attrs.frozen(kw_only=True)
@@ -32,16 +45,88 @@ class Listed:
     properties: tuple[str, ...]
 
 
+@attrs.frozen(kw_only=True)
+class Configuration:
+    """The content of a configuration, without its layout and comments.
+
+    `constants` has what is given to each constant or definition, such as `= 3` or `<- Trio`. A name can be given
+    something in each module, so the key of `Voters <- [Lease] Reported` is `Lease!Voters`. `sections` has the names in
+    each of the other sections.
+    """
+
+    constants: Mapping[str, str]
+    sections: Mapping[str, tuple[str, ...]]
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Returns the configuration that a text states."""
+        constants: dict[str, str] = {}
+        sections: dict[str, tuple[str, ...]] = {}
+        for section, body, _ in _sections(text):
+            if section == CONSTANTS:
+                constants |= assignments_in(body)
+            elif names := _WORD.findall(body):
+                sections[section] = (*sections.get(section, ()), *names)
+        return cls(constants=constants, sections=sections)
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        """Returns the configuration in a file. Raises InputError if the file is missing."""
+        return cls.parse(text_of(path))
+
+    @property
+    def listed(self) -> Listed:
+        """The invariants and properties to check."""
+        return Listed(invariants=self.sections.get("INVARIANTS", ()), properties=self.sections.get("PROPERTIES", ()))
+
+    @property
+    def replacements(self) -> dict[str, str]:
+        """The definitions that are replaced, each with the name of its replacement."""
+        replaced = {name: given for name, given in self.constants.items() if given.startswith("<-")}
+        return {_unqualified(name): re.split(r"\W", given)[-1] for name, given in replaced.items()}
+
+    @property
+    def settings(self) -> dict[str, str]:
+        """All that determines the runs, in a form that can be compared. The properties to check are left out."""
+        constants = {name: re.sub(r"(?<!\w) | (?!\w)", "", given) for name, given in self.constants.items()}
+        others = self.sections.keys() - {"INVARIANTS", "PROPERTIES"}
+        return constants | {section: " ".join(sorted(self.sections[section])) for section in others}
+
+    def text(self) -> str:
+        """Returns the text of a `.cfg` file with this content."""
+        lines = [CONSTANTS] if self.constants else []
+        lines += [f"    {_unqualified(name)} {given}" for name, given in self.constants.items()]
+        for section, names in self.sections.items():
+            lines += textwrap.wrap(" ".join((section, *names)), 100, subsequent_indent="    ", break_long_words=False)
+        return "".join(f"{line}\n" for line in lines)
+
+
+def assignments_in(text: str) -> dict[str, str]:
+    """Returns what a text such as `Limit = 3  Send <- Drop` gives to each name: `= 3` and `<- Drop`."""
+    found = [each for each in _ASSIGNMENT.finditer(text) if each["name"]]
+    ends = [*(each.start() for each in found), len(text)][1:]
+    assignments = {}
+    for each, end in zip(found, ends, strict=True):
+        value = _on_one_line(text[each.end() : end])
+        module = re.match(r"\[ ?(\w+) ?\]", value)
+        assignments[f"{module[1]}!{each['name']}" if module else each["name"]] = f"{each['sign']} {value}"
+    return assignments
+
+
+def text_of(config: Path) -> str:
+    """Returns the text of a configuration. Raises InputError if the file is missing."""
+    try:
+        return config.read_text(encoding="utf-8-sig", errors="replace")
+    except OSError as error:
+        raise InputError(f"cannot read the TLC configuration {config} ({error.strerror}): correct the name") from error
+
+
 def read_config(config: Path) -> Listed:
     """Returns the names that `config` lists as invariants and as properties.
 
     Raises InputError if the file is missing.
     """
-    names: dict[str, list[str]] = {"INVARIANT": [], "PROPERTY": []}
-    for section, word, _ in _words(_text(config)):
-        if section in names and word is not None:
-            names[section].append(word)
-    return Listed(invariants=tuple(names["INVARIANT"]), properties=tuple(names["PROPERTY"]))
+    return Configuration.read(config).listed
 
 
 def specified_by(config: Path) -> str:
@@ -49,64 +134,38 @@ def specified_by(config: Path) -> str:
 
     Raises InputError if it names neither.
     """
-    named = {section: word for section, word, _ in _words(_text(config)) if word is not None}
-    for section in ("SPECIFICATION", "NEXT"):
-        if section in named:
-            return named[section]
+    sections = Configuration.read(config).sections
+    if names := sections.get("SPECIFICATION") or sections.get("NEXT"):
+        return names[-1]
     raise InputError(f"{config.name} names no specification: add SPECIFICATION, or INIT and NEXT")
 
 
 def constants_of(config: Path) -> str:
     """Returns the text of the sections of `config` with the values of the constants."""
-    text = _text(config)
-    opened = [(section, start) for section, word, (start, _) in _words(text) if word is None]
-    starts = [*(start for _, start in opened), len(text)]
-    return "\n".join(
-        text[start:end] for (section, start), end in zip(opened, starts[1:], strict=True) if section == "CONSTANT"
-    )
-
-
-def replacements_in(config: Path) -> dict[str, str]:
-    """Returns the definitions that `config` replaces, each with the name of its replacement."""
-    return dict(re.findall(r"(\w+)\s*<-\s*(?:\[\w+\]\s*)?(\w+)", without_comments(constants_of(config))))
-
-
-def settings_of(config: Path) -> dict[str, str]:
-    """Returns all of `config` that determines the runs: what it gives each constant or definition, such as `=3` or
-    `<-Trio`, and the names in each other section, such as CONSTRAINT. The properties to check are left out.
-    """
-    sections: dict[str, list[str]] = {}
-    for section, word, _ in _words(_text(config)):
-        if word is not None and section not in ("INVARIANT", "PROPERTY"):
-            sections.setdefault(section, []).append(word)
-    _, *given = re.split(r"(\w+) ?(?==|<-)", " ".join(sections.pop("CONSTANT", ())))
-    constants = {
-        name: re.sub(r"(?<!\w) | (?!\w)", "", value) for name, value in zip(given[::2], given[1::2], strict=True)
-    }
-    return constants | {section: " ".join(sorted(words)) for section, words in sections.items()}
+    return "".join(f"{CONSTANTS}{body}\n" for section, body, _ in _sections(text_of(config)) if section == CONSTANTS)
 
 
 def with_only_property(text: str, name: str) -> str:
     """Returns the text of a configuration with `name` as its only property."""
-    for section, _, (start, end) in reversed(list(_words(text))):
-        if section == "PROPERTY":
+    for section, _, (start, end) in reversed(list(_sections(text))):
+        if section == "PROPERTIES":
             text = text[:start] + text[end:]
     return f"{text}\nPROPERTY {name}\n"
 
 
-def _text(config: Path) -> str:
-    try:
-        return config.read_text(encoding="utf-8", errors="replace")
-    except OSError as error:
-        raise InputError(f"cannot read the TLC configuration {config} ({error.strerror}): correct the name") from error
+def _unqualified(name: str) -> str:
+    return name.rpartition("!")[2]
 
 
-def _words(text: str) -> Iterator[tuple[str, str | None, tuple[int, int]]]:
-    """Yields each word of a configuration as its section, the word (None if it opens a section) and its position."""
-    section = ""
-    for word in _WORD.finditer(text):
-        if word[0].startswith(("\\*", "(*")):
-            continue
-        opens = word[0] in _SECTIONS
-        section = _SECTIONS.get(word[0], section)
-        yield section, None if opens else word[0], word.span()
+def _on_one_line(value: str) -> str:
+    """Returns a value with single spaces between its words. Strings stay as they are."""
+    return re.sub(rf"({_STRING})|\s+", lambda found: found[1] or " ", value).strip()
+
+
+def _sections(text: str) -> Iterator[tuple[str, str, tuple[int, int]]]:
+    """Yields each section of a configuration: its name, its body without comments, and its position in the text."""
+    plain = without_comments(text)
+    openers = [word for word in _WORD.finditer(plain) if word[0] in SECTIONS]
+    ends = [*(word.start() for word in openers), len(plain)][1:]
+    for word, end in zip(openers, ends, strict=True):
+        yield SECTIONS[word[0]], plain[word.end() : end], (word.start(), end)

@@ -19,7 +19,7 @@ import attrs
 from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.modelcheck.tla.actions import Actions
 from vsync.modelcheck.tla.changes import describe
-from vsync.modelcheck.tla.configurations import constants_of, replacements_in, specified_by
+from vsync.modelcheck.tla.configurations import Configuration, constants_of, specified_by
 from vsync.modelcheck.tla.tla_source import Definition, Module, modules_used
 from vsync.modelcheck.tla.values import read_value, texts_of_state
 from vsync.modelcheck.tlc.engine_process import scratch_directory
@@ -70,7 +70,7 @@ class _ActionFinder:
         self._config = config
         self._states = [texts_of_state(state.text) for state in states]
         self._modules = modules_used(module, library)
-        self._actions = Actions(self._modules, self._root, replacements_in(config))
+        self._actions = Actions(self._modules, self._root, Configuration.read(config).replacements)
         self._next = self._actions.next_of(specified_by(config))
         self._watched = self._actions.reached(self._next)
         texts = (text for state in self._states for text in state.values())

@@ -20,7 +20,6 @@ import jpype
 
 from vsync.errors import EngineError
 from vsync.modelcheck.catalog.models import Model
-from vsync.modelcheck.tla.configurations import read_config
 from vsync_dev.mutants.by_rule.liveness import Liveness
 from vsync_dev.mutants.by_rule.results import LIVENESS
 from vsync_dev.mutants.by_rule.spec_rules import REACHED, SWITCHES, switch_name
@@ -90,7 +89,7 @@ class Evaluator:
         self._chosen: int | None = None
         self._override(self._switches, self._truth.ValFalse)
         self._invariants = list(zip(tool.getInvNames(), tool.getInvariants(), strict=True))
-        listed = read_config(model.config).properties
+        listed = model.configuration.listed.properties
         self._property = listed[0] if len(listed) == 1 else ""
         self._step_properties = [  # TLC names a part of a property by its place in the file
             (name if name.isidentifier() else self._property or "an action property", formula)

@@ -16,9 +16,8 @@ and Harrold 1993). Each has a switch: a definition that the evaluator overrides 
 
 from __future__ import annotations
 
-import re
 import warnings
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Final
@@ -28,7 +27,7 @@ from attrs import frozen
 from tree_sitter import Language, Node, Parser
 
 from vsync.errors import InputError
-from vsync.modelcheck.tla.configurations import settings_of
+from vsync.modelcheck.catalog.models import LIST, Model, load_models
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 NOT_PROTOCOLS: Final = (
@@ -50,10 +49,12 @@ _JUNCTIONS: Final[Mapping[str, Rule]] = {"conj_list": "always", "land": "always"
 
 def spec_mutants(directory: Path) -> list[RuleMutant]:
     """All mutants of the protocol modules in a directory. Raises InputError if a module does not parse."""
-    modules = {path.stem: _parse(path, path.read_bytes()) for path in sorted(directory.glob("*/*.tla"))}
-    protocols = _protocols(modules, directory)
+    paths = sorted(directory.glob("*.tla")) or sorted(directory.glob("*/*.tla"))
+    modules = {path.stem: _parse(path, path.read_bytes()) for path in paths}
+    models = protocol_models(directory) if any(directory.rglob(LIST)) else []
+    protocols = _protocols(modules, {model.checks for model in models})
     scopes = {name: _Scope(_visible(name, modules), _instantiated(name, modules)) for name in protocols}
-    used = {node.id for name, scope in scopes.items() for node in scope.used_by_actions(_replacements(name, directory))}
+    used = {node.id for name, scope in scopes.items() for node in scope.used_by_actions(_replacements(name, models))}
     return list(
         with_unique_keys(
             _mutant(modules[name].path, protocol, definition, *change)
@@ -63,6 +64,13 @@ def spec_mutants(directory: Path) -> list[RuleMutant]:
             for change in scopes[name].with_local(definition).changes(_field(definition, "definition"))
         )
     )
+
+
+def protocol_models(directory: Path) -> list[Model]:
+    """The models below the folders ``models`` and ``rules``: neither planted bugs, nor ties to the proofs."""
+    return [
+        each for each in load_models(directory) if {"models", "rules"} & {*each.folder.relative_to(directory).parts}
+    ]
 
 
 def extended_by(module: Path, folders: Iterable[Path]) -> set[Path]:
@@ -161,9 +169,9 @@ def _definitions(nodes: Iterable[Node]) -> dict[str, Node]:
     return {_text(_field(each, "name")): each for each in nodes if each.type in _DEFINITIONS}
 
 
-def _protocols(modules: Mapping[str, _Module], directory: Path) -> dict[str, str]:
-    """The protocol of each module: the nearest one with a folder of models that is or extends it, or else itself."""
-    found = {name: name for name in modules if any(directory.glob(f"*/models/{name}")) and name not in NOT_PROTOCOLS}
+def _protocols(modules: Mapping[str, _Module], with_models: Collection[str]) -> dict[str, str]:
+    """The protocol of each module: the nearest one with models that is or extends it, or else itself."""
+    found = {name: name for name in modules if name in with_models and name not in NOT_PROTOCOLS}
     for name in (waiting := list(found)):
         for below in modules[name].extends:
             if below in modules and below not in found and below not in NOT_PROTOCOLS:
@@ -172,11 +180,10 @@ def _protocols(modules: Mapping[str, _Module], directory: Path) -> dict[str, str
     return {name: found.get(name, name) for name in sorted(modules) if name not in NOT_PROTOCOLS}
 
 
-def _replacements(module: str, directory: Path) -> frozenset[str]:
+def _replacements(module: str, models: Iterable[Model]) -> frozenset[str]:
     """The operators that models put in place of others, if the module is named after the protocol that they check."""
-    folders = (each for each in directory.glob("*/models/*") if module.startswith(each.name) and module != each.name)
-    settings = (value for folder in folders for path in folder.glob("*.cfg") for value in settings_of(path).values())
-    return frozenset(re.split(r"\W", value)[-1] for value in settings if value.startswith("<-"))
+    own = (model for model in models if module.startswith(model.checks) and module != model.checks)
+    return frozenset(name for model in own for name in model.configuration.replacements.values())
 
 
 def _visible(name: str, modules: Mapping[str, _Module]) -> dict[str, Node]:

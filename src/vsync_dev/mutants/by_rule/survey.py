@@ -8,13 +8,12 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
-from vsync.modelcheck.catalog.models import DEADLOCK, Model, load_models
-from vsync.modelcheck.tla.configurations import read_config
+from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync_dev.mutants.by_rule import code_checks
 from vsync_dev.mutants.by_rule.code_rules import code_mutants
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 from vsync_dev.mutants.by_rule.results import LIVENESS, Outcome, Result, Store
-from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
+from vsync_dev.mutants.by_rule.spec_rules import protocol_models, spec_mutants
 
 EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "error or timeout"
 KILLERS: Final[dict[Side, tuple[str, ...]]] = {
@@ -39,11 +38,7 @@ class Survey:
     @cached_property
     def models(self) -> dict[str, Model]:
         """The models that can kill mutants, smallest first. A tie to a proof only compares two texts of a protocol."""
-        holding = [
-            model
-            for model in load_models(self.directory)
-            if model.verdict == "holds" and "models" in model.config.relative_to(self.directory).parts
-        ]
+        holding = [model for model in protocol_models(self.directory) if model.verdict == "holds"]
         return {each.name: each for each in sorted(holding, key=lambda model: (size_of(model), model.name))}
 
     def mutants(self, side: Side, protocols: Collection[str] = ()) -> list[RuleMutant]:
@@ -73,7 +68,7 @@ class Survey:
             return EXPLAINED if explained else UNEXPLAINED
         if mutant.side == "spec":
             model = self.models[finding.check]
-            if finding.by in read_config(model.config).invariants:
+            if finding.by in model.configuration.listed.invariants:
                 return "invariant"
             return "liveness" if model.kind == "liveness" or finding.by in (DEADLOCK, LIVENESS) else "action property"
         if "::" in finding.check:

@@ -1,0 +1,164 @@
+"""Generates the configuration of a model from that of its `base`, and the differences that its table lists.
+
+The keys in capitals are the sections of a `.cfg` file. Each value is a string, or a list of strings:
+
+    [MCFlush_ForwardsNothing]
+    base = "MCFlush"                     # another model, whose configuration may be generated too
+    CONSTANTS = ["MaxViews = 3", "FlushPacket <- ForwardsNothing"]   # sets these, and keeps the other constants
+    SPECIFICATION = "LiveSpec"           # any other section replaces that of the base; [] leaves it out
+    add.INVARIANTS = ["GenuineInv"]      # appends to a section of the base
+    remove.PROPERTIES = ["Refinement"]   # removes names from one
+    remove.CONSTANTS = ["Blocked"]       # removes a value or a replacement; "Lease!Voters" for `Voters <- [Lease] ...`
+
+Only the configuration comes from the base. All other keys, such as `module` and `kind`, are the model's own.
+
+Spec: each `models.toml` below `spec/`.
+"""
+
+import atexit
+import difflib
+import re
+import shutil
+import tempfile
+import threading
+from collections.abc import Iterator, Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.errors import InputError
+from vsync.modelcheck.tla.configurations import CONSTANTS, SECTIONS, Configuration, assignments_in
+from vsync.modelcheck.tlc.engine_process import disk_needed
+
+KEYS: Final = (*SECTIONS, "add", "remove")
+"""The keys with which a table differs from its base."""
+
+_WRITING: Final = threading.Lock()
+
+
+@attrs.frozen(kw_only=True)
+class GeneratedConfig:
+    """The text of a configuration that has no file in the specification."""
+
+    name: str
+    text: str
+
+    def path(self) -> Path:
+        """Returns a temporary file with this text, which exists until the process ends."""
+        with _WRITING, disk_needed():
+            return _written(self)
+
+
+class Configurations:
+    """The configurations of the models in a directory. `tables` has the folder and the table of each model."""
+
+    def __init__(self, tables: Mapping[str, tuple[Path, Mapping[str, Any]]]) -> None:
+        self._tables = tables
+        self._known: dict[str, Configuration] = {}
+
+    def source(self, name: str) -> Path | GeneratedConfig:
+        """Returns the written configuration of a model, or the generated one. Raises InputError if there is neither."""
+        if path := self._file(name):
+            return path
+        origin = f"\\* Generated from the table [{name}] of models.toml, whose base is {self._tables[name][1]['base']}."
+        return GeneratedConfig(name=name, text=f"{origin}\n{self.content(name).text()}")
+
+    def content(self, name: str, derived: tuple[str, ...] = ()) -> Configuration:
+        """Returns the content of a model's configuration. `derived` are the models that are waiting for it."""
+        if name in derived:
+            cycle = " -> ".join((*derived[derived.index(name) :], name))
+            raise InputError(f"{name}: the bases form a cycle, {cycle}: give one of these models a .cfg file instead")
+        if name not in self._known:
+            if path := self._file(name):
+                self._known[name] = Configuration.read(path)
+            else:
+                base = self.content(self._base(name), (*derived, name))
+                self._known[name] = _changed(base, name, self._tables[name][1])
+        return self._known[name]
+
+    def _file(self, name: str) -> Path | None:
+        """Returns the written configuration of a model; None if it has a base."""
+        folder, table = self._tables[name]
+        path = folder / f"{name}.cfg"
+        if "base" in table:
+            if path.is_file():
+                raise InputError(f"{name} has both a `base` and the file {path}: remove one of them")
+            return None
+        if differences := [key for key in table if key in KEYS]:
+            raise InputError(f"{name}: `{differences[0]}` states a difference from a base: add `base`, or remove it")
+        if not path.is_file():
+            raise InputError(f"{name}: there is no {path.name} beside models.toml: add it, or name a `base`")
+        return path
+
+    def _base(self, name: str) -> str:
+        base: str = self._tables[name][1]["base"]
+        if base not in self._tables:
+            near = difflib.get_close_matches(base, self._tables.keys() - {name}, n=1)
+            hint = f"did you mean {near[0]}?" if near else "name another table of models.toml"
+            raise InputError(f"{name}: unknown base {base!r}: {hint}")
+        return base
+
+
+def _changed(base: Configuration, name: str, table: Mapping[str, Any]) -> Configuration:
+    """Returns the configuration of the base with the differences in a table: first removals, last additions."""
+    constants, sections = dict(base.constants), dict(base.sections)
+    for section, names in _entries(name, table.get("remove", {}), "remove."):
+        present = tuple(constants) if section == CONSTANTS else sections.get(section, ())
+        if missing := [each for each in names if each not in present]:
+            raise InputError(
+                f"{name}: cannot remove {missing[0]}, because the {section} of {table['base']} are "
+                f"{', '.join(present) or 'empty'}: correct remove.{section}"
+            )
+        if section == CONSTANTS:
+            constants = {each: given for each, given in constants.items() if each not in names}
+        else:
+            sections[section] = tuple(each for each in present if each not in names)
+    own = {key: value for key, value in table.items() if key in SECTIONS}
+    for prefix, keys in (("", own), ("add.", table.get("add", {}))):
+        for section, entries in _entries(name, keys, prefix):
+            if section == CONSTANTS:
+                constants |= {key: given for entry in entries for key, given in _assignments(name, entry).items()}
+            else:
+                kept = sections.get(section, ()) if prefix else ()
+                sections[section] = tuple(dict.fromkeys((*kept, *" ".join(entries).split())))
+    return Configuration(constants=constants, sections={key: names for key, names in sections.items() if names})
+
+
+def _entries(name: str, keys: object, prefix: str) -> Iterator[tuple[str, list[str]]]:
+    """Yields the section that each key names, with its strings."""
+    if not isinstance(keys, dict):
+        raise InputError(
+            f'{name}: `{prefix[:-1]}` needs a section: write, for example, {prefix}INVARIANTS = ["TypeOK"]'
+        )
+    for key, value in keys.items():
+        if key not in SECTIONS:
+            near = difflib.get_close_matches(key.upper(), SECTIONS, n=1, cutoff=0)
+            raise InputError(f"{name}: unknown section in {prefix}{key}: did you mean {prefix}{near[0]}?")
+        entries = [value] if isinstance(value, str) else value
+        if not isinstance(entries, list) or not all(isinstance(entry, str) for entry in entries):
+            raise InputError(f"{name}: {prefix}{key} is {value!r}, but must be a string or a list of strings")
+        yield SECTIONS[key], entries
+
+
+def _assignments(name: str, entry: str) -> dict[str, str]:
+    found = assignments_in(entry)
+    if not found or not re.match(r"\s*\w+(\(.*\))?\s*(=|<-)", entry) or {"= ", "<- "} & {*found.values()}:
+        raise InputError(f"{name}: cannot read {entry!r} in CONSTANTS: write `Name = value` or `Name <- Definition`")
+    return found
+
+
+@cache
+def _scratch() -> str:
+    """Returns the directory of the generated files."""
+    directory = tempfile.mkdtemp(prefix="vsync-configurations-")
+    atexit.register(shutil.rmtree, directory, ignore_errors=True)
+    return directory
+
+
+@cache
+def _written(config: GeneratedConfig) -> Path:
+    path = Path(tempfile.mkdtemp(dir=_scratch()), f"{config.name}.cfg")
+    path.write_text(config.text, encoding="utf-8")
+    return path

@@ -1,0 +1,54 @@
+"""Changes TOML files. Each is replaced in one step, so a reader or a crash never leaves half of one."""
+
+import os
+import tempfile
+from collections.abc import Mapping
+from pathlib import Path
+
+import tomlkit
+
+from vsync.errors import EngineError
+
+
+def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None]]) -> list[str]:
+    """Sets keys in the tables of a written file, and returns which tables changed. None removes a key.
+
+    Comments, order and layout stay as they are. Tables that the file lacks are added.
+    """
+    document = tomlkit.parse(path.read_bytes().decode("utf-8"))
+    changed = []
+    for name, keys in tables.items():
+        if differing := {key: value for key, value in keys.items() if document.get(name, {}).get(key) != value}:
+            changed.append(name)
+            if name not in document:
+                document[name] = tomlkit.table()
+            table = document.get(name)
+            for key, value in differing.items():
+                if value is None:
+                    del table[key]
+                else:
+                    table[key] = value
+    if changed:
+        replace_file(path, tomlkit.dumps(document))
+    return changed
+
+
+def replace_file(path: Path, text: str) -> None:
+    """Replaces the content of a file in one step. Raises EngineError if it cannot be written."""
+    try:
+        with tempfile.NamedTemporaryFile(
+            "w", encoding="utf-8", newline="", dir=path.parent, prefix=f".{path.name}.", delete=False
+        ) as partial:
+            try:
+                partial.write(text)
+                partial.flush()
+                os.fsync(partial.fileno())
+                os.chmod(partial.name, path.stat().st_mode & 0o7777)
+                partial.close()  # on Windows, an open file cannot replace another one
+                os.replace(partial.name, path)
+            except BaseException:
+                partial.close()
+                os.unlink(partial.name)
+                raise
+    except OSError as error:
+        raise EngineError(f"cannot write {path} ({error}): make its directory writable") from error
