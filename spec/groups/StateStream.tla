@@ -27,7 +27,7 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.2 and 3.8.                    *)
 (* Needs: StateTransfer; virtual synchrony of the group.                    *)
-(* Python: src/vsync/node/site/transfers.py, holders.py                          *)
+(* Python: src/vsync/node/site/transfers.py, holders.py                     *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -9,7 +9,7 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 2.1.                             *)
 (* Refined by: Link.                                                        *)
-(* Python: src/vsync/sim/environment/network.py                                         *)
+(* Python: src/vsync/sim/environment/network.py                             *)
 (****************************************************************************)
 EXTENDS Network
 

@@ -17,7 +17,7 @@
 (* Link turns a "lossy" network into a "fifo" one.                          *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 2.1.                             *)
-(* Python: src/vsync/sim/environment/network.py                                         *)
+(* Python: src/vsync/sim/environment/network.py                             *)
 (****************************************************************************)
 EXTENDS VSTypes
 

@@ -22,7 +22,7 @@
 (* If the operator declares the cluster new, more than half of the nodes    *)
 (* may bootstrap it, in their first attempts.                               *)
 (*                                                                          *)
-(* Python: src/vsync/node/lifecycle/discovery.py                                      *)
+(* Python: src/vsync/node/lifecycle/discovery.py                            *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

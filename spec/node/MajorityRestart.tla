@@ -30,7 +30,7 @@
 (* time. A site stands for its lease, too: a node pledges itself only when  *)
 (* the leases that it may have granted have ended (see Lease).              *)
 (*                                                                          *)
-(* Python: src/vsync/node/lifecycle/majority_restart.py                               *)
+(* Python: src/vsync/node/lifecycle/majority_restart.py                     *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -18,7 +18,7 @@
 (* A node that is down is removed without this guarantee.                   *)
 (*                                                                          *)
 (* Needs: SiteViewsNodes, for one list of each version; Watermarks.         *)
-(* Python: src/vsync/node/supervision/node_changes.py, site_services.py                 *)
+(* Python: src/vsync/node/supervision/node_changes.py, site_services.py     *)
 (****************************************************************************)
 EXTENDS Integers, Sequences
 

@@ -24,7 +24,7 @@
 (* SiteViews and Flush use some names differently, so each has an inner     *)
 (* module here.                                                             *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/proofs/                                                 *)
+(* Python: src/vsync/modelcheck/proofs/                                     *)
 (****************************************************************************)
 
 -------------------------- MODULE TheoremsOfSiteViews --------------------------

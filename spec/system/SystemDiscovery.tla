@@ -14,7 +14,7 @@
 (* that there is no other while one of its sites runs.) The layers above    *)
 (* SiteViews do not take part.                                              *)
 (*                                                                          *)
-(* Python: src/vsync/node/lifecycle/discovery.py                                      *)
+(* Python: src/vsync/node/lifecycle/discovery.py                            *)
 (****************************************************************************)
 EXTENDS VSTypes
 

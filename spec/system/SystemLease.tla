@@ -19,7 +19,7 @@
 (* to a site that it wants out, and that the processes of an inactive site  *)
 (* wait. Also left out is a forced quorum, as in Lease.                     *)
 (*                                                                          *)
-(* Python: src/vsync/node/site/leases.py                                         *)
+(* Python: src/vsync/node/site/leases.py                                    *)
 (****************************************************************************)
 EXTENDS System
 

@@ -19,7 +19,7 @@
 (* Left out: a joiner that has given up and joins again, as in System; and  *)
 (* sparing slow members, which only delays views.                           *)
 (*                                                                          *)
-(* Python: src/vsync/node/server/memberships.py                                    *)
+(* Python: src/vsync/node/server/memberships.py                             *)
 (****************************************************************************)
 EXTENDS SystemLease
 

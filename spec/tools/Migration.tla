@@ -8,7 +8,7 @@
 (* this is the state that each member goes through.                         *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.8.                             *)
-(* Python: src/vsync/tools/coordination/migration.py                                     *)
+(* Python: src/vsync/tools/coordination/migration.py                        *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -15,7 +15,7 @@
 (* member may be asked, and any may be the donor. One that fails forgets.   *)
 (*                                                                          *)
 (* Needs: StateStream, for the transfer at the join.                        *)
-(* Python: src/vsync/tools/members/prefetch.py, replica.py                          *)
+(* Python: src/vsync/tools/members/prefetch.py, replica.py                  *)
 (****************************************************************************)
 EXTENDS Integers, Sequences
 

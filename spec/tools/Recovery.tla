@@ -29,7 +29,7 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
-(* Python: src/vsync/tools/durability/recovery.py, log.py, log_writer.py               *)
+(* Python: src/vsync/tools/durability/recovery.py, log.py, log_writer.py    *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

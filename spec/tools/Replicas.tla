@@ -26,7 +26,7 @@
 (* Source: for the clock, Lamport, Time, Clocks, and the Ordering of Events *)
 (* in a Distributed System, 1978.                                           *)
 (* Needs: virtual synchrony of the group.                                   *)
-(* Python: src/vsync/tools/members/divergence.py                                    *)
+(* Python: src/vsync/tools/members/divergence.py                            *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

@@ -7,7 +7,7 @@
 (* a GBCAST that counts only in the view in which all have said so. Views   *)
 (* and GBCASTs are in one order, so they are atomic steps here.             *)
 (*                                                                          *)
-(* Python: src/vsync/tools/members/rollout.py                                       *)
+(* Python: src/vsync/tools/members/rollout.py                               *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -15,7 +15,7 @@
 (* until it commits; a smaller one is older, and 0 is none.                 *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.11; Moss 1981.                 *)
-(* Python: src/vsync/tools/locking/locks.py, transactions.py                        *)
+(* Python: src/vsync/tools/locking/locks.py, transactions.py                *)
 (****************************************************************************)
 EXTENDS Integers, Sequences
 

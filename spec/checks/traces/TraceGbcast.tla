@@ -24,7 +24,7 @@
 (* the counts of sites that are gone. These affect nothing, and are not     *)
 (* compared.                                                                *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/gbcast.py generates the module        *)
+(* Python: src/vsync/modelcheck/validation/recorded/gbcast.py generates the module *)
 (* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
 EXTENDS TraceGbcastSteps, RecordedTraces, TLC

@@ -16,7 +16,7 @@
 (* Survivors are evaluated once, on the whole trace.                        *)
 (*                                                                          *)
 (* Python: src/vsync/modelcheck/validation/service.py, which merges the traces by causality *)
-(* (src/vsync/traces/merge.py) and writes them down, in place of the module  *)
+(* (src/vsync/traces/merge.py) and writes them down, in place of the module *)
 (* RecordedTraces, as Traces: a trace is a record of                        *)
 (*   groups     the groups, as numbers that are not those of processes      *)
 (*   unsent     the messages whose multicasts may be in a gap of a log      *)

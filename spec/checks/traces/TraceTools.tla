@@ -11,7 +11,7 @@
 (* their variables are what one process knows, and its decisions are        *)
 (* checked: to act or to wait, to end a call, to restart a group.           *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/tools.py,                             *)
+(* Python: src/vsync/modelcheck/validation/recorded/tools.py,               *)
 (* src/vsync_dev/tools/steps.py                                             *)
 (****************************************************************************)
 EXTENDS RecordedTraces, TLC

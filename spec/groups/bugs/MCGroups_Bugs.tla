@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with Groups if one of its decisions is     *)
 (* wrong.  Each is put in place of a definition by a configuration,         *)
-(* MCGroups_<Bug>.cfg, and must be found there.                             *)
+(* MCGroups_<Bug>, and must be found there.                                 *)
 (****************************************************************************)
 EXTENDS MCGroupsLive
 

@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with StateTransfer if one of its decisions *)
 (* is wrong.  Each is put in place of a definition by a configuration,      *)
-(* MCStateTransfer_<Bug>.cfg, and must be found there.  Most of them have   *)
+(* MCStateTransfer_<Bug>, and must be found there.  Most of them have       *)
 (* occurred in real systems, which their comments name.                     *)
 (****************************************************************************)
 EXTENDS MCStateTransfer

@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with Abcast if one of its decisions is     *)
 (* wrong.  Each is put in place of a definition by a configuration,         *)
-(* MCAbcast_<Bug>.cfg, and must be found there.                             *)
+(* MCAbcast_<Bug>, and must be found there.                                 *)
 (****************************************************************************)
 EXTENDS MCAbcast
 

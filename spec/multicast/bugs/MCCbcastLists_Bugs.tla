@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with CbcastLists if one of its decisions   *)
 (* is wrong.  Each is put in place of a definition by a configuration,      *)
-(* MCCbcastLists_<Bug>.cfg, and must be found there.                        *)
+(* MCCbcastLists_<Bug>, and must be found there.                            *)
 (****************************************************************************)
 EXTENDS MCCbcastLists
 

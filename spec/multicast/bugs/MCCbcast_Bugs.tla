@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with Cbcast if one of its decisions is     *)
 (* wrong. Each is put in place of a definition by a configuration,          *)
-(* MCCbcast_<Bug>.cfg, and must be found there.                             *)
+(* MCCbcast_<Bug>, and must be found there.                                 *)
 (****************************************************************************)
 EXTENDS MCCbcast
 

@@ -1,7 +1,7 @@
 ----------------------------- MODULE MCFlush_Bugs -----------------------------
 (****************************************************************************)
 (* Planted bugs: what goes wrong with Flush if one of its decisions is wrong. *)
-(* Each is put in place of a definition by a configuration, MCFlush_<Bug>.cfg, *)
+(* Each is put in place of a definition by a configuration, MCFlush_<Bug>,  *)
 (* and must be found there.                                                 *)
 (****************************************************************************)
 EXTENDS MCFlush

@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with Gbcast if one of its decisions is     *)
 (* wrong.  Each is put in place of a definition by a configuration,         *)
-(* MCGbcast_<Bug>.cfg, and must be found there.                             *)
+(* MCGbcast_<Bug>, and must be found there.                                 *)
 (****************************************************************************)
 EXTENDS MCGbcast
 

@@ -12,7 +12,7 @@ Fairness ==
 LiveSpec == Spec /\ Fairness
 
 (****************************************************************************)
-(* Planted bugs, put in place of a definition by MCAbcastLive_<Bug>.cfg     *)
+(* Planted bugs, put in place of a definition by MCAbcastLive_<Bug>         *)
 (****************************************************************************)
 
 (* MCAbcastLive_WaitsForTheSender: a view is not installed before every     *)

@@ -13,7 +13,7 @@ LiveSpec == Spec /\ Fairness
 
 (****************************************************************************)
 (* Planted bugs, put in place of a definition by                            *)
-(* MCCbcastListsLive_<Bug>.cfg                                              *)
+(* MCCbcastListsLive_<Bug>                                                  *)
 (****************************************************************************)
 
 (* MCCbcastListsLive_WaitsForAll: a destination waits also for causes that  *)

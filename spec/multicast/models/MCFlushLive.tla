@@ -41,7 +41,7 @@ TerminationOfDelivery ==
                 \E j \in Places(q, "deliver") : history[q][j].message = history[p][i].message)
 
 (****************************************************************************)
-(* Planted bugs, put in place of a definition by MCFlushLive_<Bug>.cfg      *)
+(* Planted bugs, put in place of a definition by MCFlushLive_<Bug>          *)
 (****************************************************************************)
 
 (* MCFlushLive_ReadyOnce: a process that has said Ready for one change      *)

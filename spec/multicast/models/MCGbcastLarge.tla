@@ -33,7 +33,7 @@ SometimesSettlesEarlyInv ==
         Mark(p, p) \in settles[p] /\ net[q][p][i].type = "data"
 
 (****************************************************************************)
-(* Planted bugs, put in place of a definition by MCGbcastLarge_<Bug>.cfg    *)
+(* Planted bugs, put in place of a definition by MCGbcastLarge_<Bug>        *)
 (****************************************************************************)
 
 (* MCGbcastLarge_HandsOverNothing: whoever has no GBCAST just settles.      *)

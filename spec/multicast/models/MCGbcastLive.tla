@@ -12,7 +12,7 @@ Fairness ==
 LiveSpec == Spec /\ Fairness
 
 (****************************************************************************)
-(* Planted bugs, put in place of a definition by MCGbcastLive_<Bug>.cfg     *)
+(* Planted bugs, put in place of a definition by MCGbcastLive_<Bug>         *)
 (****************************************************************************)
 
 (* MCGbcastLive_NeverSettles: whoever is closing an epoch waits for all     *)

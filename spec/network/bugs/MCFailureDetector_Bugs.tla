@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with FailureDetector if one of its         *)
 (* decisions is wrong.  Each is put in place of a definition by a           *)
-(* configuration, MCFailureDetector_<Bug>.cfg, and must be found there.     *)
+(* configuration, MCFailureDetector_<Bug>, and must be found there.         *)
 (****************************************************************************)
 EXTENDS MCFailureDetector
 

@@ -1,7 +1,7 @@
 -------------------------- MODULE MCHeartbeats_Bugs --------------------------
 (****************************************************************************)
 (* Planted bugs of Heartbeats. Each is put in place of a definition by a    *)
-(* configuration, MCHeartbeats_<Bug>.cfg.                                   *)
+(* configuration, MCHeartbeats_<Bug>.                                       *)
 (****************************************************************************)
 EXTENDS MCHeartbeats
 

@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with Link if one of its decisions is       *)
 (* wrong.  Each is put in place of a definition by a configuration,         *)
-(* MCLink_<Bug>.cfg, and must be found there.  Where such a bug was in a    *)
+(* MCLink_<Bug>, and must be found there.  Where such a bug was in a        *)
 (* system of the field, its comment says where.                             *)
 (****************************************************************************)
 EXTENDS MCLinkLive

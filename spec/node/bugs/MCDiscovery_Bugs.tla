@@ -1,7 +1,7 @@
 -------------------------- MODULE MCDiscovery_Bugs ---------------------------
 (****************************************************************************)
 (* Planted bugs of Discovery. Each is put in place of a definition by a     *)
-(* configuration, MCDiscovery_<Bug>.cfg.                                    *)
+(* configuration, MCDiscovery_<Bug>.                                        *)
 (****************************************************************************)
 EXTENDS MCDiscovery
 

@@ -1,7 +1,7 @@
 ----------------------- MODULE MCMajorityRestart_Bugs ------------------------
 (****************************************************************************)
 (* Planted bugs of MajorityRestart. Each is put in place of a definition by *)
-(* a configuration, MCMajorityRestart_<Bug>.cfg.                            *)
+(* a configuration, MCMajorityRestart_<Bug>.                                *)
 (****************************************************************************)
 EXTENDS MCMajorityRestart
 

@@ -1,7 +1,7 @@
 -------------------------- MODULE MCWatermarks_Bugs --------------------------
 (****************************************************************************)
 (* Planted bugs of Watermarks. Each is put in place of a definition by a    *)
-(* configuration, <Model>_<Bug>.cfg, with the bounds of a model that holds. *)
+(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
 (****************************************************************************)
 EXTENDS MCWatermarks
 

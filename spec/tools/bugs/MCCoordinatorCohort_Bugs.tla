@@ -1,7 +1,7 @@
 ---------------------- MODULE MCCoordinatorCohort_Bugs -----------------------
 (****************************************************************************)
 (* Planted bugs of CoordinatorCohort. Each is put in place of a definition  *)
-(* by a configuration, MCCoordinatorCohort_<Bug>.cfg.                       *)
+(* by a configuration, MCCoordinatorCohort_<Bug>.                           *)
 (****************************************************************************)
 EXTENDS MCCoordinatorCohort
 

@@ -1,7 +1,7 @@
 -------------------------- MODULE MCMigration_Bugs ---------------------------
 (****************************************************************************)
 (* Planted bugs of Migration. Each is put in place of a definition by a     *)
-(* configuration, MCMigration_<Bug>.cfg.                                    *)
+(* configuration, MCMigration_<Bug>.                                        *)
 (****************************************************************************)
 EXTENDS MCMigration
 

@@ -1,7 +1,7 @@
 -------------------------- MODULE MCSemaphores_Bugs --------------------------
 (****************************************************************************)
 (* Planted bugs of Semaphores. Each is put in place of a definition by a    *)
-(* configuration, MCSemaphores_<Bug>.cfg.                                   *)
+(* configuration, MCSemaphores_<Bug>.                                       *)
 (****************************************************************************)
 EXTENDS MCSemaphores
 

@@ -1,7 +1,7 @@
 ------------------------- MODULE MCTransactions_Bugs -------------------------
 (****************************************************************************)
 (* Planted bugs of Transactions. Each is put in place of a definition by a  *)
-(* configuration, MCTransactions_<Bug>.cfg.                                 *)
+(* configuration, MCTransactions_<Bug>.                                     *)
 (****************************************************************************)
 EXTENDS MCTransactions
 

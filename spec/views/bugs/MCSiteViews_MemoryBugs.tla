@@ -1,7 +1,7 @@
 ----------------------- MODULE MCSiteViews_MemoryBugs ------------------------
 (****************************************************************************)
 (* Planted bugs of persistent state, and of the operator. Each is put in    *)
-(* place of a definition by a configuration, MCSiteViews_<Bug>.cfg.         *)
+(* place of a definition by a configuration, MCSiteViews_<Bug>.             *)
 (****************************************************************************)
 EXTENDS MCSiteViews_Memory
 

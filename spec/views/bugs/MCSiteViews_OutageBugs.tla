@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Planted bugs that exclude a running site, or block a running majority.   *)
 (* Each is put in place of a definition by a configuration,                 *)
-(* MCSiteViews_<Bug>.cfg.                                                   *)
+(* MCSiteViews_<Bug>.                                                       *)
 (****************************************************************************)
 EXTENDS MCSiteViews_Outage
 

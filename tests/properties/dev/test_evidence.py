@@ -10,7 +10,6 @@ from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.twins import StoredTwins
 from vsync.modelcheck.proofs.proofs import PROOFS
-from vsync.modelcheck.tla.configurations import settings_of
 from vsync.modelcheck.tla.tla_source import without_comments
 from vsync_dev.evidence import COMPOSED, Evidence
 
@@ -21,7 +20,7 @@ SERVICES = {"VirtualSynchrony", "MulticastService", COMPOSED}
 def test_each_module_with_models_and_each_proof_belongs_to_a_behaviour() -> None:
     """A new protocol or proof needs its table in behaviours.toml, and each table finds a model."""
     evidence = Evidence(spec_directory())
-    checked = {model.checks for model in evidence.models if model.config.parent.name != "proofs"}
+    checked = {model.checks for model in evidence.models if model.folder.name != "proofs"}
     assert checked - SERVICES == {behaviour.module for behaviour in evidence.specified}
     rows = list(evidence.overview())
     assert [name for name in PROOFS if not any(f"`{name}`" in row[-1] for row in rows)] == []
@@ -31,30 +30,30 @@ def test_each_module_with_models_and_each_proof_belongs_to_a_behaviour() -> None
 def test_a_claim_goes_with_its_evidence(tmp_path: Path) -> None:
     """Without its models in CI, its refinements and its trace module, the row of the links claims none of them."""
     spec = shutil.copytree(spec_directory(), tmp_path / "spec")
-    (spec / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Transmit"]\n')
+    (spec / "checks" / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Transmit"]\n')
     ((_, _, models, _, refines, _, traces, proved),) = Evidence(spec).overview()
     assert ("**" in models, refines, traces, proved) == (True, "**`Channels`**", "**`TraceLink`**", "no")
-    (spec / "traces" / "TraceLink.tla").unlink()
-    listed = spec / "models" / "Link" / "models.toml"
-    listed.write_text(listed.read_text().replace("verify = true", "").replace("ci = true", ""))
-    listed.write_text(listed.read_text().replace('"refinement"', '"safety"'))
+    (spec / "checks" / "traces" / "TraceLink.tla").unlink()
+    for listed in (spec / "network" / "models" / "models.toml", spec / "checks" / "rules" / "network" / "models.toml"):
+        listed.write_text(listed.read_text().replace("verify = true", "").replace("ci = true", ""))
+        listed.write_text(listed.read_text().replace('"refinement"', '"safety"'))
     ((_, _, models, _, refines, _, traces, _),) = Evidence(spec).overview()
     assert ("**" in models, refines, traces) == (False, "no", "no")
-    (spec / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Teleport"]\n')
+    (spec / "checks" / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Teleport"]\n')
     with pytest.raises(InputError, match="Link has no Teleport"):
         Evidence(spec)
 
 
 def test_a_verdict_of_apalache_on_another_text_is_shown_as_not_checked(tmp_path: Path) -> None:
-    """Whatever apalache.toml records."""
+    """Whatever results.toml records."""
     spec = shutil.copytree(spec_directory(), tmp_path / "spec")
-    table = '[APProveFlush]\nproof = "flush"\nverdict = "holds"\napalache = "0.62.1"\ndigest = "0123456789abcdef"\n'
-    (spec / "apalache" / "apalache.toml").write_text(table)
+    results = spec / "results.toml"
+    results.write_text(re.sub(r'digest = "\w+"', 'digest = "0123456789abcdef"', results.read_text()))
     assert {row[2:] for row in Evidence(spec).apalache()} == {("not checked", "not checked")}
 
 
 def composing_modules() -> list[str]:
-    return [path.read_text(encoding="utf-8") for path in spec_directory().glob(f"{COMPOSED}*.tla")]
+    return [path.read_text(encoding="utf-8") for path in spec_directory().glob(f"system/{COMPOSED}*.tla")]
 
 
 def test_each_assumption_of_the_composed_system_is_a_seam_with_a_planted_bug() -> None:
@@ -72,7 +71,7 @@ def test_the_planted_bugs_of_the_composed_system_are_between_the_modules() -> No
     connecting = {name for text in composing_modules() for name in re.findall(r"(?m)^\w+", without_comments(text))}
     twins = StoredTwins(models)
     for bug in (model for model in models if model.kind == "planted bug"):
-        replaced = settings_of(bug.config).keys() - settings_of(twins.of(bug).config).keys()
+        replaced = bug.configuration.settings.keys() - twins.of(bug).configuration.settings.keys()
         assert replaced
         assert replaced <= connecting, bug.name
 
@@ -80,6 +79,8 @@ def test_the_planted_bugs_of_the_composed_system_are_between_the_modules() -> No
 def test_a_seam_without_a_planted_bug_is_refused(tmp_path: Path) -> None:
     """So the table cannot have a gap."""
     spec = shutil.copytree(spec_directory(), tmp_path / "spec")
-    (spec / "seams.toml").write_text('[StateAtJoinInv]\nmodule = "A"\nprovider = "B"\nassumes = "all is well"\n')
+    (spec / "checks" / "seams.toml").write_text(
+        '[StateAtJoinInv]\nmodule = "A"\nprovider = "B"\nassumes = "all is well"\n'
+    )
     with pytest.raises(InputError, match="no model of System violates StateAtJoinInv"):
         list(Evidence(spec).seams())

@@ -152,6 +152,9 @@ def test_a_module_without_models_of_its_own_is_mutated(tank):
         "Low == {n \\in 0..3 : n < 2}\nUnused == {n \\in 0..3 : n > 2}\n====\n"
     )
     (tank / "models" / "Tank" / "MCTankLid.cfg").write_text("CONSTANT Gauge <- Low SPECIFICATION Spec")
+    listed = tank / "models" / "Tank" / "models.toml"
+    table = listed.read_text().split("[")[1].partition("]")[2]
+    listed.write_text(f"{listed.read_text()}\n[MCTankLid]{table}")
     assert [each.key for each in spec_mutants(tank) if each.protocol == "TankLid"] == [
         "Shut: always open",
         "Low: always n < 2",

@@ -6,10 +6,11 @@ from pathlib import Path
 import pytest
 
 from vsync.locate import module_folders, spec_directory
-from vsync.modelcheck.catalog.checked import FILE, CheckedModels
+from vsync.modelcheck.catalog.checked import CheckedModels
 from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.results import FILE
 from vsync.modelcheck.catalog.running import run_models
-from vsync.modelcheck.catalog.twins import with_twins
+from vsync.modelcheck.catalog.twins import including_twins
 
 FILES = {
     "Base.tla": "---- MODULE Base ----\nEXTENDS Naturals\nVARIABLE x\n(* a comment *)\nLimit == 3\nUnused == 4\n"
@@ -35,10 +36,10 @@ def record_in(folder: Path, old: str = "", new: str = "") -> CheckedModels:
 @pytest.mark.slow
 def test_tlc_has_checked_each_model_as_it_is_now() -> None:
     """And the record has no model that is gone."""
-    with with_twins(load_models(spec_directory())) as models:
-        changed = [model.name for model in CheckedModels(spec_directory(), models, module_folders()).changed()]
+    models = including_twins(load_models(spec_directory()))
+    changed = [model.name for model in CheckedModels(spec_directory(), models, module_folders()).changed()]
     assert not changed, "run `vsync models --changed --pin`"
-    assert tomllib.loads((spec_directory() / FILE).read_text())["digests"].keys() == {model.name for model in models}
+    assert tomllib.loads((spec_directory() / FILE).read_text())["models"].keys() == {model.name for model in models}
 
 
 @pytest.mark.parametrize("used", ["== 3", "== 5", "<<x>>", "6>>", "7 > 0", "x # 2", "INVARIANT Inv"])

@@ -433,15 +433,14 @@ def test_a_depth_does_not_outlast_the_states_with_which_it_was_pinned(spec: Path
     assert (holds.states, holds.depth) == (9, None)
 
 
-def test_what_cannot_be_edited_by_line_is_left_alone(spec: Path) -> None:
-    """A list in another layout is not changed."""
+def test_a_list_in_another_layout_keeps_it(spec: Path) -> None:
+    """Quoted keys and Windows line ends stay as they are."""
     path = spec / "models.toml"
     holds, _ = load_models(path)
-    path.write_text(GOOD.replace("states = 4 ", "'states' = 4 "))
-    before = path.read_text()
-    with pytest.raises(EngineError, match="by hand"):
-        update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=())])
-    assert path.read_text() == before
+    before = GOOD.replace("states = 4 ", "'states' = 4 ").replace("\n", "\r\n").encode()
+    path.write_bytes(before)
+    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=())])
+    assert path.read_bytes() == before.replace(b"'states' = 4 ", b"'states' = 44 ")
 
 
 # ------------------------------------------------------------------------------------ the models of `verify`

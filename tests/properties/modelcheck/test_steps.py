@@ -7,7 +7,7 @@ import pytest
 
 from support.command_line import CommandLine
 from vsync.actions import ACTIONS
-from vsync.locate import module_folders, spec_directory
+from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tla.actions import Actions, implemented_actions
 from vsync.modelcheck.tla.tla_source import modules_used, resolve, without_comments
 
@@ -71,7 +71,7 @@ def test_no_action_of_the_implementation_is_taken_for_a_choice() -> None:
     """Otherwise its steps would be named after one of its helpers."""
     assert implemented_actions()
     for module in sorted({name.partition("!")[0] for name in ACTIONS}):
-        modules = modules_used(spec_directory() / f"{module}.tla", module_folders())
+        modules = modules_used(spec_file(f"{module}.tla"), module_folders())
         actions = Actions(modules, module, {})
         for name in (name.partition("!")[2] for name in ACTIONS if name.startswith(f"{module}!")):
             action = resolve(modules, module, name)

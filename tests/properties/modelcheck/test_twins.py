@@ -10,8 +10,7 @@ from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.running import run_models
-from vsync.modelcheck.catalog.twins import StoredTwins, fixed, with_twins
-from vsync.modelcheck.tla.configurations import read_config, settings_of
+from vsync.modelcheck.catalog.twins import StoredTwins, fixed, including_twins
 
 COUNTER = """---- MODULE Counter ----
 EXTENDS Naturals
@@ -60,15 +59,17 @@ def test_each_planted_bug_of_the_specification_has_a_twin() -> None:
     """It is stored, or follows from a `fix` that changes the configuration and still checks a property."""
     models = load_models(spec_directory())
     stored = StoredTwins(models)
-    bugs = [model for model in models if model.config.is_relative_to(spec_directory() / "bugs")]
+    bugs = [model for model in models if model.folder.name == "bugs"]
     assert len(bugs) > 200
     assert [bug.name for bug in bugs if not bug.fix and stored.of(bug) is None] == []
-    with with_twins([bug for bug in bugs if bug.fix]) as both:
-        for bug, twin in zip(both[::2], both[1::2], strict=True):
-            same_runs = settings_of(twin.config) == settings_of(bug.config)
-            same_properties = read_config(twin.config) == read_config(bug.config)
-            assert same_runs != same_properties, f"{bug.name}: `fix` must change either the runs or the property"
-            assert read_config(twin.config).invariants or read_config(twin.config).properties or twin.deadlock
+    assert [bug.name for bug in bugs if (twin := stored.of(bug)) and bug.base != twin.name] == [], "base it on its twin"
+    both = including_twins([bug for bug in bugs if bug.fix])
+    for bug, twin in zip(both[::2], both[1::2], strict=True):
+        same_runs = twin.configuration.settings == bug.configuration.settings
+        listed = twin.configuration.listed
+        same_properties = listed == bug.configuration.listed
+        assert same_runs != same_properties, f"{bug.name}: `fix` must change either the runs or the property"
+        assert listed.invariants or listed.properties or twin.deadlock
 
 
 def test_a_stored_twin_differs_only_by_the_bug(tmp_path: Path) -> None:
@@ -107,8 +108,8 @@ def test_a_fix_that_does_not_apply_is_refused(tmp_path: Path) -> None:
 def test_a_bug_that_is_violated_without_its_mistake_is_reported(tmp_path: Path) -> None:
     """Its twin does not hold. A twin has no table, so nothing is pinned for it."""
     _, bug = counter(tmp_path, wrong=WRONG.replace("=2", "=5"), fix=FIX)
-    with with_twins([bug]) as (_, twin):
-        results = run_models([twin], cores=1)
+    _, twin = including_twins([bug])
+    results = run_models([twin], cores=1)
     assert twin.name == "Counter_Leaps_Twin"
     assert "it should hold, but" in results[0].reasons[0]
     assert update_pins(results) == ()

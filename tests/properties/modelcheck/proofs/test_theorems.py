@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from vsync.locate import spec_directory, spec_file
+from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
 
@@ -46,7 +47,7 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
     (tmp_path / "Stated.tla").write_text(
         f"---- MODULE Stated ----\nEXTENDS {bounds}, {inner}\nStepsProp == [][AnyStep]_{variables}\n{helper}\n====\n"
     )
-    constants = spec_file(f"{model}.cfg").read_text(encoding="utf-8").partition("SPECIFICATION")[0]
+    constants = select(load_models(spec_directory()), [model])[0].config_text.partition("SPECIFICATION")[0]
     spec = "MemorySpec" if bounds == "MCSiteViews_Memory" else "Spec"
     constants = constants if spec == "MemorySpec" else re.sub(r" *Mortal = .*\n", "", constants)
     constants += f"    {bug}\n" if bug else ""
@@ -57,7 +58,7 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
     result = run_tlc(
         tmp_path / "Stated.tla",
         tmp_path / "Stated.cfg",
-        library=[spec_directory(), *(spec_directory() / "models").iterdir()],
+        library=module_folders(),
         random=RandomRuns(runs=5, steps=150, seed=1),
         brief=True,
     )

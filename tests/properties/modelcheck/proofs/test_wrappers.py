@@ -22,13 +22,13 @@ def copy(tmp_path: Path) -> Path:
     for folder in ("apalache", "proofs"):
         (tmp_path / "spec" / folder).mkdir(parents=True)
     (tmp_path / "spec" / "apalache" / "apalache.toml").touch()
-    shutil.copy(spec_directory() / "proofs" / f"{module_name(FLUSH)}.tla", tmp_path / "spec" / "proofs")
+    shutil.copy(spec_directory() / "checks" / "proofs" / f"{module_name(FLUSH)}.tla", tmp_path / "spec" / "proofs")
     return tmp_path / "spec"
 
 
 def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mistakes() -> None:
     """The model that holds and the one with the mistakes have the same bounds."""
-    models = proof_models(spec_directory() / "apalache" / "apalache.toml")
+    models = proof_models(spec_directory() / "checks" / "apalache" / "apalache.toml")
     for proof in PROOFS.values():
         holds, planted = (model for model in models if model.proof == proof.name)
         assert planted.planted == tuple(proof.planted)
