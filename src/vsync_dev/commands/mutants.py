@@ -52,7 +52,7 @@ from vsync.traces.writer import write_whole
 from vsync_dev.commands import mutants_by_rule
 from vsync_dev.mutants import only_killers
 from vsync_dev.mutants.catalogue import CODE, chosen
-from vsync_dev.mutants.matrix import MATRIX, Row, read_matrix, with_new_hints, write_matrix
+from vsync_dev.mutants.matrix import Row, matrix_file, read_matrix, with_new_hints, write_matrix
 from vsync_dev.mutants.search import CHECKS, RUNS, STATE_MACHINE, MutantResult, search, why_no_state_machines
 from vsync_dev.mutants.unseen import UNSEEN
 
@@ -142,7 +142,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         write_matrix((read_matrix() if arguments.name else {}) | rows)
         if not arguments.output:
             Path(UNFINISHED).unlink(missing_ok=True)
-        terminal.say(f"written: {MATRIX}")
+        terminal.say(f"written: {matrix_file()}")
     survivors = [each.mutant for each in found if not _as_expected(each)]
     missing = why_no_state_machines()
     undecided = [name for name in survivors if CODE[name].search] if missing else []
@@ -214,7 +214,7 @@ def _read_results(path: Path) -> dict[str, MutantResult]:
 
 
 def _search(name: str, **options: Any) -> MutantResult:
-    row = read_matrix().get(name) if MATRIX.is_file() else None
+    row = read_matrix().get(name) if matrix_file().is_file() else None
     return search(CODE[name], hint=row.killed_by.get(STATE_MACHINE) if row else None, **options)
 
 
@@ -238,7 +238,7 @@ def _renew_hints(mutants: Sequence[Mutant], cores: int, terminal: Terminal) -> O
     if outdated:
         terminal.show(Text(f"Some rows are outdated. Run: vsync dev mutants --code --write {' '.join(outdated)}"))
     else:
-        terminal.show(Text(f"The hints in {MATRIX} are up to date."))
+        terminal.show(Text(f"The hints in {matrix_file()} are up to date."))
     return Outcome(exit=Exit.VIOLATED if outdated else Exit.HOLDS, fields={"outdated": outdated})
 
 

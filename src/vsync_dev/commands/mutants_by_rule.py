@@ -71,7 +71,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     from vsync_dev.mutants.by_rule.survey import NOT_RUN, UNEXPLAINED, Survey
 
     directory = (arguments.spec_directory or spec_directory()).resolve()
-    survey = Survey(directory, results.Store(arguments.results or results.DATA))
+    survey = Survey(directory, results.Store(arguments.results))
     chosen = _selected(survey, arguments)
     if "code" in chosen and not arguments.list and not hasattr(os, "fork"):
         raise EngineError("mutants of the code need fork, which this system lacks: add --spec, or use Linux or macOS")
@@ -160,7 +160,7 @@ def _show(
             table.add_row(*row)
         terminal.show(table)
         for protocol, key in survey.outdated_explanations(side):
-            terminal.show(Text(f"explained/{side}/{protocol}.json explains a mutant that is killed or gone: {key}"))
+            terminal.show(Text(f"explained/{protocol}.json explains a {side} mutant that is killed or gone: {key}"))
 
 
 def _list(survey: Survey, heading: str, mutants: Sequence[RuleMutant]) -> Table:

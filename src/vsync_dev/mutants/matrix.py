@@ -1,4 +1,6 @@
-"""The kill matrix: which checks kill each mutant of the code. It is stored in `matrix.json`, a line for each mutant:
+"""The kill matrix: which checks kill each mutant of the code.
+
+It is stored in `spec/mutants/matrix.json`, a line for each mutant:
 
     "forwards_nothing": {"violates": ["VirtualSynchrony"], "killed_by": {"guarantees": 14, "settling": 53}},
 
@@ -13,7 +15,6 @@ import json
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Final
 
 import msgspec
 
@@ -33,8 +34,6 @@ from vsync_dev.mutants.search import (
     kill_by_state_machine,
     killing_run,
 )
-
-MATRIX: Final = Path(__file__).with_name("matrix.json")
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
@@ -56,18 +55,24 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
         return (ASSERTIONS, SETTLING) if self.killed_by.keys() & {ASSERTIONS, SETTLING} else ()
 
 
-def read_matrix(path: Path = MATRIX) -> dict[str, Row]:
+def matrix_file() -> Path:
+    """Return the file of the stored matrix."""
+    return spec_directory() / "mutants" / "matrix.json"
+
+
+def read_matrix(path: Path | None = None) -> dict[str, Row]:
     """Return the rows by the names of the mutants. Raises InputError if the file is no matrix."""
+    path = path or matrix_file()
     try:
         return msgspec.json.decode(path.read_bytes(), type=dict[str, Row])
     except (OSError, msgspec.DecodeError) as error:
         raise InputError(f"cannot read the kill matrix {path} ({error}): run `vsync dev mutants --write`") from error
 
 
-def write_matrix(rows: Mapping[str, Row], path: Path = MATRIX) -> None:
+def write_matrix(rows: Mapping[str, Row], path: Path | None = None) -> None:
     """Write the rows of the mutants that exist, sorted by name."""
     lines = (f'"{name}": {json.dumps(msgspec.to_builtins(rows[name]))}' for name in sorted(rows) if name in CODE)
-    write_whole(path, "{\n" + ",\n".join(lines) + "\n}\n")
+    write_whole(path or matrix_file(), "{\n" + ",\n".join(lines) + "\n}\n")
 
 
 def kill_again(name: str, row: Row) -> MutantRun | None:

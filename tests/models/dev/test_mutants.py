@@ -170,7 +170,7 @@ def test_planted_mutants_are_taken_out_again() -> None:
 def test_the_matrix_is_stored_as_it_is_written(tmp_path: Path) -> None:
     """The file has a line for each mutant, and the table counts them all."""
     write_matrix(MATRIX, tmp_path / "matrix.json")
-    assert (tmp_path / "matrix.json").read_bytes() == matrix.MATRIX.read_bytes()
+    assert (tmp_path / "matrix.json").read_bytes() == matrix.matrix_file().read_bytes()
     title, mutants, *by_check, _ = markdown_table().splitlines()[-1].strip("| ").split(" | ")
     assert (title, int(mutants), sum(int(cell or 0) for cell in by_check)) == ("total", len(CODE), len(CODE))
 

@@ -2,7 +2,9 @@
 
 import json
 import os
+import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -327,8 +329,39 @@ def test_bad_arguments_are_refused(words, message, tank, tmp_path, capsys):
     assert message in " ".join(vsync.err.split())
 
 
-def test_a_damaged_file_of_results_is_refused(tmp_path):
+@pytest.mark.parametrize("name", ["Tank.json", "spec/Tank.json"])
+@pytest.mark.parametrize("text", ["<<<<<<< HEAD", '{"format": "vsync mutants results", "version": 3, "spec": {}}'])
+def test_a_damaged_file_of_results_is_refused(name, text, tmp_path):
+    """So is a file of a later version."""
     (tmp_path / "results" / "spec").mkdir(parents=True)
-    (tmp_path / "results" / "spec" / "Tank.json").write_text("<<<<<<< HEAD")
+    (tmp_path / "results" / name).write_text(text)
     with pytest.raises(InputError, match="restore it from git"):
         Store(tmp_path).results("spec", "Tank")
+
+
+def test_saving_one_side_keeps_the_other(tmp_path):
+    """Both sides of a protocol share one file, even if two runs that began at the same time write them."""
+    stores = {side: Store(tmp_path) for side in KILLERS}
+    assert not any(store.results(side, "Tank") for store in stores.values() for side in KILLERS)
+    for side, store in stores.items():
+        store.write("results", side, "Tank", {"Fill: drop Count": {"finding": {"outcome": "survived"}, "digest": side}})
+    assert [Store(tmp_path).results(side, "Tank")["Fill: drop Count"].digest for side in KILLERS] == [*KILLERS]
+    assert [path.name for path in tmp_path.rglob("*.json")] == ["Tank.json"]
+
+
+def test_records_of_version_1_are_read_and_carried_over(tmp_path):
+    """`--results` may name a directory that a release with a file for each side has written."""
+    shutil.copytree(Path(__file__).with_name("mutant_records_1"), tmp_path, dirs_exist_ok=True)
+    store = Store(tmp_path)
+    spec, code = (dict(store.results(side, "Tank")) for side in KILLERS)
+    killed = Finding(outcome=Outcome.KILLED, check="MCTank", by="LevelInv")
+    assert spec["Fill: always level < 2"] == Result(finding=killed, digest="0a1b2c3d")
+    assert code == {
+        "take: never wanted == 7": Result(finding=Finding(outcome=Outcome.SURVIVED), digest="4e5f", effort=2)
+    }
+    assert store.explanations("code", "Tank") == {"take: never wanted == 7": "There are never seven items."}
+
+    store.forget("spec", "Tank", "Fill: drop Count")
+    store.save()
+    del spec["Fill: drop Count"]
+    assert [Store(tmp_path).results(side, "Tank") for side in KILLERS] == [spec, code]

@@ -1,10 +1,14 @@
 """The stored results of the mutants made by rule, and the explanations of those that survive.
 
-Each protocol has two files on each side, both with one line for each mutant, under its key:
+The records are in ``spec/mutants``. Each protocol has two files, with a section for each side (``spec`` and ``code``)
+and in it one line for each mutant, under its key:
 
-- ``results/SIDE/PROTOCOL.json`` is written by the search. It has no timings, so it changes only with the results.
-- ``explained/SIDE/PROTOCOL.json`` says in one sentence why no check can tell a mutant from the original. A language
-  model wrote these sentences; nothing checks them, except that an explained mutant must not be killed.
+- ``results/PROTOCOL.json`` is written by the search. It has no timings, so it changes only with the results.
+- ``explained/PROTOCOL.json`` says in one sentence why no check can tell a mutant from the original. These sentences are
+  model-written; nothing checks them, except that an explained mutant must not be killed.
+
+Version 1 of the format had a file for each side, ``KIND/SIDE/PROTOCOL.json``. Such files are still read for a protocol
+that has no file of the present version, and are never changed.
 """
 
 from __future__ import annotations
@@ -13,17 +17,17 @@ import enum
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, get_args
 
 import msgspec
 from msgspec import Struct
 
 from vsync.errors import InputError
+from vsync.locate import spec_directory
 from vsync.traces.writer import write_whole
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 
-DATA: Final = Path(__file__).parent
-VERSION: Final = 1
+VERSION: Final = 2
 LIVENESS: Final = "liveness"
 """Stands for the violated property if a model has several temporal ones: TLC does not say which it is."""
 
@@ -68,10 +72,13 @@ class Result(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Store:
-    """The results and explanations in a directory. Raises InputError for a file that it cannot read."""
+    """The results and explanations in a directory, by default `spec/mutants`.
 
-    def __init__(self, directory: Path = DATA) -> None:
-        self.directory = directory
+    Raises InputError for a file that it cannot read.
+    """
+
+    def __init__(self, directory: Path | None = None) -> None:
+        self.directory = directory or spec_directory() / "mutants"
         self._results: dict[tuple[Side, str], dict[str, Result]] = {}
         self._explanations: dict[tuple[Side, str], dict[str, str]] = {}
         self._changed: set[tuple[Side, str]] = set()
@@ -114,20 +121,29 @@ class Store:
             self.write("results", side, protocol, msgspec.to_builtins(self._results[side, protocol]))
 
     def write(self, kind: str, side: Side, protocol: str, entries: Mapping[str, object]) -> None:
-        """Write a file of this kind, ``results`` or ``explained``."""
-        lines = ",\n".join(f"{json.dumps(key)}: {json.dumps(entries[key])}" for key in sorted(entries))
-        path = self.directory / kind / side / f"{protocol}.json"
+        """Replace one side in a file of this kind, ``results`` or ``explained``. The other side stays as it is."""
+        parts = [f'"format": "vsync mutants {kind}", "version": {VERSION}']
+        for each in get_args(Side):
+            section = entries if each == side else self._read(kind, each, protocol, dict[str, Any])
+            lines = ",\n".join(f"{json.dumps(key)}: {json.dumps(section[key])}" for key in sorted(section))
+            parts.append(f'"{each}": {{\n{lines}\n}}' if lines else f'"{each}": {{}}')
+        path = self.directory / kind / f"{protocol}.json"
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_whole(path, f'{{"format": "vsync mutants {kind}", "version": {VERSION}, "mutants": {{\n{lines}\n}}}}\n')
+        write_whole(path, "{" + ",\n".join(parts) + "}\n")
 
     def _read(self, kind: str, side: Side, protocol: str, shape: Any) -> Any:
-        path = self.directory / kind / side / f"{protocol}.json"
-        if not path.is_file():
-            return {}
-        try:
-            content = msgspec.json.decode(path.read_bytes(), type=dict[str, Any])
-            if (content.get("format"), content.get("version")) != (f"vsync mutants {kind}", VERSION):
-                raise msgspec.DecodeError(f"it is not version {VERSION} of the format 'vsync mutants {kind}'")
-            return msgspec.convert(content.get("mutants"), shape)
-        except msgspec.DecodeError as error:
-            raise InputError(f"cannot read {path} ({error}): correct it, or restore it from git") from error
+        if (path := self.directory / kind / f"{protocol}.json").is_file():
+            return _read_section(path, kind, VERSION, side, shape)
+        if (path := self.directory / kind / side / f"{protocol}.json").is_file():
+            return _read_section(path, kind, 1, "mutants", shape)
+        return {}
+
+
+def _read_section(path: Path, kind: str, version: int, section: str, shape: Any) -> Any:
+    try:
+        content = msgspec.json.decode(path.read_bytes(), type=dict[str, Any])
+        if (content.get("format"), content.get("version")) != (f"vsync mutants {kind}", version):
+            raise msgspec.DecodeError(f"it is not version {version} of the format 'vsync mutants {kind}'")
+        return msgspec.convert(content.get(section), shape)
+    except msgspec.DecodeError as error:
+        raise InputError(f"cannot read {path} ({error}): correct it, or restore it from git") from error
