@@ -76,6 +76,7 @@ MODULES: dict[str, str] = {
     "node.local": "testing.local",
     "prove": "modelcheck.proofs",
     "show": "check.show",
+    "dev.paths.values": "modelcheck.tla.values",
 }
 
 
@@ -100,6 +101,7 @@ def _replacements_in(config: Any) -> dict[str, str]:
 
 
 NAMES: dict[str, dict[str, object]] = {
+    "modelcheck.tla.values": {"parse": "read_value", "Function.as_dict": dict.copy},
     "modelcheck.catalog.twins": {"with_twins": _with_twins},
     "modelcheck.tla.configurations": {"settings_of": _settings_of, "replacements_in": _replacements_in},
     "modelcheck.catalog.models": {

@@ -17,11 +17,11 @@ from attrs import frozen
 
 from vsync.effects import ProcessEffect, Send
 from vsync.messages import Data, Flush, Message, Packet, Ready
+from vsync.modelcheck.tla.values import Function, Value, function, record
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId, View
 from vsync_dev.paths.graph import State, Step
 from vsync_dev.paths.harness import Harness
-from vsync_dev.paths.values import Function, Value, function, record
 
 Sent = tuple[Packet, Value]
 
@@ -70,8 +70,7 @@ class FlushHarness(Harness):
 
     def take(self, step: Step) -> None:
         match step:
-            case ("Agree", Function() as view):
-                fields = view.as_dict()
+            case ("Agree", Function() as fields):
                 self.views.append(View(id=fields["id"], members=tuple(self.addresses[p] for p in fields["members"])))
             case ("Crash", p):
                 self.crashed.add(p)
@@ -172,14 +171,14 @@ class FlushHarness(Harness):
 
     def causal_past(self, p: str) -> frozenset[Value]:
         """The messages that causally precede a multicast that p makes now.  Spec: VSProperties!CausalPast."""
-        events = [event.as_dict() for events in self.history.values() for event in events]
+        events = [event for events in self.history.values() for event in events]
         pasts = {event["message"]: event["past"] for event in events if event["event"] == "multicast"}
-        mine = (event.as_dict() for event in self.history[p])
+        mine = self.history[p]
         seen = {event["message"] for event in mine if event["event"] in ("multicast", "deliver")}
         return frozenset(seen).union(*(pasts.get(message, ()) for message in seen))
 
     def count(self, p: str, kind: str) -> int:
-        return sum(("event", kind) in event for event in self.history[p])
+        return sum(event["event"] == kind for event in self.history[p])
 
     # -- What can be done -----------------------------------------------------------------------
 
@@ -208,7 +207,7 @@ class FlushHarness(Harness):
 
     def due_above(self, p: str) -> Iterator[Step]:
         machine = self.machines[p]
-        delivered = {event.as_dict()["message"] for event in self.history[p] if ("event", "deliver") in event}
+        delivered = {event["message"] for event in self.history[p] if event["event"] == "deliver"}
         waiting = {self.id_value(m.id) for m in machine.held(machine.current)} - delivered
         yield from (("DeliverHeld", p, id) for id in waiting)
         if not waiting and machine.may_install():

@@ -12,12 +12,12 @@ from typing import ClassVar
 
 from vsync.effects import BeginEpoch, ProcessEffect
 from vsync.messages import AllSettled, Close, Handover, Packet, Primitive, Settled, Taken
+from vsync.modelcheck.tla.values import Value, function
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine, Mark
 from vsync.types import Address
 from vsync_dev.paths.graph import State, Step
 from vsync_dev.paths.lists import AbcastHarness
-from vsync_dev.paths.values import Value, function
 
 _RECEIVING: dict[type, str] = {
     Close: "ReceiveClose",

@@ -16,8 +16,8 @@ from pathlib import Path
 
 from attrs import frozen
 
-from vsync.errors import EngineError
-from vsync_dev.paths.values import Value, parse
+from vsync.errors import EngineError, InputError
+from vsync.modelcheck.tla.values import Value, read_value, texts_of_state
 
 State = dict[str, Value]
 Step = tuple[Value, ...]
@@ -25,7 +25,6 @@ Step = tuple[Value, ...]
 _NODE = re.compile(r'^(-?\d+) \[label="((?:[^"\\]|\\.)*)"(.*)\]')
 _EDGE = re.compile(r"^(-?\d+) -> (-?\d+)\b")
 _ESCAPED = re.compile(r"\\(.)")
-_VARIABLE = re.compile(r"^/\\ (\w+) = ", re.MULTILINE)
 
 
 @frozen(kw_only=True)
@@ -156,8 +155,7 @@ class _Reader:
         return Graph(states=tuple(self._states), initial=tuple(self._initial), steps=tuple(steps))
 
     def _state(self, text: str) -> tuple[int, Step]:
-        parts = _VARIABLE.split(text)
-        texts = dict(zip(parts[1::2], parts[2::2], strict=True))
+        texts = texts_of_state(text)
         if "step" not in texts:
             raise EngineError("the model has no variable `step`: see StepsOfFlush.tla")
         step = self._value(texts.pop("step"))
@@ -169,5 +167,8 @@ class _Reader:
 
     def _value(self, text: str) -> Value:
         if text not in self._values:
-            self._values[text] = self._as_held(parse(text))
+            try:
+                self._values[text] = self._as_held(read_value(text))
+            except InputError as error:
+                raise EngineError(f"the state graph is damaged: {error}") from error
         return self._values[text]

@@ -16,8 +16,8 @@ from typing import Any, ClassVar
 from attrs import frozen
 
 from vsync.errors import VsyncError
+from vsync.modelcheck.tla.values import Function, Value, as_text
 from vsync_dev.paths.graph import Graph, State, Step, Walk
-from vsync_dev.paths.values import Function, Value, as_text
 
 OFFERED = "the steps that can be taken"
 TAKEN = "the step itself"
@@ -123,8 +123,7 @@ def _difference_of_states(specified: State, implemented: State) -> dict[str, str
 def _where(name: str, one: Value, other: Value) -> tuple[str, Value, Value]:
     """Finds the smallest part in which two values differ, and returns its path and both parts."""
     if isinstance(one, Function) and isinstance(other, Function):
-        left, right = one.as_dict(), other.as_dict()
-        parts: list[Any] = [key for key in left if left[key] != right.get(key)] if left.keys() == right.keys() else []
+        parts: list[Any] = [key for key in one if one[key] != other[key]] if one.keys() == other.keys() else []
         if len(parts) == 1:
-            return _where(f"{name}[{as_text(parts[0])}]", left[parts[0]], right[parts[0]])
+            return _where(f"{name}[{as_text(parts[0])}]", one[parts[0]], other[parts[0]])
     return name, one, other

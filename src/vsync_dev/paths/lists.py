@@ -18,20 +18,20 @@ from typing import Any, ClassVar
 
 from vsync.effects import Deliver, InstallView, ProcessEffect, RecordMulticast
 from vsync.messages import Delivered, Message, NumberGiven, NumberNoted, NumberProposed, Packet, Primitive, Released
+from vsync.modelcheck.tla.values import Function, Value, function, record
 from vsync.protocols.abcast import AbcastMachine, ordered
 from vsync.protocols.cbcast_lists import CbcastListsMachine, Predecessors
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId
 from vsync_dev.paths.flush import Bounds, FlushHarness
 from vsync_dev.paths.graph import State, Step
-from vsync_dev.paths.values import Function, Value, function, record
 
 
 def held_once(value: Value) -> Value:
     """Returns a value without the unnumbered copies of messages that the same set also holds with their number."""
     match value:
         case Function():
-            return Function((key, held_once(item)) for key, item in value)
+            return Function((key, held_once(item)) for key, item in value.items())
         case tuple():
             return tuple(map(held_once, value))
         case frozenset():
@@ -43,13 +43,11 @@ def held_once(value: Value) -> Value:
 
 def _number(m: Value) -> int:
     """The number of a message in the total order; 0 if it has none, or if the value is not a message."""
-    fields = m.as_dict() if isinstance(m, Function) else {}
-    return fields["time"].as_dict()["number"] if {"id", "time"} <= fields.keys() else 0
+    return m["time"]["number"] if isinstance(m, Function) and {"id", "time"} <= m.keys() else 0
 
 
 def _without_number(m: Function) -> Value:
-    fields = m.as_dict()
-    return record(**fields | {"time": record(**fields["time"].as_dict() | {"number": 0})})
+    return Function(m | {"time": Function(m["time"] | {"number": 0})})
 
 
 class ListsHarness(FlushHarness):

@@ -15,6 +15,7 @@ from attrs import frozen
 
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.tla.values import Value
 from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -27,7 +28,6 @@ from vsync_dev.paths.graph import Graph, read_graph
 from vsync_dev.paths.harness import Harness
 from vsync_dev.paths.lists import AbcastHarness, ListsHarness, held_once
 from vsync_dev.paths.site_views import SiteViewsHarness
-from vsync_dev.paths.values import Value
 
 
 def _unchanged(value: Value) -> Value:

@@ -32,11 +32,11 @@ from vsync.messages import (
     ViewProposal,
     ViewsMessage,
 )
+from vsync.modelcheck.tla.values import Function, Value, function, record
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.types import Address, SiteView
 from vsync_dev.paths.graph import State, Step
 from vsync_dev.paths.harness import Harness
-from vsync_dev.paths.values import Function, Value, function, record
 
 HANDLES = (
     *("Install", "Cease", "ReceiveReport", "Inform", "Respond", "Acknowledge", "Refuse"),
@@ -107,8 +107,7 @@ class SiteViewsHarness(Harness):
             case ("Trust", s, t):
                 self.spent["trusts"] += 1
                 self.carry_out(s, self.machines[s]._trust((self.addresses[t],)))
-            case ("Ask", s, Function() as change):
-                fields = change.as_dict()
+            case ("Ask", s, Function() as fields):
                 wanted = Change(change=fields["change"], who=self.addresses_of_all[fields["who"]])
                 self.carry_out(s, self.machines[s]._ask(wanted))
             case ("Crash", s):
@@ -248,8 +247,7 @@ class SiteViewsHarness(Harness):
         sites, members = (tuple(self.names_of_all[q] for q in list_) for list_ in (view.sites, view.members))
         return record(id=view.id, sites=sites, group=view.group, members=members)
 
-    def site_view(self, value: Function) -> SiteView:
-        fields = value.as_dict()
+    def site_view(self, fields: Function) -> SiteView:
         sites, members = (tuple(self.addresses_of_all[q] for q in fields[name]) for name in ("sites", "members"))
         return SiteView(id=fields["id"], sites=sites, group=fields["group"], members=members)
 

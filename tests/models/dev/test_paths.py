@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from vsync.errors import EngineError
+from vsync.errors import EngineError, InputError
+from vsync.modelcheck.tla.values import Function, as_text, function, read_value, record
 from vsync.protocols.flush import FlushMachine
 from vsync_dev.mutants.catalogue import MUTANTS
 from vsync_dev.paths.conformance import Schedules, first_difference, killed_by, mutants_of, schedules_of
@@ -20,7 +21,6 @@ from vsync_dev.paths.graph import State, Step, Walk, cover, read_graph
 from vsync_dev.paths.harness import Harness
 from vsync_dev.paths.lists import held_once
 from vsync_dev.paths.models import MODELS, PathModel
-from vsync_dev.paths.values import Function, as_text, function, parse, record
 
 QUICK = ("PathsSiteViewsJoin", "PathsAbcastUniform", "PathsAbcastSurvivors", "PathsGbcast", "PathsFlushSmall")
 FEW = 60
@@ -172,15 +172,15 @@ def test_a_dump_that_is_no_graph_is_refused(tmp_path: Path, text: str, instead: 
 def test_values_are_read_as_tlc_writes_them() -> None:
     """TLC's sequences, sets, records and functions are read correctly, also empty ones."""
     text = '( p1 :> {<<p2, 1>>} @@\n  p2 :> [type |-> "data", view |-> -1, late |-> FALSE] )'
-    value = parse(text)
+    value = read_value(text)
     assert value == Function({"p1": frozenset({("p2", 1)}), "p2": record(type="data", view=-1, late=False)}.items())
-    assert parse("<<>>") == ()
+    assert read_value("<<>>") == ()
     assert record(a=1) != frozenset({("a", 1)})
-    assert as_text(parse("{2, 1}")) == "{1, 2}"
-    with pytest.raises(EngineError):
-        parse("<<1, 2")
-    with pytest.raises(EngineError):
-        parse("1 2")
+    assert as_text(read_value("{2, 1}")) == "{1, 2}"
+    with pytest.raises(InputError):
+        read_value("<<1, 2")
+    with pytest.raises(InputError):
+        read_value("1 2")
 
 
 def test_what_is_held_with_its_number_and_without_it_is_held_once() -> None:

@@ -31,8 +31,7 @@ TRUSTED = (
     "that a site with a data directory stores its votes before it sends them, and never loses or reverts them",
     "that processes fail only by stopping, and that links neither forge, corrupt nor duplicate packets",
     "that a coordinator handles its own Commit before anything else: that is no packet, and cannot be lost",
-    "that the theorems in spec/service/Theorems.tla say of histories what the guarantees of the same names say of "
-    "relations",
+    "that the theorems in Theorems.tla say of histories what the guarantees of the same names say of relations",
     "z3 (and cvc5, where it confirms), and the code that writes the questions",
 )
 """What the chain as a whole rests on, and no link proves."""

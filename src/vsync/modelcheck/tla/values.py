@@ -11,10 +11,13 @@ The notation is that of Lamport, *Specifying Systems* (2002), chapter 14.
 """
 
 import re
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Mapping
 from typing import Any, Final, NoReturn
 
 from vsync.errors import InputError
+
+Value = Any
+"""An `int`, `bool` or `str`, or a `tuple`, `frozenset` or `Function` of values."""
 
 
 class Function(dict[Hashable, Any]):
@@ -27,6 +30,33 @@ class Function(dict[Hashable, Any]):
 _VARIABLE: Final = re.compile(r"^/\\ (\w+) = ", re.MULTILINE)
 _WORD: Final = re.compile(r'\s*(?:"((?:[^"\\]|\\.)*)"|(-?\d+)|(<<|>>|\|->|:>|@@|\.\.|[][{}(),])|(\w+))')
 _CLOSES: Final = {"<<": ">>", "{": "}", "[": "]", "(": ")"}
+
+
+def function(pairs: Mapping[Value, Value]) -> Value:
+    """Returns the function with these pairs. If it is empty or has the domain 1..n, it is a sequence."""
+    if set(pairs) == set(range(1, len(pairs) + 1)):
+        return tuple(pairs[place] for place in range(1, len(pairs) + 1))
+    return Function(pairs)
+
+
+def record(**fields: Value) -> Function:
+    """Returns the record with these fields."""
+    return Function(fields.items())
+
+
+def as_text(value: Value) -> str:
+    """Returns a value for a message: much as in TLA+, with the elements of sets and functions sorted by their text."""
+    match value:
+        case bool():
+            return str(value).upper()
+        case tuple():
+            return f"<<{', '.join(map(as_text, value))}>>"
+        case Function():
+            return f"[{', '.join(sorted(f'{as_text(key)} |-> {as_text(item)}' for key, item in value.items()))}]"
+        case frozenset():
+            return f"{{{', '.join(sorted(map(as_text, value)))}}}"
+        case _:
+            return str(value)
 
 
 def texts_of_state(text: str) -> dict[str, str]:
@@ -86,7 +116,7 @@ class _Reader:
                 argument = self._single()
                 self._expect(":>")
                 pairs[argument] = self._single()
-            return _function(pairs)
+            return function(pairs)
         if self._takes(".."):
             return frozenset(range(value, self._single() + 1))
         return value
@@ -139,10 +169,3 @@ class _Reader:
 
     def _refuse(self) -> NoReturn:
         raise InputError(f"cannot parse TLC's value {self._text[:100]!r}: report this with the model")
-
-
-def _function(pairs: dict[Hashable, Any]) -> Any:
-    """Returns the function with these pairs. With the domain 1..n, it is a sequence."""
-    if set(pairs) == set(range(1, len(pairs) + 1)):
-        return tuple(pairs[place] for place in range(1, len(pairs) + 1))
-    return Function(pairs)
