@@ -1,4 +1,4 @@
-"""MkDocs hooks that add to the site the API documentation, and the source files that the pages link to."""
+"""MkDocs hooks that add to the site the generated parts, the API documentation, and the linked source files."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from mkdocs.structure.files import File, Files, InclusionLevel
 from mkdocs.structure.pages import Page
 
 from vsync.public import has_public_constructor, public_members
+from vsync_dev.manual.filling import filled
 
 DOCS = Path(__file__).resolve().parents[1]
 ROOT = DOCS.parent
@@ -25,8 +26,8 @@ SEARCH_BOOST = {"operations/": 2, "contributing/": 0.5, "reference/api/callbacks
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
     """Add a page for each source file that the manual links to."""
-    pages = [DOCS / page.src_uri for page in files.documentation_pages()]
-    linked = {(page.parent / link).resolve() for page in pages for link in SOURCE_LINK.findall(page.read_text("utf-8"))}
+    pages = {DOCS / page.src_uri: filled(page.content_string) for page in files.documentation_pages()}
+    linked = {(page.parent / link).resolve() for page, text in pages.items() for link in SOURCE_LINK.findall(text)}
     for path in sorted(linked):
         name = path.relative_to(ROOT).as_posix()
         code = f"`````{path.suffix[1:]}\n{path.read_text('utf-8')}`````"
@@ -36,7 +37,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
-    """Weight the page for search, point its source links at their pages, and document the names of an API page."""
+    """Fill the page, weight it for search, point its source links at their pages, and document its API names."""
     if page.file.src_uri.startswith("source/"):
         return markdown
     folder = (DOCS / page.file.src_uri).parent
@@ -47,7 +48,7 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
     def relink(link: re.Match[str]) -> str:
         return f"]({Path(os.path.relpath(DOCS / _page_of((folder / link[1]).resolve()), folder)).as_posix()})"
 
-    markdown = SOURCE_LINK.sub(relink, markdown)
+    markdown = SOURCE_LINK.sub(relink, filled(markdown))
     if "<!-- generated: api " in markdown:
         directives = [_directive(module, name) for module, name in API_ROW.findall(markdown)]
         markdown = "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", markdown), *directives])

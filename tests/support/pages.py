@@ -11,6 +11,7 @@ from functools import cached_property
 from pathlib import Path
 
 from support.paths import ROOT
+from vsync_dev.manual.filling import MARKER, filled
 
 DOCS = ROOT / "docs"
 FENCE = re.compile(r'^(?:<!-- ([^\n]*) -->\n)?```(\w*)(?: title="([^"]+)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
@@ -46,8 +47,14 @@ class Page:
         return Path(os.path.relpath(self.path, ROOT)).as_posix()
 
     @cached_property
-    def text(self) -> str:
+    def source(self) -> str:
+        """The text as it is stored, with markers in place of the generated parts."""
         return self.path.read_text(encoding="utf-8")
+
+    @cached_property
+    def text(self) -> str:
+        """The text with its generated parts, as the site shows it."""
+        return filled(self.source)
 
     @cached_property
     def prose(self) -> str:
@@ -57,7 +64,7 @@ class Page:
     @cached_property
     def blocks(self) -> list[Block]:
         """The code blocks that are not generated."""
-        return [Block(*found) for found in FENCE.findall(GENERATED.sub("", self.text))]
+        return [Block(*found) for found in FENCE.findall(MARKER.sub("", self.source))]
 
     @cached_property
     def anchors(self) -> set[str]:

@@ -10,6 +10,7 @@ import pytest
 import vsync as package
 from support.command_line import CommandLine, unwrapped
 from vsync.cli.start.examples import without_dangling_links
+from vsync_dev.manual.filling import MARKER
 
 
 @pytest.fixture
@@ -88,6 +89,9 @@ def test_the_generated_traces_and_the_manual_are_written_and_no_link_dangles(fol
     assert len(list(folder.glob("traces/forbidden/*/*.jsonl"))) > 50
     assert list(folder.glob("traces/good/link/*.jsonl"))
     assert list(folder.glob("docs/*.md"))
+    assert "| `address` |" in Path("docs/reference/settings.md").read_text(encoding="utf-8")
+    assert "| Proof | Proves |" in Path("docs/concepts/verification.md").read_text(encoding="utf-8")
+    assert [page for page in folder.rglob("*.md") if MARKER.search(page.read_text(encoding="utf-8"))] == []
     assert not Path("traces/hatch_build.py").exists()
     assert not Path("docs/tooling").exists()
     for page in folder.rglob("*.md"):

@@ -290,9 +290,11 @@ def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
 
 @pytest.mark.slow
 def test_exactly_the_survivors_are_explained():
-    """The explanation of a killed mutant would be false. An explanation is also a whole sentence."""
+    """Every mutant has a current result. An explanation is a whole sentence, and false if its mutant is killed."""
     survey = Survey(spec_directory(), Store())
     assert [each.key for side in KILLERS for each in survey.mutants(side) if survey.status(each) == UNEXPLAINED] == []
+    stale = {each.protocol for side in KILLERS for each in survey.mutants(side) if survey.status(each) == NOT_RUN}
+    assert not stale, f"run: vsync dev mutants --by-rule {' '.join(sorted(stale))}"
     explained = [mutant for side in KILLERS for mutant in survey.mutants(side) if survey.store.explanation(mutant)]
     assert [each.key for each in explained if survey.status(each) in KILLERS[each.side]] == []
     assert [each.key for each in explained if not survey.store.explanation(each).endswith(".")] == []
