@@ -5,9 +5,10 @@ Git does not store these parts, so a change of a help text or a state count chan
 part. Begin with `filling`, which replaces both lines, and whose table `PARTS` names the function behind each marker.
 
 The site (`docs/tooling/hooks.py`) and the tests of the pages call `filled`, which fails if it cannot make a part.
-`vsync examples` calls `filled_as_installed`, which writes a note in place of a part that needs the tests or a package
-that is not installed. That is why the parts are in several modules, each imported on demand: the small installation has
-no z3, and must still get its table of settings. `python -m vsync_dev.manual PAGE` prints one page.
+`python -m vsync_dev.manual PAGE` prints one page, also in an installation: there `filled_as_installed` writes a note in
+place of a part that needs the tests or a missing package. `vsync examples` calls that too, and skips the slow parts.
+The parts are in several modules, each imported on demand, because the small installation has no z3 and must still get
+its table of settings.
 
 - `reference`: settings, metrics, guarantees and packets. `commands`: the command reference. `api`: the public names.
 - `models`, `evidence` and `mutants`: what is checked and proved, from the records in `spec/`. No checker is run.

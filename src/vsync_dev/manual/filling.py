@@ -34,6 +34,8 @@ PARTS: Final = {
 
 NEED_THE_TESTS: Final = frozenset({"mutants-by-rule", "typical-mistakes"})
 """The parts that read files in `tests/`, which is not installed."""
+SLOW: Final = frozenset({"evidence", "unspecified", "kill-matrix", "table-1"})
+"""The parts that load the solver or Hypothesis, or run a simulation. Together they take several seconds."""
 
 
 def filled(text: str) -> str:
@@ -41,12 +43,17 @@ def filled(text: str) -> str:
     return MARKER.sub(lambda marker: _part(marker["part"]), text)
 
 
-def filled_as_installed(text: str) -> str:
-    """Return a page with the generated parts that this installation can make, and a note in place of each other one."""
+def filled_as_installed(text: str, *, quick: bool = False) -> str:
+    """Return a page with the generated parts that this installation can make, and a note in place of each other one.
+
+    With `quick`, a slow part keeps its marker, whose note names the command that prints it.
+    """
 
     def fill(marker: re.Match[str]) -> str:
-        if marker["part"].split()[0] in NEED_THE_TESTS:
+        if (name := marker["part"].split()[0]) in NEED_THE_TESTS:
             return "> This table is made from the tests of vsync, so only a manual built from a checkout has it.\n"
+        if quick and name in SLOW:
+            return marker[0]
         try:
             return _part(marker["part"])
         except ModuleNotFoundError as error:

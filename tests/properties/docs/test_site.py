@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import vsync
-from support.pages import DOCS, GENERATED, manual
+from support.pages import DOCS, GENERATED, Page, manual
 from vsync_dev.manual.filling import MARKER, PARTS
 
 
@@ -52,6 +52,16 @@ print(json.dumps([filled_as_installed(text) for text in json.load(sys.stdin)]))
     assert incomplete.keys() == {"composition.md", "verification.md", "mutants.md", "teachers.md"}
     assert "it needs the module `z3`" in incomplete["verification.md"]
     assert "only a manual built from a checkout has it" in incomplete["teachers.md"]
+
+
+@pytest.mark.slow
+def test_the_command_of_the_notes_prints_a_page_in_full() -> None:
+    """It refuses a path that is no page."""
+    command = [sys.executable, "-m", "vsync_dev.manual"]
+    done = subprocess.run([*command, "reference/settings.md"], capture_output=True, encoding="utf-8", check=True)
+    assert done.stdout == Page(DOCS / "reference/settings.md").text
+    done = subprocess.run([*command, "settings"], capture_output=True, encoding="utf-8", check=False)
+    assert (done.returncode, "is not a page of the manual" in done.stderr) == (2, True)
 
 
 @pytest.mark.slow

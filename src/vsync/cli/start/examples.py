@@ -1,8 +1,9 @@
 """`vsync examples DIR`: writes small applications, sample traces, scenarios and the manual into a directory.
 
 The traces go into `DIR/traces`, so the commands of the manual work in `DIR` unchanged. The pages get their generated
-tables from `vsync_dev.manual`. Links to files that are not written, such as the source code, become plain text. Nothing
-is overwritten: if a file exists with other content, nothing is written at all.
+tables from `vsync_dev.manual`; in place of one that takes long to make, a note names the command that prints it. Links
+to files that are not written, such as the source code, become plain text. Nothing is overwritten: if a file exists with
+other content, nothing is written at all.
 
 JSON: `directory`, and `written`, the list of the files that did not exist yet.
 """
@@ -90,7 +91,7 @@ def _missing(directory: Path) -> dict[str, bytes]:
     for name, source in sources.items():
         target, content = directory / name, source.read_bytes()
         if name.endswith(".md"):
-            content = without_dangling_links(name, filled(content.decode()), sources).encode()
+            content = without_dangling_links(name, filled(content.decode(), quick=True), sources).encode()
         if not target.exists():
             missing[name] = content
         elif not target.is_file() or target.read_bytes() != content:

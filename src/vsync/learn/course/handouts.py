@@ -47,4 +47,4 @@ def _relinked(page: Path, places: Mapping[Path, str]) -> str:
 
 def _text_of(page: Path) -> str:
     """Return the text of a page. If it is a handout, that includes its table of stages."""
-    return _STAGES.sub(lambda marker: f"{stage_table(ASSIGNMENTS[marker[1]])}\n\n", page.read_text(encoding="utf-8"))
+    return _STAGES.sub(lambda marker: f"{stage_table(ASSIGNMENTS[marker[1]])}\n", page.read_text(encoding="utf-8"))
