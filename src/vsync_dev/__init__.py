@@ -1,1 +1,30 @@
-"""Tools for developers of vsync itself: mutants, paths, coverage, costs, speed, and a fuzzer."""
+"""The tools with which vsync itself is tested and measured. An application needs none of them.
+
+The tests and models show that the checks pass. Most of this package asks the next question: would they fail if
+something were wrong, and do the code and the specification describe the same system? The package is installed beside
+`vsync`, which never imports it directly; `vsync dev`, and `vsync examples` for the manual's tables, load it by name.
+Begin with `commands`, which has a module for each command of `vsync dev`, and follow its imports.
+
+Does the code do what the specification says?
+
+- `paths` drives the protocols' code along every step of TLC's state graph, and compares the states.
+- `machines` has the Hypothesis state machines, which search for a run that breaks a rule, and their oracles.
+- `recorded` makes the sample traces that TLC must accept, and those that it must reject.
+- `coverage` finds what no run exercises, with `exercised` for the specification and `statements` for the code.
+- `tools` runs the toolkit under simulated faults, `live` runs real processes under real ones, and `fuzz` feeds damaged
+  input to the decoders.
+
+Would the checks notice a bug?
+
+- `mutants` plants bugs in the code and the specification, and records which check finds each.
+- `negatives` alters accepted traces, and compares the verdicts of the Python checker and TLC.
+- `conformance` tests `vsync conform` on the reference and on its mutants.
+
+What does it cost?
+
+- `cost` counts messages in the simulations of `metered`. `memory` measures whether a site grows with its history.
+- `bench` measures speed in CPU time, and `live` in wall-clock time.
+- `driven` runs linked sites in virtual time, for measurements and tests.
+
+`evidence` derives what is specified, checked and proved for each behaviour, and `manual` generates the manual's tables.
+"""

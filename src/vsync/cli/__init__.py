@@ -1,11 +1,19 @@
-"""The `vsync` command.
+"""The `vsync` command: it parses arguments, calls the other packages, and prints their results.
+
+`main`, below, finds the command's name in `commands`, which says what a command's module must define. `running` then
+has `parser` import that module and build its parser, and calls its `run` with the arguments and a `terminal`. The
+command prints through the terminal, and returns an `outcome`: its exit code, and the fields of the output of `--json`.
+`options` and `layout` have the arguments and the pieces of output that commands share. Begin with `commands`, and then
+read a short command such as `cluster/key.py`.
+
+There is a subpackage for each heading of `vsync --help`: `start`, `cluster`, `traces`, `conformance`, `simulation` and
+`modelcheck`. The commands of `vsync dev` are in `vsync_dev.commands`. A command's module is imported only when the
+command runs, so that `vsync --help` is fast, and a missing package such as z3 affects only the commands that need it.
 
 Exit code 0 means success, 1 a negative result (such as a violated guarantee), and 2 that there is no result. The help
-of each command gives its own meanings. A command that is interrupted (by Ctrl-C, a full disk, or a closed pipe) exits
-with 2 and a one-line message, and leaves no processes and no incomplete files behind. `vsync.cli.outcome` describes
-the output of `--json`.
-
-This module imports a command's module only when the command runs, so that `vsync --help` is fast.
+of each command gives its own meanings. Python exits with 1 after an uncaught exception, which a script would mistake
+for a violation, so `running` catches them all. A command that is interrupted (by Ctrl-C, a full disk, or a closed pipe)
+exits with 2 and a one-line message, and leaves no processes and no incomplete files behind.
 """
 
 from __future__ import annotations

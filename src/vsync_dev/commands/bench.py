@@ -5,7 +5,7 @@
 - `tlc`: TLC on `--traces` traces of `--trace-events` events in one JVM, compared with one JVM for each of `--alone`
   traces. The start of the JVM is included.
 - `simulate`: service events of simulated runs, with and without recorded protocol events.
-- `hypothesis`: steps of the tests' state machine for CBCAST.
+- `hypothesis`: steps of the Hypothesis state machine for CBCAST.
 - `conform`: steps of the harness of `vsync conform`, with the program of `--program` or else this project's site: for
   playing scenarios alone, and for a whole search, which also draws and checks them.
 - `machines`: the throughput of three sites in one process, with no network between them.

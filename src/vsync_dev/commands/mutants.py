@@ -2,7 +2,7 @@
 
 For each mutant of the code, the checks in `vsync_dev.mutants.search` are tried one after the other until one finds the
 bug: the trace checker with every guarantee, TLC with the actions of the specification, the assertions in the code,
-whether runs settle, the state machines of the tests, and the fuzzer. `--all-checks` tries all of them. A mutant of the
+whether runs settle, the Hypothesis state machines, and the fuzzer. `--all-checks` tries all of them. A mutant of the
 specification is a model of kind *planted bug*; TLC must find the named property violated. The last table shows, for
 each guarantee, the mutants that only this guarantee finds.
 

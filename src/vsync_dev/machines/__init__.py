@@ -1,0 +1,21 @@
+"""Hypothesis state machines that search for a run in which the protocols break a rule.
+
+These are not the protocols' own state machines (`vsync.protocols`), but their environment. Each Hypothesis rule is one
+move, such as delivering a packet, firing a timer or crashing a site. Hypothesis chooses the moves, and shrinks a
+failing run. At the end the faults stop and the system must settle, so a protocol that is safe only because it is stuck
+fails too. The tests run these searches on the correct code, and `vsync dev mutants` runs them on mutants.
+
+Begin with `state_machine`, whose class `Search` is the common base, and then with one search:
+
+- `site_views_search`, `link_search`, `failure_detector_search` and `state_transfer_search`: one protocol each;
+- `multicast_models`: the multicast protocols, over views that `agreed_views` decides for them;
+- `site_model`: whole sites in the simulator. `recording` writes a failing run as a trace that can be replayed.
+
+`strategies` has the choices that they share. The rules for what processes may see are in `oracle`, in `list_oracle` for
+multicasts to lists of members, and in `groups_oracle` for several groups. An oracle uses sets and causal pasts, and
+none of the protocols' logic: if it called their comparison of vector clocks, a bug there would make both agree.
+
+`mutant_killers` names the search for each kind of mutant. `mutant_search` runs it with numbered runs instead of
+Hypothesis's own choices, which depend on the modules that happen to be loaded; otherwise a kill that was found once
+could not be repeated in another process.
+"""

@@ -7,7 +7,8 @@ The checks are tried in the order of ``CHECKS``:
   shown nothing;
 - ``assertions``: an assertion of a state machine or of the simulator fails;
 - ``settling``: a run does not settle, or a step never ends;
-- ``state machine``: a Hypothesis state machine of the tests finds a violation of the rule that the mutant names;
+- ``state machine``: a Hypothesis state machine (``vsync_dev.machines``) finds a violation of the rule that the mutant
+  names;
 - ``fuzzer``: a decoder fails on malformed input.
 
 The runs are those of ``vsync dev campaign``, where each seed draws its own mix of faults, without the rare faults.
@@ -147,7 +148,7 @@ def search(
         hint: The run of the state machine that is tried first.
 
     Raises:
-        EngineError: TLC or a state machine of the tests is needed and missing.
+        EngineError: TLC or Hypothesis is needed and missing.
     """
     if mutant.machine == "Codec":
         fuzzed = _fuzz(mutant) if FUZZER in checks else None

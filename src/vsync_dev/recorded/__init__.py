@@ -1,8 +1,16 @@
 """Recipes for the recorded traces in `traces/good` and `traces/forbidden`.
 
-A good trace is the record of a run, which is made from a script of moves. A forbidden trace is a good one with
-one described change, and TLC must reject it at the changed step. The files are not under version
-control: `vsync dev recorded --write` makes them, when testing and when building.
+These traces test trace validation itself. A good trace is the record of a scripted run, and TLC must accept it. A
+forbidden trace has one described mistake, and TLC must reject it at that step; without these, a Trace module that
+accepts everything would pass. The files follow from the code, so they are not in git: `vsync dev recorded --write`
+makes them, and `vsync.sim.generated_traces` calls that for the tests and the build.
 
-There is a module for each protocol. `recipes` explains how to write a recipe, and `draft` how to change a trace.
+Begin with `recipes`, which explains how to write one. `draft` is a trace that is being changed. A change finds its
+place by what a step says and not by its line, so it still applies after the protocol has gained a step. `catalogue`
+collects the recipes.
+
+- The recipes are in a module for each protocol: `cbcast`, `gbcast`, `site_views`, `groups`, `state_transfer`, `link`
+  and `failure_detector`. `system` has the mistakes between two layers.
+- Their runs use no randomness. `machine_network` connects bare state machines, `one_group` and `multicasts` run the
+  multicast protocols, and `scripted` runs whole sites.
 """

@@ -1,0 +1,13 @@
+"""The commands under "Model-check" in `vsync --help`. `vsync.modelcheck` runs the model checkers for them.
+
+`models` checks the stored models with TLC, and compares each result with the expected one; a model with a planted bug
+passes only if it is violated. Begin there. `model_report` prints the results, and `counterexamples` prints or writes
+the violating runs. Three other uses of that command have a module each:
+
+- `own_models`: a configuration file of the user's own;
+- `apalache_models`: `--engine apalache`;
+- `exported_models`: `--export`, which writes models into a folder for other tools.
+
+`verify` checks a selection of everything: models, scenarios and simulated runs. `verify_proofs` is the part of
+`vsync verify --full` that needs z3.
+"""

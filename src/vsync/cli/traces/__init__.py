@@ -1,0 +1,11 @@
+"""The commands under "Check traces of any system" in `vsync --help`.
+
+They read traces with `vsync.traces`, and get their verdicts from `vsync.check`; this package only presents them.
+
+- `check` checks files, and is the place to begin. `file_result` turns the verdicts on one file into an exit code and a
+  JSON object, `check_report` prints them, and `junit` writes them as XML. `conflicts` shows why a trace is undecided.
+- `explain` says why a trace violates a guarantee, with as few events as possible.
+- `show` draws a trace as a space-time diagram (`vsync.check.show`).
+- `import_logs` is `vsync import`, which converts the logs of other systems (`vsync.traces.adapters`). The module has
+  another name because `import` is a keyword.
+"""

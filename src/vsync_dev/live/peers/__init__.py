@@ -1,4 +1,16 @@
-"""Other systems, to be measured beside real nodes. Each has the programs of `member.py`, with the same arguments."""
+"""Other systems, to be measured beside real nodes by `vsync dev bench --peers FOLDER`.
+
+A comparison is fair only if one driver measures all systems alike. So each has the programs of `vsync_dev.live.member`,
+with the same arguments, and `vsync_dev.live.speed` runs them. Begin with `installed` below, which finds the systems
+that `install.sh` has put into a folder:
+
+- Corosync: `cpg.c`, started by `corosync.sh`;
+- JGroups: `Member.java`;
+- PySyncObj: `syncobj`.
+
+`baseline` is no other system, but two-phase ordering in Python without views or failures: it shows what the ordering
+alone costs. `syncobj_table` and the Go program in `etcd/` run the workloads of `vsync_dev.live.table` instead.
+"""
 
 from __future__ import annotations
 
