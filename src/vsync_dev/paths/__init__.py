@@ -10,4 +10,5 @@ that, a guard that is too weak would pass, since no path of the specification as
 
 `flush`, `lists`, `gbcast` and `site_views` are the harnesses of the protocols. Each plays the network and the layers
 that its protocol lacks, and translates the code's state into the specification's variables. `conformance` runs all
-paths of a model, on the correct code or on mutants. """
+paths of a model, on the correct code or on mutants.
+"""
