@@ -1,0 +1,22 @@
+"""Reads and writes the text of TLA+ and its tools. Nothing here starts a process.
+
+The model checkers do the real parsing. These modules understand only as much as is needed to prepare a checker's input
+and to explain its output.
+
+For the input:
+
+- `tla_source` finds the definitions of a module, and the modules that it uses. Begin here.
+- `configurations` reads and writes `.cfg` files: constants, replaced definitions, and the formulas to check.
+- `pruned` removes the definitions that a model does not use, which Apalache would reject.
+
+For the output:
+
+- `values` turns the values that TLC prints into Python values, and builds values to compare them with.
+- `actions` decides which definition gives a step its name: `Propose`, and not the `Next` that offers it.
+- `changes` describes in words what a step has changed.
+- `behaviours` converts a counterexample into a trace, which `vsync show` can draw.
+
+Columns matter in TLA+: they determine which conjuncts belong to a list. So `tla_source.without_comments` replaces a
+comment by spaces. If it deleted one that precedes a bullet on its line, the bullet would move, and the formula could
+mean something else.
+"""

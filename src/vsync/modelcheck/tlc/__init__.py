@@ -1,0 +1,19 @@
+"""Runs TLC, the explicit-state model checker of TLA+, and returns a verdict that can be trusted.
+
+Begin with `tlc.run_tlc`. It copies a module and its configuration into a scratch directory, and has `engine_process`
+run Java there. That module ends the process and removes the directory however the run ends, also on Ctrl-C.
+`tlc_output` then derives the verdict, the counts and the counterexample from TLC's numbered messages, and `unassigned`
+explains the errors that come from a variable without a value.
+
+Three modules add to a plain run:
+
+- `reached` reports whether a run met the cases that its model is for. A model in which no process can ever crash
+  satisfies every guarantee about crashes.
+- `steps` runs TLC over a counterexample again, to find the action of each step and its arguments.
+- `distributed` runs TLC as a server with several workers.
+
+TLC 2.15 can report success wrongly, and much of this package guards against that. With several workers it misses
+violations of temporal properties, so such a run is started again with one. Its distributed mode ignores temporal
+properties, so it is not used for them. Success counts only if TLC's message and its exit code agree. The top of `tlc`
+lists the options of Java that are needed for the same reason.
+"""

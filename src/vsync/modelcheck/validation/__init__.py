@@ -1,0 +1,17 @@
+"""Has TLC check recorded traces against the specification. This ties the Python code to the TLA+ text.
+
+A trace has two kinds of events, and each has its own check. Both write the trace as a TLA+ module, which a module in
+`spec/checks/traces/` reads.
+
+- *Service events* are what applications see: views, multicasts and deliveries. `service` has TLC evaluate the formulas
+  of the guarantees on them. That is slow for many messages, so `parts` cuts a long trace into pieces.
+- *Protocol events* are the steps of the state machines, with their variables. `protocol` has TLC take the same steps in
+  the specification, and finds the first one that is not allowed. The subpackage `recorded` translates the steps of each
+  protocol, and `node_steps` first merges the logs of real nodes into one run.
+
+Begin with `agreement.check_by_spec`, which runs both checks, and compares TLC's verdict on the guarantees with that of
+the Python checker in `vsync.check`. If they differ, one of the two has a bug.
+
+The guarantees alone would miss mistakes. A process that installs a view before the flush is complete violates none of
+them in a run where no message happens to be in flight. Its step is forbidden in that run too, so the replay reports it.
+"""
