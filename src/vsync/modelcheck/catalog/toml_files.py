@@ -20,9 +20,7 @@ def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None
     for name, keys in tables.items():
         if differing := {key: value for key, value in keys.items() if document.get(name, {}).get(key) != value}:
             changed.append(name)
-            if name not in document:
-                document[name] = tomlkit.table()
-            table = document.get(name)
+            table = document.setdefault(name, tomlkit.table())
             for key, value in differing.items():
                 if value is None:
                     del table[key]
