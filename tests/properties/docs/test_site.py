@@ -74,7 +74,7 @@ def test_the_site_builds(tmp_path: Path) -> None:
     api = (tmp_path / "reference/api/nodes.html").read_text(encoding="utf-8")
     assert [name for name in (*vsync.__all__, "Node.join", "Group.abcast") if f'id="vsync.{name}"' not in api] == []
 
-    assert "<code>suspect_ms_min</code>" in (tmp_path / "reference/settings.html").read_text(encoding="utf-8")
+    assert "<td><code>address</code></td>" in (tmp_path / "reference/settings.html").read_text(encoding="utf-8")
 
     index = json.loads((tmp_path / "search/search_index.json").read_text(encoding="utf-8"))
     text = " ".join(entry["text"] for entry in index["docs"]).lower()
