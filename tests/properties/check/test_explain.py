@@ -107,21 +107,26 @@ def assert_smallest(record: Record, lines: Sequence[int], violation: Violation) 
             assert not (true_of(record, part, violation, whole) and broken(part, violation)), [e.line for e in part]
 
 
+@pytest.fixture(scope="module")
+def violations() -> list[tuple[Path, Violation]]:
+    """The violations in all bad traces, each with its trace."""
+    return [(path, violation) for path in BAD for violation in check_file(path).violations]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("guarantee", GUARANTEES)
-def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
+def test_an_explanation_is_sufficient_and_minimal(guarantee: str, violations: list[tuple[Path, Violation]]) -> None:
     """Each bad trace is explained by at most ten events, which suffice and are all needed."""
     count = 0
-    for path in BAD:
-        _, record = record_of(path)
-        for violation in check_file(path).violations:
-            if violation.guarantee == guarantee:
-                count += 1
-                found = explanation(record, violation)
-                assert found.because, f"the argument in src/vsync/check/explanations/reasoning.py does not fit {path}"
-                told = [line for line in found.lines if f"line {line}" in found.short or f"lines {line}" in found.short]
-                assert told, "the argument, or else the checker's sentence, must name lines"
-                assert_smallest(record, found.lines, violation)
+    for path, violation in violations:
+        if violation.guarantee == guarantee:
+            count += 1
+            _, record = record_of(path)
+            found = explanation(record, violation)
+            assert found.because, f"the argument in src/vsync/check/explanations/reasoning.py does not fit {path}"
+            told = [line for line in found.lines if f"line {line}" in found.short or f"lines {line}" in found.short]
+            assert told, "the argument, or else the checker's sentence, must name lines"
+            assert_smallest(record, found.lines, violation)
     assert count >= 2, f"traces/bad needs two traces that violate {guarantee}"
 
 
