@@ -8,6 +8,7 @@ or else a random history, must show the difference.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +49,7 @@ SEARCH = settings(
     suppress_health_check=list(HealthCheck),
 )
 Plant = Callable[[pytest.MonkeyPatch], None]
+FirstEvents = dict[tuple[str, str], int]
 BUGS: dict[str, tuple[str, Plant]] = {}
 
 
@@ -289,18 +291,33 @@ def a_crash_excuses_everybody(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss.SafeIndication, "_missed", lambda *_: None)
 
 
-def wrong(merged: list[ServiceEvent]) -> set[str]:
+def wrong(merged: list[ServiceEvent], by_formulas: FirstEvents) -> set[str]:
     """The guarantees for which the checker and the formulas name different events."""
     checker = TraceChecker(groups=named_groups(merged), promised=OPTIONAL)
     found = {((each.group, each.guarantee), each.line) for event in merged for each in checker.observe(event)}
-    return {name for (_, name), _ in found ^ set(first_false(merged).items())}
+    return {name for (_, name), _ in found ^ set(by_formulas.items())}
+
+
+@cache
+def first_false_in(path: Path) -> FirstEvents:
+    """The verdict of the formulas on a trace. They use no code of the checker, so no planted bug changes it."""
+    return first_false(read(path))
+
+
+def wrong_in_trace(path: Path) -> set[str]:
+    return wrong(read(path), first_false_in(path))
+
+
+def wrong_in_history(events: list[ServiceEvent]) -> set[str]:
+    merged = list(merge(events))
+    return wrong(merged, first_false(merged))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", TRACES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_without_a_bug_the_checker_is_right(path: Path) -> None:
     """Without a planted bug, the checker agrees with the formulas on each bad trace."""
-    assert wrong(read(path)) == set(), "these checkers differ from their functions in tests/support/formulas.py"
+    assert wrong_in_trace(path) == set(), "these checkers differ from their functions in tests/support/formulas.py"
 
 
 @pytest.mark.slow
@@ -309,8 +326,8 @@ def test_a_bug_in_the_checker_is_found(name: str, monkeypatch: pytest.MonkeyPatc
     """Each planted bug makes the checker differ from the formula on some trace or history."""
     guarantee, plant = BUGS[name]
     plant(monkeypatch)
-    if not any(guarantee in wrong(read(path)) for path in TRACES):
-        find(HISTORIES, lambda events: guarantee in wrong(list(merge(events))), settings=SEARCH)
+    if not any(guarantee in wrong_in_trace(path) for path in TRACES):
+        find(HISTORIES, lambda events: guarantee in wrong_in_history(events), settings=SEARCH)
 
 
 def test_each_new_guarantee_has_a_bug() -> None:
