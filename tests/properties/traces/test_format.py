@@ -5,6 +5,7 @@ import io
 import json
 import re
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -92,12 +93,18 @@ def test_random_events_are_read_as_they_were_written(events: list[ServiceEvent])
     assert read(b"".join(map(encoded, lines)))[0] == events
 
 
+@cache
+def validate_line(line: str) -> None:
+    """Most lines occur in several traces. A line that fails is not cached, so it fails in each of them."""
+    SCHEMA.validate(json.loads(line))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("path", TRACES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_every_trace_in_the_tree_follows_the_schema(path: Path) -> None:
     """Each line of each trace of this project follows the published schema."""
     for line in path.read_text(encoding="utf-8").splitlines():
-        SCHEMA.validate(json.loads(line))
+        validate_line(line)
 
 
 REFUSED = {
