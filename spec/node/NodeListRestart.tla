@@ -22,7 +22,8 @@
 (* nodes bootstrap in one step. A node is at most one site of a system, so  *)
 (* a view is a set of nodes.                                                *)
 (*                                                                          *)
-(* Python: src/vsync/node/lifecycle/discovery.py, majority_restart.py, roster.py *)
+(* Python: src/vsync/node/lifecycle/discovery.py, majority_restart.py,      *)
+(* roster.py                                                                *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

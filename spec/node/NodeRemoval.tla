@@ -18,7 +18,8 @@
 (* A node that is down is removed without this guarantee.                   *)
 (*                                                                          *)
 (* Needs: SiteViewsNodes, for one list of each version; Watermarks.         *)
-(* Python: src/vsync/node/supervision/node_changes.py, site_services.py     *)
+(* Python: src/vsync/node/supervision/node_changes.py,                      *)
+(* src/vsync/node/site/site_services.py                                     *)
 (****************************************************************************)
 EXTENDS Integers, Sequences
 

@@ -22,7 +22,8 @@
 (*                                                                          *)
 (* Needs: SiteViews, Lease; Groups, for at most one group of a name in a    *)
 (* view.                                                                    *)
-(* Python: src/vsync/node/site/watermarks.py, src/vsync/tools/locking/semaphores.py *)
+(* Python: src/vsync/node/site/watermarks.py,                               *)
+(* src/vsync/tools/locking/semaphores.py                                    *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

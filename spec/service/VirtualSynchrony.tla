@@ -9,7 +9,8 @@
 (* long as the guarantees allow it; the guards are the specification.       *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.4 and 3.1.                    *)
-(* Python: the service events of a trace, src/vsync/check/guarantees/membership.py *)
+(* Python: the service events of a trace,                                   *)
+(* src/vsync/check/guarantees/membership.py                                 *)
 (****************************************************************************)
 EXTENDS VSProperties
 

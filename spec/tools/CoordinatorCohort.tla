@@ -13,7 +13,8 @@
 (* one sequence here, which each process reads at its own pace.             *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.2 and 6.                      *)
-(* Python: src/vsync/tools/members/cohorts.py, replies.py                   *)
+(* Python: src/vsync/tools/members/cohorts.py,                              *)
+(* src/vsync/tools/rpc/replies.py                                           *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

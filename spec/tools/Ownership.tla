@@ -10,7 +10,8 @@
 (* service loses those that are not logged, so a worker begins only when    *)
 (* its grant is. This is one job; its attempts are numbered.                *)
 (*                                                                          *)
-(* Python: src/vsync/tools/members/presence.py, hosted.py and queues.py     *)
+(* Python: src/vsync/tools/members/presence.py,                             *)
+(* src/vsync/tools/data/hosted.py and queues.py                             *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

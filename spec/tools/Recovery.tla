@@ -29,7 +29,8 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
-(* Python: src/vsync/tools/durability/recovery.py, log.py, log_writer.py    *)
+(* Python: src/vsync/tools/durability/recovery.py, log_writer.py,           *)
+(* src/vsync/tools/logs/log.py                                              *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

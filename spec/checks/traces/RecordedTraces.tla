@@ -5,7 +5,8 @@
 (* first. (The traces are a definition and not a constant of the            *)
 (* configuration, because TLC evaluates such a constant again at each use.) *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded, src/vsync/modelcheck/validation/service.py *)
+(* Python: src/vsync/modelcheck/validation/recorded,                        *)
+(* src/vsync/modelcheck/validation/service.py                               *)
 (****************************************************************************)
 EXTENDS Naturals, Sequences
 

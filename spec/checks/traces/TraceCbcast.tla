@@ -9,8 +9,8 @@
 (* that the sites agreed on are read from the trace; TraceSiteViews checks  *)
 (* how they came about.                                                     *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/cbcast.py generates the module *)
-(* RecordedTraces from the traces.                                          *)
+(* Python: src/vsync/modelcheck/validation/recorded/cbcast.py generates the *)
+(* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
 EXTENDS Cbcast, RecordedTraces, TLC
 

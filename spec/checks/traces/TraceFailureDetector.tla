@@ -25,8 +25,8 @@
 (* which of the timeouts that the specification allows was chosen:          *)
 (* ChosenHere, in place of TimeOuts.                                        *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/failure_detector.py generates the *)
-(* module RecordedTraces from the traces.                                   *)
+(* Python: src/vsync/modelcheck/validation/recorded/failure_detector.py     *)
+(* generates the module RecordedTraces from the traces.                     *)
 (****************************************************************************)
 EXTENDS FailureDetector, RecordedTraces, TLC
 

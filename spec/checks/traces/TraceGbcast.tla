@@ -24,8 +24,8 @@
 (* the counts of sites that are gone. These affect nothing, and are not     *)
 (* compared.                                                                *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/gbcast.py generates the module *)
-(* RecordedTraces from the traces.                                          *)
+(* Python: src/vsync/modelcheck/validation/recorded/gbcast.py generates the *)
+(* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
 EXTENDS TraceGbcastSteps, RecordedTraces, TLC
 

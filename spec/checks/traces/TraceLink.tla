@@ -21,8 +21,8 @@
 (* recorded with the link: it is what the site receives, and the Trace      *)
 (* modules of its protocols assume FIFO channels.                           *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/link.py generates the module *)
-(* RecordedTraces from the traces.                                          *)
+(* Python: src/vsync/modelcheck/validation/recorded/link.py generates the   *)
+(* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
 EXTENDS Link, RecordedTraces, TLC
 

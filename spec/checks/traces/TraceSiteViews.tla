@@ -4,8 +4,8 @@
 (* each recorded step a step of the specification, taken with those         *)
 (* arguments, and has it left the variables of its site as recorded?        *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/site_views.py generates the module *)
-(* RecordedTraces from the traces.                                          *)
+(* Python: src/vsync/modelcheck/validation/recorded/site_views.py generates *)
+(* the module RecordedTraces from the traces.                               *)
 (****************************************************************************)
 EXTENDS TraceSiteViewsSteps, RecordedTraces, TLC
 

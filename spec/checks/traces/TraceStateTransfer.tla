@@ -42,8 +42,8 @@
 (* StateAtJoin, on service events. Of `buffered`, the views and the number  *)
 (* of updates between them are compared.                                    *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/state_transfer.py generates the *)
-(* module RecordedTraces from the traces.                                   *)
+(* Python: src/vsync/modelcheck/validation/recorded/state_transfer.py       *)
+(* generates the module RecordedTraces from the traces.                     *)
 (****************************************************************************)
 EXTENDS VSTypes, RecordedTraces, TLC
 

@@ -22,8 +22,8 @@
 (* that it leaves, are used here too. TraceStateTransfer checks state       *)
 (* transfer.                                                                *)
 (*                                                                          *)
-(* Python: src/vsync/modelcheck/validation/recorded/system.py generates the module *)
-(* RecordedTraces from the traces.                                          *)
+(* Python: src/vsync/modelcheck/validation/recorded/system.py generates the *)
+(* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
 EXTENDS SystemGroups, RecordedTraces, TLC
 

@@ -26,7 +26,8 @@ def test_a_folder_of_the_source_can_be_taken_in_at_a_glance() -> None:
 def test_the_opening_docstring_of_a_package_names_all_its_parts(package: Path) -> None:
     """A newcomer finds a behaviour from these docstrings, so a new module needs a sentence there."""
     docstring = ast.get_docstring(ast.parse((package / "__init__.py").read_text(encoding="utf-8"))) or ""
-    named = set(re.findall(r"\w+", " ".join(re.findall(r"`+([^`]+)`+", docstring))))
+    code_and_tables = re.findall(r"`[^`]+`|^ {4}.*", docstring.replace("``", "`"), re.MULTILINE)
+    named = set(re.findall(r"\w+", " ".join(code_and_tables)))
     parts = [*package.glob("[!_]*.py"), *(folder for folder in PACKAGES if folder.parent == package)]
     assert docstring
     assert sorted({part.stem for part in parts} - named) == []

@@ -4,6 +4,7 @@ In three of them (causal order, total order and the flush) a student writes a pr
 fourth, a student writes a replicated key-value store in Python, which runs on the simulated nodes of `vsync.testing`.
 Begin with `assignments`, which lists the stages of each with their points; `stages` defines what a stage can test.
 `handouts` assembles what a student gets: pages of the manual, from `docs/course`, and a program from `starters/`.
+`stage_table` makes the table of stages in those pages.
 
 A submission is graded like this:
 
@@ -18,7 +19,7 @@ A submission is graded like this:
 
 A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading
 of the whole class; as it is, the worker is killed at its time or memory limit, and the next stage gets a new one.
-Within the worker, `store_module` loads the student's module anew for each simulated process. A store that kept its data
+Within the worker, `store_module` loads the student's module again for each simulated process. A store that kept its data
 in a global variable would otherwise share it among all servers, and seem perfectly replicated without sending a
 message.
 
