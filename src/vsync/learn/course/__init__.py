@@ -19,8 +19,8 @@ A submission is graded like this:
 
 A student's store runs inside the worker. If that were not a separate process, one endless loop would stop the grading
 of the whole class; as it is, the worker is killed at its time or memory limit, and the next stage gets a new one.
-Within the worker, `store_module` loads the student's module again for each simulated process. A store that kept its data
-in a global variable would otherwise share it among all servers, and seem perfectly replicated without sending a
+Within the worker, `store_module` loads the student's module again for each simulated process. A store that kept its
+data in a global variable would otherwise share it among all servers, and seem perfectly replicated without sending a
 message.
 
 The exercises inside the lessons are graded elsewhere, in `vsync.learn.grading`.
