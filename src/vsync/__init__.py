@@ -6,8 +6,8 @@ with ``vsync.testing``. Names are imported on first use, so ``import vsync`` is 
 
 ``vsync.public`` lists the public API. Every other module and name is internal and may change in any release.
 
-The rest is a map of the source. Each part imports only those above it, except that a node writes its trace with
-``traces``. Each package begins with an account of how it works, and of what its modules contain.
+The rest is a map of the source. Each part imports only those above it, except that a node uses ``traces`` for its
+trace and its journals. Each package begins with an account of how it works, and of what its modules contain.
 
 Support:
 

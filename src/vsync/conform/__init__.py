@@ -19,12 +19,13 @@ So, unless the test is in real time, a deterministic program always gives the sa
 - `levels` has the settings, and the faults and guarantees of each level.
 
 `search` directs a whole test, and `pytest_helper` wraps it. After a first run, `repeatability` tells whether the
-program is deterministic, and `cost` counts the packets of each operation. Then `batches` has Hypothesis draw scenarios
-from `strategies`, while `isolation` keeps Hypothesis's global state from influencing them.
+program is deterministic, and `cost` counts the packets of each operation. Then Hypothesis, in `batches`, draws
+scenarios from `strategies`, while `isolation` keeps Hypothesis's global state from influencing them.
 
-A failing run is shrunk in three stages: by Hypothesis, in `batches`; move by move, in `shrinking`; and in `slicing`,
-down to the steps that the failure depends on. This works because any part of a scenario is a scenario. If n4 joins and
-then multicasts, and shrinking drops the join, the multicast is skipped; were it an error, the attempt would fail for a
+A failing run is shrunk in three stages. The loop of the first two is in `batches`: Hypothesis shrinks the scenario, and
+then `batches` tries the smaller candidates that `shrinking` proposes, move by move. Last, `slicing` cuts the run down
+to the steps that the failure depends on. This works because any part of a scenario is a scenario. If n4 joins and then
+multicasts, and shrinking drops the join, the multicast is skipped; were it an error, the attempt would fail for a
 reason that has nothing to do with the program. `evidence` saves the result and reads it back for a replay, and
 `packets` finds the packets for its diagram.
 

@@ -1,7 +1,7 @@
-"""The last part of shrinking, which works on moves.
+"""Proposes smaller scenarios, move by move. `vsync.conform.batches` tries them.
 
-Hypothesis shrinks the choices from which a scenario was drawn, so it keeps or drops a directed phrase as a whole. What
-it leaves is reduced here move by move: first to few moves, and then to few steps.
+Hypothesis shrinks the choices from which a scenario was drawn, so moves that were drawn together are kept or dropped
+together. What it leaves is reduced with these candidates: first to few moves, and then to few steps.
 """
 
 from __future__ import annotations

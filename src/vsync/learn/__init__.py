@@ -26,7 +26,7 @@ Exercises in code and on the specification:
 
 - `exercises` puts a student's function in place of a protocol's decision or a checker; the templates are in `tasks/`.
 - `grading` runs that function on prepared and random schedules, and `loop_limit` stops its endless loops.
-- `rules` presents a TLA+ definition that the student may change, `model_checking` has TLC check the change, and
+- `rules` presents a TLA+ definition that the student may change, `model_checking` checks the change with TLC, and
   `counterexamples` draws what TLC finds.
 
 Grading cannot look at violations alone. If A multicasts a message and the student's function never lets anybody deliver

@@ -10,7 +10,7 @@ Each subpackage imports only those above it:
 - `tlc` runs the model checker TLC as a Java process, and turns its output into a verdict.
 - `catalog` has the stored models, their expected results, and the record of what has been checked (`vsync models`).
 - `apalache` runs the symbolic model checker Apalache, if it is installed (`vsync models --engine apalache`).
-- `validation` has TLC check recorded traces (`vsync check --spec`).
+- `validation` checks recorded traces with TLC (`vsync check --spec`).
 - `proofs` proves inductive invariants with z3 (`vsync verify --full`).
 
 A check that cannot fail shows nothing. So models and proofs come with planted bugs that must be found, a model that

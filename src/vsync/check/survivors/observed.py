@@ -1,7 +1,10 @@
 """Finds the conflicts at the end of the events that a `TraceChecker` has observed, and reports them as violations.
 
-The checker has a list of event objects. The rules of this package read the form in which the prefilter keeps a long
-trace, so that both can use the same rules. This module translates in both directions.
+A *conflict* is a state in which the surviving processes cannot all continue without violating a guarantee; the
+package's docstring has an example. `Ending` says whether the logs are complete, and `End` is the rules' view of them.
+
+The checker has a list of events, each `Placed` in its groups. The rules of this package read the form in which the
+prefilter keeps a long trace, so that both can use the same rules. This module translates in both directions.
 
 On the way in, one pass over the events collects what the rules compare:
 
@@ -54,7 +57,7 @@ def conflicts_after(observed: Sequence[Placed], ending: Ending) -> Iterator[Viol
             process.crashes(attrs.evolve(event, line=position))
 
     logs = [process.log for process in processes.values()]
-    end = End(logs, spans_by_group, messages.primitives(), ending, in_order=True)
+    end = End(logs, spans_by_group, messages.primitives(), ending, in_order=True)  # the positions are in causal order
     for conflict in find_conflicts(end):
         yield _as_violation(conflict, observed, messages.names())
 
@@ -131,7 +134,7 @@ class _Process:
         return span
 
     def crashes(self, crash: Crashed) -> None:
-        """Ends the current span in every group."""
+        """Ends the current span in every group. The log has only the events about messages."""
         for span in self._current_spans.values():
             span.end = crash
 

@@ -10,7 +10,8 @@ A submission is graded like this:
 
 1. `submissions` finds the submissions of a class, unpacks each folder, archive or file into a scratch copy, and works
    out how to build and run it.
-2. `grading` has a worker process build the program and test each stage, and adds up the points. The worker itself is
+2. `grading` starts a worker process, which builds the program and tests each stage, and adds up the points. The worker
+itself is
    `vsync.cli.conformance.stage_worker`.
 3. A stage is of one of three kinds. A search makes random conformance runs, and then fixed ones from `scripted_runs`,
    so that the cases in the handout do not depend on the seed. A budget limits the packets, bytes and delays of a fixed

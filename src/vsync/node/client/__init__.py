@@ -9,12 +9,13 @@ group, where it waits until the application reads it. Begin with ``group``, and 
 
 - ``group``: ``Group``, the application's handle on a membership.
 - ``process``: sends calls, matches their answers, and routes notices. It reports a reader that is far behind, which
-  causes backpressure, and has the process excluded if it blocks others for too long.
+  causes backpressure, and asks for the process's exclusion if it blocks others for too long. (A daemon excludes one
+  that hangs altogether, in ``vsync.node.server.client_connection``.)
 - ``joining``: joins and leaves a group, and retries a join whose state transfer has failed.
 
 Sending:
 
-- ``outbox``: batches the multicasts of one event-loop iteration.
+- ``outbox``: batches consecutive multicasts of one event-loop iteration that have the same kind and destinations.
 - ``senders``: the tasks that wait under backpressure, and the order in which they are woken.
 
 Receiving:

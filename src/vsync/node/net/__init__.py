@@ -19,7 +19,8 @@ datagrams on the next connection.
 Two nodes have two connections, one dialled by each, and a node sends its datagrams on the one that it has dialled.
 Suppose that A sends B a large multicast over a slow network, and B meanwhile asks A to renew its lease. If the grant
 queued behind the multicast, B's lease could expire although both are healthy. So lease frames go the other way, on the
-connection that their receiver has dialled, where nothing large is ahead of them.
+connection that their receiver has dialled, where nothing large is ahead of them. Under a backlog, so do heartbeats and
+acknowledgements.
 
 Closing a silent connection excludes nobody. That begins with a suspicion, in ``vsync.protocols.failure_detector``.
 """

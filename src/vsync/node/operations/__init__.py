@@ -4,8 +4,8 @@ This code runs in the operator's program, on any host that has the cluster key, 
 sends single requests to the port of a node (``vsync.node.net.requests``), where ``vsync.node.supervision.dispatch``
 receives them. The commands in ``vsync.cli.cluster`` add the arguments and the output.
 
-- ``admin``: ``Admin``, which lists, adds, removes and replaces nodes (``vsync member``). The node that is asked
-  decides, in ``vsync.node.supervision.node_changes``. Begin here.
+- ``admin``: ``Admin``, which lists, adds, removes and replaces nodes (``vsync member``). The nodes decide, in
+  ``vsync.node.supervision.node_changes``. Begin here.
 - ``force_quorum``: finds the survivors of a lost majority, and tells each to continue without the rest
   (``vsync force-quorum``). They do so in ``vsync.node.site.quorum_recovery``.
 - ``operator_commands``: excludes a process (``vsync evict``), and lets the waiting members of a logged service restart

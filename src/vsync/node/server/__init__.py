@@ -12,7 +12,8 @@ has one ``ProcessProxy``, which it reaches in one of three ways::
 - ``memberships``: the groups of one process, from the call to join until it has left. It decides which member saves the
   state for a joiner, starts the stream, and tells a joiner to try again if its donor is gone.
 - ``client_connection``: one connection to a daemon. It stops reading from a process that sends faster than the site
-  accepts, excludes one that hangs, and reports a closed connection as a crash.
+  accepts, excludes one that hangs, and reports a closed connection as a crash. (A process that runs but reads too
+  slowly asks for its own exclusion, in ``vsync.node.client.process``.)
 - ``tunnel``: carries such a connection over the node's TCP port, so that a command such as ``vsync backup`` can run a
   process at a remote node.
 - ``embedded``: opens and closes the whole node in this event loop: the supervisor, the listening ports, and the tick
@@ -21,5 +22,6 @@ has one ``ProcessProxy``, which it reaches in one of three ways::
 The failure detector watches sites, not processes. Suppose that a member attached to a daemon is stopped by a signal.
 Its socket stays open and the daemon keeps sending heartbeats, so nobody is suspected. Its unread events pile up, and
 backpressure would then stop all senders to its groups forever. So ``client_connection`` excludes a process that has
-hung for ``unread_seconds_max``, unless it holds the last copy of a state that a joiner is waiting for.
+hung for ``unread_seconds_max``, unless it is the youngest holder of a state that a joiner is waiting for; so if all
+holders hang, one of them stays.
 """

@@ -4,9 +4,9 @@
 connection or a disk. When the site ends, ``vsync.node.supervision`` builds a new driver for the next one; of the parts
 below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
 
-- ``driver``: gives the site its datagrams, timers and calls, and carries out its effects. It has changed votes stored
-  before it sends anything, and decides when to acknowledge deliveries.
-- ``site_services``: creates the leases, flow control and state holders of a site, and has them act on each change. It
+- ``driver``: gives the site its datagrams, timers and calls, and carries out its effects. It stores changed votes
+  (``vsync.node.storage``) before it sends anything, and decides when to acknowledge deliveries.
+- ``site_services``: creates the leases, flow control and state holders of a site, and passes each change to them. It
   also answers a process that has raised a watermark.
 - ``notices``: the queue of notices for one process, which holds them back while the site has no lease.
 - ``recorder``: writes the site's trace, for ``vsync check``.
@@ -23,6 +23,7 @@ While the site runs:
 When a process joins a group with a state:
 
 - ``transfers``: streams the state from the donor's node to the joiner's, on a connection of its own, with credit.
+  The donor's process has cut it into pieces already, in ``vsync.node.client.state``.
 - ``holders``: keeps a node from being excluded while it is silent because it saves or loads that state.
 - ``bulk``: the older way to send a large state, used only while a node of wire version 4 is in the view.
 
@@ -37,4 +38,8 @@ A site serves its processes only while it holds a lease. Suppose that A is parti
 without it and complete an update. A's failure detector may not have noticed anything yet, so A would still answer reads
 with the old value. But A's lease needs grants from a majority, and whoever grants one promises not to vote A out while
 it lasts. So A's processes have stopped being served before B and C can install that view.
+
+This assumes that the clocks of the hosts run at the same rate, within 5%. A lease also ends early when the holder's
+port refuses connections, if the setting ``trust_refusals`` takes that as proof of its death. Nodes of wire version 4
+know no leases, so while one of them is in the view, no site needs one.
 """

@@ -108,7 +108,7 @@ class Host(Protocol):
 
     def withholds_acknowledgements(self) -> bool: ...
 
-    def has_stored(self, site: Site) -> bool: ...
+    def store_votes(self, site: Site) -> bool: ...
 
 
 class Driver:
@@ -304,7 +304,7 @@ class Driver:
         if (votes := self.site.votes_version()) == self._stored:
             return True
         self.needs_review = True
-        if not self.host.has_stored(self.site):
+        if not self.host.store_votes(self.site):
             return False
         self._stored = votes
         return True

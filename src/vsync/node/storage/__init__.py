@@ -11,7 +11,7 @@
 A node stores a vote before it sends it. Suppose that A proposes a view, B accepts, and A commits with that vote and is
 then partitioned. B crashes and restarts, and C, which has seen none of this, asks B what its old site had accepted. If
 B had answered A before writing, it could now say "nothing", and C would commit a different view with the same number.
-So ``vsync.node.site.driver`` has changed votes stored before any datagram leaves, and a node that cannot write them
+So ``vsync.node.site.driver`` stores changed votes before any datagram leaves, and a node that cannot write them
 stops. A failed write to a trace or a journal only ends the recording.
 
 Without a data directory nothing is stored, and a restarted node cannot vote for its earlier sites. The application's

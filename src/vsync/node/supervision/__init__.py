@@ -17,7 +17,7 @@ The list of nodes:
 - ``enrolment``: how a new or moved node asks to be put on the list (the setting ``join``).
 - ``node_changes``: serves a request to add, move or remove a node, refuses unsafe ones, and promotes a learner to a
   voter. The operator's end is ``vsync.node.operations.admin``.
-- ``roster_keeper``: adopts and stores each new list, has its nodes dialled, and stops a node that was removed.
+- ``roster_keeper``: adopts and stores each new list, connects to its nodes, and stops a node that was removed.
 
 Reports:
 

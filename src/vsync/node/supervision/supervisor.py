@@ -135,7 +135,7 @@ class SiteSupervisor:
             self._is_leaving, self.witnesses.idle_since = True, asyncio.get_running_loop().time()
             services.resign(self.failure or "the node is closed")
             self.storage.keep_in_memory()
-            self.has_stored(site)
+            self.store_votes(site)
             self.review()
         if view := site.agreed_view():
             await resignation.until_released(site.who, system, view, self.peers, self.settings.lease_seconds)
@@ -308,7 +308,7 @@ class SiteSupervisor:
         """Serve a request, an operator's command or a state transfer that arrives on a connection."""
         dispatch(self, connection, frame)
 
-    def has_stored(self, site: Site) -> bool:
+    def store_votes(self, site: Site) -> bool:
         """Store the votes of the site, and return whether that has succeeded."""
         with self.storing():
             self.storage.store_site(self.discovery.system, site.who.incarnation, site.votes())
@@ -414,7 +414,7 @@ class SiteSupervisor:
         )
         self.services = SiteServices(driver, discovery.system, self)
         self.recovery = QuorumRecovery(driver, discovery.system, self.peers)
-        self.has_stored(driver.site)
+        self.store_votes(driver.site)
         self._store_attempt()
         if self.is_open:
             self.announce()  # first, because a node drops the datagrams of an unannounced site

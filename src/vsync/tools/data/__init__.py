@@ -19,7 +19,7 @@ its transactions are in ``vsync.tools.locking``.
 - ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
 - ``queues``: the handle ``Queue``: a worker waits for a job, works on it under a lease, and reports how it ended.
 - ``queue_data``: the queue's state machine: which job goes to which worker, how attempts count, and where a failed job
-  goes: back into the queue, or aside.
+  goes: back into the queue, or after its last attempt to the failed jobs (the dead letters).
 - ``counters``: ``Counter``.
 - ``boards``: ``Board``, and the table of values that boards and stores are made of.
 

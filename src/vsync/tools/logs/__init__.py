@@ -24,5 +24,6 @@ Marks alone are not enough, because logs get lost, or are put back from copies. 
 replaced by copies from before a failed, all three logs agree, and none has x. So before a member acknowledges anything
 in a view, it raises a *watermark* to that view: a counter that all running nodes store, outside the logs. If the best
 log falls short of the watermark, the service waits for a better one or for an operator (``may_be_behind``). If it
-reaches the watermark, members whose nodes are down are not waited for (``without_the_absent``).
+reaches the watermark, members whose nodes are down are not waited for (``without_the_absent``), unless the watermark
+is lost, or was last raised beside an older release.
 """

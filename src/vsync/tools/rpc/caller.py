@@ -3,21 +3,24 @@
 The life of one call:
 
 1. The process watches the group of the service (``group_watches``), so it learns of each join and each failure.
-2. ``post`` gives the request the next number, and multicasts it to the group *and to the calling process itself*.
+2. ``post`` gives the request the next number, and multicasts it to the group. If replies are wanted, it also goes
+   *to the calling process itself*.
 3. That *own copy* comes back to ``intercept``. It is ordered with the changes of the group, so the members that the
    watch shows at that moment are exactly those that got the request. The call now waits for them.
 4. Each answer comes to ``intercept``, and finds its call (``pending_call``) by the number. A member that fails or
    leaves comes to ``notify``, and is no longer waited for. So a call needs no timeout.
 5. When the call has enough replies, or no more can come (``replies``), ``ask`` returns or raises.
 
-Updates of replicated data take the same steps, but many of them at once (``batches``).
+Updates of replicated data take the same steps, but many of them at once (``batches``). Since each process has exactly
+one caller, the tools also find their per-process objects here (``share``).
 
 Why the own copy? A caller sends an update to the members a and b, and c joins before it is delivered. A caller that
 waited for the members it knew when sending would return while c has yet to apply the update. If c joins just after the
 delivery instead, a caller that waited for the latest members would wait forever, because c never got the request.
 
-Why is each ABCAST sent as a uniform one? Otherwise a could deliver the request x before y, reply, and fail, while b and
-c deliver y before x. The caller would hold a result that no surviving replica has computed.
+Why is each ABCAST sent as a *uniform* one, whose order binds even a member that fails? Otherwise a could deliver the
+request x before y, reply, and fail, while b and c deliver y before x. The caller would hold a result that no surviving
+replica has computed.
 
 Spec: CoordinatorCohort (the caller).
 Paper: Birman and Joseph 1987, sections 3.2 and 4.
@@ -55,7 +58,11 @@ _split: Final = decoder_of(list[Raw])
 
 
 class Caller:
-    """The calls of one process. As its ``Process.tap``, it sees its notices and direct messages in delivery order."""
+    """The calls of one process.
+
+    It is the hook ``Process.tap``: the process shows it each notice, and each message that is addressed to the process
+    rather than to a group, in delivery order and before the application sees it.
+    """
 
     def __init__(self, process: Process) -> None:
         self.process = process
@@ -118,7 +125,10 @@ class Caller:
         among: Collection[Address] | None = None,
         is_filtered: bool = False,
     ) -> Replies:
-        """Send a request, subject to backpressure, and wait for the replies; if given, only from ``among``."""
+        """Send a request, subject to backpressure, and wait for the replies.
+
+        With ``among``, only those members are waited for. Whoever removes one from it later calls ``narrow``.
+        """
         call = PendingCall(watch, entry, CallMachine(wants, returns, among), self.filters if is_filtered else None)
         await self.process.wait_for_capacity((watch.address,))
         return await self._wait_for_replies(self.post(watch, entry, body, kind, wants_replies=bool(wants)), call)
@@ -133,7 +143,7 @@ class Caller:
         ask = Ask(self._number + 1, entry, kind, bool(wants), raw(body), single=to.single or None)
         self.process.post((tuple(addresses), "uniform" if kind == "abcast" else kind), ask)
         self._number = ask.number
-        for name in to.whole:
+        for name in to.whole:  # the services that are addressed as a whole
             to.by_name[name].last_request = ask.number
         return await self._wait_for_replies(ask.number, call)
 
@@ -158,7 +168,7 @@ class Caller:
 
     def intercept(self, sender: Address, body: bytes) -> bool:
         """Handle a message that was sent to this process itself. Return False if it belongs in the node's inbox."""
-        if self._copies_to_skip and is_envelope(body):
+        if self._copies_to_skip and is_envelope(body):  # a batch is delivered in one piece, so this is its next copy
             self._copies_to_skip -= 1
             return True
         try:
@@ -167,7 +177,7 @@ class Caller:
             envelope = None
         me = self.process.address
         if type(envelope) is Ask:
-            service = envelope.single.get(me) if envelope.single else None
+            service = envelope.single.get(me) if envelope.single else None  # is it for this one member of a service?
             if service is not None:
                 self._pass_to_service(service, sender, envelope)
             if sender == me:
@@ -186,7 +196,10 @@ class Caller:
         return bool(self.filters) and not self.filters.accepts_encoded("message", sender, body)
 
     def intercept_own(self, bodies: bytes) -> bool:
-        """Take the own copies of one ``BatchCall`` in one step. Return False if these messages are anything else."""
+        """Take the own copies of one ``BatchCall`` in one step. Return False if these messages are anything else.
+
+        This is a shortcut for the usual case. Copies that arrive with other messages come to ``intercept`` one by one.
+        """
         try:
             asks = _split(bodies) if self.batches.by_number and not self._copies_to_skip else ()
             first = _decode(asks[0]) if asks else None
@@ -226,7 +239,7 @@ class Caller:
         if membership := self.process.memberships.get(name):
             bodies = batch_of([bytes(raw(replace(ask, takes_batches=False)))])
             message = calls.Messages((membership.address,), ask.kind, sender, bodies)
-            membership.put(message, next(self.process._positions))
+            self.process.put_into(membership, message)
 
 
 def _initial_number(system: str) -> int:
