@@ -27,4 +27,5 @@ What does it cost?
 - `driven` runs linked sites in virtual time, for measurements and tests.
 
 `evidence` derives what is specified, checked and proved for each behaviour, and `manual` generates the manual's tables.
+`checkout` finds the tests, for the tools that need them.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shlex
@@ -54,7 +55,8 @@ class Page:
     @cached_property
     def text(self) -> str:
         """The text with its generated parts, as the site shows it."""
-        return filled(self.source)
+        with contextlib.chdir(ROOT):  # where an installed vsync looks for the tests
+            return filled(self.source)
 
     @cached_property
     def prose(self) -> str:

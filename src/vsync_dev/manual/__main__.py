@@ -4,6 +4,8 @@ import argparse
 import sys
 
 from vsync.locate import docs_directory
+from vsync_dev.checkout import checkout_tests
+from vsync_dev.manual.course import MISTAKES
 from vsync_dev.manual.filling import filled, filled_as_installed
 
 
@@ -17,7 +19,7 @@ def main() -> None:
         parser.error(f"{path} is not a page of the manual: give a path such as reference/settings.md")
     text = path.read_text(encoding="utf-8")
     try:
-        text = filled(text) if (docs.parent / "tests").is_dir() else filled_as_installed(text)
+        text = filled(text) if (checkout_tests() / MISTAKES).is_file() else filled_as_installed(text)
     except ModuleNotFoundError:
         text = filled_as_installed(text)
     sys.stdout.buffer.write(text.encode())

@@ -7,10 +7,10 @@ from typing import Final
 
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.stage_table import stage_table
-from vsync.locate import docs_directory
+from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.markdown import table
 
-MISTAKES: Final = "tests/properties/learn/course/solutions/mistakes.toml"
+MISTAKES: Final = "properties/learn/course/solutions/mistakes.toml"
 
 
 def stages(name: str) -> str:
@@ -20,7 +20,7 @@ def stages(name: str) -> str:
 
 def typical_mistakes() -> str:
     """The wrong solutions of the assignments that the tests grade."""
-    planted = tomllib.loads((docs_directory().parent / MISTAKES).read_text(encoding="utf-8"))
+    planted = tomllib.loads((checkout_tests() / MISTAKES).read_text(encoding="utf-8"))
     rows = (
         (f"`{assignment}`", name.replace("_", " "), " and ".join(map(str, mistake["fails"])), mistake["points"])
         for assignment, mistakes in planted.items()

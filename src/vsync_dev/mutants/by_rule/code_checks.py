@@ -27,10 +27,10 @@ from attrs import frozen
 from hypothesis import Phase, settings
 
 from vsync.errors import EngineError
-from vsync.locate import PACKAGE
 from vsync.sim.campaign import checked_run, configuration_for
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
+from vsync_dev.checkout import checkout_tests
 from vsync_dev.machines import mutant_search
 from vsync_dev.mutants.by_rule.mutant import digest_of
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
@@ -81,12 +81,6 @@ def with_checks(effort: int, work: Callable[[Sequence[Check]], None]) -> None:
         raise plugin.raised
     if not plugin.worked:
         raise EngineError(f"the tests do not load; pytest shows why:\n{output.getvalue()}")
-
-
-def checkout_tests() -> Path:
-    """The directory of the tests. An installed package has none, so it takes those of a checkout here."""
-    own = PACKAGE.parents[1] / "tests"
-    return own if (own / "conftest.py").is_file() else Path("tests").resolve()
 
 
 def exists(name: str) -> bool:

@@ -7,7 +7,8 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.locate import module_folders
-from vsync_dev.mutants.by_rule.code_checks import Check, checkout_tests, with_checks
+from vsync_dev.checkout import checkout_tests
+from vsync_dev.mutants.by_rule.code_checks import Check, with_checks
 from vsync_dev.mutants.by_rule.mutant import RuleMutant
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result
 from vsync_dev.mutants.by_rule.spec_rules import extended_by
