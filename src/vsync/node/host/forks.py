@@ -1,9 +1,10 @@
 """What a forked child must not keep of a node.
 
 A child has a copy of each descriptor, and a socket stays open until its last copy is closed. An idle worker of a
-process pool would therefore keep a dead node's connections open and its port in use. And a child that closes a SQLite
-file writes back and deletes the write-ahead log that its parent still uses. A child also inherits signal handlers that
-pass each signal to the parent's event loop, so that terminating the child would stop the parent.
+process pool would therefore keep a dead node's connections open, its port in use and its data directory locked. And a
+child that closes a SQLite file writes back and deletes the write-ahead log that its parent still uses. A child also
+inherits signal handlers that pass each signal to the parent's event loop, so that terminating the child would stop the
+parent.
 """
 
 from __future__ import annotations
@@ -17,14 +18,39 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import Final
 
-_SOCKETS: Final[weakref.WeakSet[socket.socket]] = weakref.WeakSet()
+_DESCRIPTORS: Final[weakref.WeakSet[socket.socket | PrivateDescriptor]] = weakref.WeakSet()
 _LEAKED: Final[weakref.WeakSet[object]] = weakref.WeakSet()
 _SIGNALS: Final[set[signal.Signals]] = set()
 
 
+class PrivateDescriptor:
+    """An open file or directory, which forked children will not have."""
+
+    forks = 0
+
+    def __init__(self, path: os.PathLike[str], flags: int) -> None:
+        self._number = -1
+        _DESCRIPTORS.add(self)
+        while self._number < 0:
+            before = PrivateDescriptor.forks
+            self._number = os.open(path, flags)
+            if PrivateDescriptor.forks != before:  # by another thread, whose child does not know the number
+                self.close()
+
+    def fileno(self) -> int:
+        """Return the descriptor, or -1 once it is closed."""
+        return self._number
+
+    def close(self) -> None:
+        """Close the descriptor."""
+        number, self._number = self._number, -1
+        if number >= 0:
+            os.close(number)
+
+
 def close_on_fork(end: socket.socket) -> socket.socket:
     """Return the socket, which forked children will not have."""
-    _SOCKETS.add(end)
+    _DESCRIPTORS.add(end)
     return end
 
 
@@ -47,9 +73,13 @@ def leak_on_fork(owner: object) -> None:
     _LEAKED.add(owner)
 
 
+def _count_fork() -> None:
+    PrivateDescriptor.forks += 1
+
+
 def _after_fork() -> None:
     """Point the descriptors at the null device, so that the child's stale objects cannot close a reused number."""
-    if descriptors := [end.fileno() for end in _SOCKETS if end.fileno() >= 0]:
+    if descriptors := [end.fileno() for end in _DESCRIPTORS if end.fileno() >= 0]:
         null = os.open(os.devnull, os.O_RDWR)
         for descriptor in descriptors:
             os.dup2(null, descriptor, inheritable=False)
@@ -63,9 +93,9 @@ def _after_fork() -> None:
     for number in _SIGNALS:
         signal.signal(number, signal.SIG_DFL)
     _SIGNALS.clear()
-    _SOCKETS.clear()
+    _DESCRIPTORS.clear()
     _LEAKED.clear()
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
+    os.register_at_fork(before=_count_fork, after_in_parent=_count_fork, after_in_child=_after_fork)

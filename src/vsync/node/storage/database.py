@@ -12,6 +12,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
+from vsync.node.storage.file_locks import InUseError, write_lock
 
 DAMAGED: Final = 'keep the file, and see "Damaged files" in docs/operations/backups.md'
 PRAGMAS: Final = (
@@ -44,8 +45,9 @@ class Database:
             with contextlib.suppress(FileExistsError):  # SQLite gives its other files the mode of this one
                 os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
             _make_private(path)
+            opened.enter_context(write_lock(path))
             self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
-            opened.callback(self.close)
+            opened.callback(self._connection.close)
             for pragma in PRAGMAS:
                 self._connection.execute(f"PRAGMA {pragma}")
             with self.transaction() as sql:
@@ -58,7 +60,7 @@ class Database:
                     raise StorageError(
                         f"{path} has the format {found}, but this release reads {(format, version)}: upgrade vsync"
                     )
-            opened.pop_all()
+            self._opened = opened.pop_all()
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
@@ -78,15 +80,15 @@ class Database:
     def close(self) -> None:
         """Release the file. Errors are ignored, since everything is committed."""
         if os.getpid() == self._owner:
-            with contextlib.suppress(sqlite3.Error):
-                self._connection.close()
+            with contextlib.suppress(sqlite3.Error, OSError):
+                self._opened.close()
 
     @contextlib.contextmanager
     def _failures(self) -> Iterator[None]:
         try:
             yield
         except (sqlite3.Error, OSError, OverflowError) as error:
-            if getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
+            if isinstance(error, InUseError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
                 advice = "another process has it open; give each process its own data directory"
             elif isinstance(error, OverflowError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_TOOBIG:
                 advice = "the file is intact, but one record may have at most 1 GB; save the state in smaller chunks"
