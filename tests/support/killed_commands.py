@@ -2,8 +2,12 @@
 
 ``python killed_commands.py ARGUMENTS``; the last argument is the target. After each kill, the target must be as it was
 or complete. The program prints the number of kills. It takes every fifth call, or with VSYNC_KILL_STRIDE=1 each.
+
+If the target is an existing directory, it may also be in a state in which no node starts. Then the calls are those that
+change a directory, and from the first file that arrives there, each is taken.
 """
 
+import asyncio
 import contextlib
 import itertools
 import os
@@ -13,6 +17,9 @@ import sys
 import threading
 from pathlib import Path
 
+import pytest
+
+from vsync import StorageError, tools
 from vsync.cli import main
 from vsync.node.storage.persistent_state import watermarks_in
 from vsync.tools.logs.backup_format import BackupReader
@@ -20,12 +27,13 @@ from vsync.tools.logs.log import LogFile
 from vsync.tools.logs.log_copies import logs_in
 
 CALLS = {"send", "write", "flush", "fsync", "replace", "rename", "mkdir", "rmdir", "execute", "executemany", "close"}
+DIRECTORY_CALLS = {"fsync", "replace", "rename", "mkdir", "rmdir"}
 STRIDE = int(os.environ.get("VSYNC_KILL_STRIDE", "5"))
 
 
-def is_killed_at(point: int, arguments: list[str]) -> bool:
+def is_killed_at(point: int, arguments: list[str], names: set[str] = CALLS) -> bool:
     def count(frame, event, function) -> None:
-        if event == "c_call" and function.__name__ in CALLS and next(calls) == point:
+        if event == "c_call" and function.__name__ in names and next(calls) == point:
             os.kill(os.getpid(), signal.SIGKILL)
 
     if not (child := os.fork()):
@@ -44,16 +52,57 @@ def check_backup(path: Path) -> None:
     assert [name for name, _ in BackupReader(path).services()] == ["numbers"]
 
 
+def check_directory(path: Path) -> None:
+    with contextlib.closing(LogFile(logs_in(path)["numbers"])) as file:
+        assert (log := file.read()).checkpoint
+    assert watermarks_in(path)["view of numbers"] == log.mark.starts << 32 | log.mark.view
+
+
 def check_and_clear_directory(path: Path) -> None:
     if path.exists():
-        with contextlib.closing(LogFile(logs_in(path)["numbers"])) as file:
-            assert (log := file.read()).checkpoint
-        assert watermarks_in(path)["view of numbers"] == log.mark.starts << 32 | log.mark.view
+        check_directory(path)
         shutil.rmtree(path)
+
+
+def check_and_empty_volume(sources: list[str], path: Path) -> None:
+    """Unless it is untouched or complete, no node or service opens it, and a repeated restore completes it."""
+    if os.listdir(path) == ["lost+found"]:
+        return
+    try:
+        watermarks_in(path)
+    except StorageError:
+        with pytest.raises(StorageError, match="run `vsync restore` again"):
+            LogFile(path / "numbers.log.sqlite")
+        try:
+            asyncio.run(tools.restore(sources, path))
+        except StorageError as error:
+            for name in str(error).partition("delete these, and restore again: ")[2].split(", "):
+                (path / name).unlink()
+            asyncio.run(tools.restore(sources, path))
+    check_directory(path)
+    for file in path.glob("*.sqlite*"):
+        file.unlink()
+    assert os.listdir(path) == ["lost+found"]
+
+
+def kill_in_volume(arguments: list[str], target: Path) -> int:
+    with contextlib.redirect_stdout(sys.stderr):
+        assert main(arguments) == 0
+    check_and_empty_volume(arguments[1:-1], target)
+    point, stride, kills = 0, 2 * STRIDE - 1, 0
+    while (is_killed := is_killed_at(point, arguments, DIRECTORY_CALLS)) or stride > 1:
+        if stride > 1 and any(target.glob("*.sqlite")):
+            point, stride = point - stride, 1
+        check_and_empty_volume(arguments[1:-1], target)
+        point, kills = point + stride, kills + is_killed
+    return kills
 
 
 if __name__ == "__main__":
     arguments, target = sys.argv[1:], Path(sys.argv[-1])
+    if target.is_dir():
+        print(kill_in_volume(arguments, target))
+        sys.exit()
     check = check_backup if arguments[0] == "backup" else check_and_clear_directory
     with contextlib.redirect_stdout(sys.stderr):
         assert main(arguments) == 0  # the children then need to import nothing

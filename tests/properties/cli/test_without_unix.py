@@ -73,6 +73,24 @@ def test_commands_work_without_unix(tmp_path):
     assert done.returncode == 0, done.stderr
 
 
+def test_backup_and_restore_work_without_unix(tmp_path):
+    """The sources are a file and a directory, and one of the targets exists."""
+    (tmp_path / "volume").mkdir()
+    backup = """
+from vsync import testing, tools
+async def main(node):
+    tools.Counter(service := tools.Service(node, "s"), "total")
+    tools.Recovery(service)
+    async with service:
+        await tools.backup(node, "backup")
+testing.simulate(main, nodes=1, directories=True)
+"""
+    commands = [("restore", "backup", "new"), ("restore", "new", "volume")]
+    done = run_without_unix(tmp_path, "-c", backup + RUN_ALL, json.dumps(commands))
+    assert done.returncode == 0, done.stderr
+    assert sorted(os.listdir(tmp_path / "volume")) == ["memory.sqlite", "s.log.sqlite"]
+
+
 @pytest.mark.parametrize(
     ("code", "error"),
     [

@@ -7,6 +7,7 @@ Spec: Recovery.
 
 import argparse
 import asyncio
+import os
 from pathlib import Path
 
 import attrs
@@ -17,19 +18,20 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.tools.durability.backups import Contents, backup_through
+from vsync.tools.logs.streams import STDOUT
 
 DESCRIPTION = (
     "Write a backup of all logged services of a running cluster, and of its watermarks. It has every update that was "
     "acknowledged before the command began. ADDRESS can be any node of the cluster. FILE appears whole or not at all, "
-    "and replaces an earlier backup of that name."
+    "and replaces an earlier backup of that name. It may also be a pipe, or - for standard output."
 )
-EXIT_CODES = {0: "the backup is complete", 2: "no backup was made, and FILE is as it was"}
+EXIT_CODES = {0: "the backup is complete", 2: "no backup was made; a regular FILE is as it was"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     status.add_arguments(parser)
-    parser.add_argument("file", metavar="FILE", type=Path, help="the file to write")
+    parser.add_argument("file", metavar="FILE", help="the file or pipe to write, or - for standard output")
     parser.add_argument(
         "--without", action="append", default=[], metavar="SERVICE", help="leave out this service; may be repeated"
     )
@@ -40,14 +42,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    path = STDOUT if arguments.file == "-" else Path(arguments.file)
+    if _is_standard_output(path):
+        terminal.results_to_messages()
     try:
         credentials = arguments.credentials.read_text("utf-8-sig").rstrip("\r\n") if arguments.credentials else ""
     except (OSError, UnicodeError) as error:
         raise InputError(f"cannot read the credentials in {arguments.credentials} ({error}): check the file") from None
     with status.network_of(arguments) as network:
-        work = backup_through(arguments.address, network, arguments.file, arguments.without, credentials)
+        work = backup_through(arguments.address, network, path, arguments.without, credentials)
         contents = asyncio.run(work)
-    return report(f"Wrote {arguments.file}", contents, terminal)
+    return report(f"Wrote {path}", contents, terminal)
+
+
+def _is_standard_output(path: Path) -> bool:
+    try:
+        return path == STDOUT or os.path.samestat(path.stat(), os.fstat(1))
+    except OSError:
+        return False
 
 
 def report(headline: str, contents: Contents, terminal: Terminal) -> Outcome:

@@ -13,18 +13,21 @@ from vsync.cli.cluster.backup import report
 from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
 from vsync.tools.durability.restoring import restore
+from vsync.tools.logs.streams import STDIN
 
 DESCRIPTION = (
     "Make the data directory for a node of a new cluster, which may have any addresses. Each SOURCE is a backup, or "
-    "the data directory of a stopped node; the most advanced copy of each service is used. The sources keep their "
-    "data, and DIRECTORY appears whole or not at all. Stop the old cluster first."
+    "the data directory of a stopped node; the most advanced copy of each service is used. The sources are only "
+    "read, and no node starts on DIRECTORY unless it is complete. Stop the old cluster first."
 )
 EXIT_CODES = {0: "the directory is complete", 2: "nothing was restored"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
-    parser.add_argument("sources", metavar="SOURCE", type=Path, nargs="+", help="a backup, or a data directory")
+    parser.add_argument(
+        "sources", metavar="SOURCE", nargs="+", help="a backup, - for standard input, or a data directory"
+    )
     parser.add_argument("directory", metavar="DIRECTORY", type=Path, help="the new data directory: absent or empty")
     parser.add_argument(
         "--accept-loss", action="store_true", help="use logs even if they are known to lack acknowledged updates"
@@ -36,7 +39,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    work = restore(
-        arguments.sources, arguments.directory, accept_loss=arguments.accept_loss, min_token=arguments.min_token
-    )
+    sources = [STDIN if source == "-" else source for source in arguments.sources]
+    work = restore(sources, arguments.directory, accept_loss=arguments.accept_loss, min_token=arguments.min_token)
     return report(f"Restored {arguments.directory}", asyncio.run(work), terminal)

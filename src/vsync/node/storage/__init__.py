@@ -6,6 +6,7 @@
 - ``database``: a SQLite file with one owner, a format version, and a sync at each commit. It turns every failure into
   ``StorageError``. The logs of services are such files too.
 - ``file_locks``: the locks that give such a file its one owner, whatever else the process does with the directory.
+- ``scratch_copy``: reads such a file of a stopped node without changing it, for restores.
 - ``atomic``: makes a file or a directory appear whole or not at all, for backups and restores.
 - ``append_file``: the append-only file of a trace or a journal, with rotation into parts. It is not synced.
 

@@ -1,8 +1,14 @@
-"""Files and directories that appear whole or not at all, even if the process is killed or the power fails."""
+"""Files and directories that appear whole or not at all, even if the process is killed or the power fails.
+
+What is new is made under another name, and renamed. An existing directory cannot be replaced like that: it may be a
+mount point, or lie in a directory of another user, and its owner and mode are the operator's choice. So it is filled in
+place, and has the entry ``RESTORING`` until it is complete. No ``Database`` opens beside that entry.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import errno
 import glob
 import os
 import shutil
@@ -10,37 +16,131 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Final
 
-from vsync.node.storage.database import StorageError
+from vsync.node.storage.database import RESTORING, StorageError
+from vsync.node.storage.file_locks import InUseError, directory_lock
+
+OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN")
 
 
 @contextlib.contextmanager
 def replacing(path: Path) -> Iterator[Path]:
     """Yield a path at which the block makes a file or a directory, and syncs the files. Then rename it to ``path``.
 
-    The work is done in a hidden directory beside ``path``. One that a killed process has left is removed. Raises
-    ``StorageError`` for an ``OSError``, also for one of the block.
+    The work is done in a hidden directory beside ``path``. One that a killed process has left is removed. A symbolic
+    link is followed. Raises ``StorageError`` for an ``OSError``, also for one of the block.
     """
-    prefix = f".{path.name}.partial-"
-    try:
-        for left in path.parent.glob(glob.escape(prefix) + "*"):
-            with contextlib.suppress(OSError):  # renamed first, so that a writer that still runs fails as a whole
-                shutil.rmtree(left.rename(left.with_name(left.name + "x")))
-        with tempfile.TemporaryDirectory(prefix=prefix, dir=path.parent, ignore_cleanup_errors=True) as folder:
-            yield (partial := Path(folder, path.name))
+    with _failures(path):
+        path = Path(os.path.realpath(path))
+        with _workspace(path.parent, f".{path.name}.partial-") as folder:
+            yield (partial := folder / path.name)
             if partial.is_dir():
                 _sync(partial)
             partial.replace(path)
         _sync(path.parent)
+
+
+@contextlib.contextmanager
+def new_directory(path: Path) -> Iterator[Path]:
+    """Yield an empty directory in which the block makes files, and syncs them. Then they are the content of ``path``.
+
+    That must be absent or empty. Raises ``StorageError`` for an ``OSError``, also for one of the block.
+    """
+    with _failures(path):
+        if not (real := Path(os.path.realpath(path))).exists():
+            with contextlib.suppress(FileExistsError):  # if that is a file, the next step says so
+                real.parent.mkdir(parents=True, exist_ok=True)
+            with replacing(path) as partial:
+                partial.mkdir(mode=0o700)
+                yield partial
+        elif real.is_dir():
+            with directory_lock(real), _filling(real) as partial:
+                yield partial
+        else:
+            raise StorageError(f"{path} exists and is not an empty directory: restore into a new one")
+
+
+@contextlib.contextmanager
+def _filling(directory: Path) -> Iterator[Path]:
+    marker, moved = directory / RESTORING, []
+    _check_empty(directory, was_killed=marker.exists())
+    marker.mkdir(mode=0o700, exist_ok=True)
+    try:
+        _sync(directory)
+        with _workspace(marker, "partial-") as folder:
+            yield folder
+            _check_empty(directory, was_killed=False)  # a node may have started just before the marker was made
+            for file in sorted(folder.iterdir()):
+                moved.append(directory / file.name)
+                file.rename(moved[-1])
+        _sync(directory)
+    except BaseException:
+        with contextlib.suppress(OSError):  # the marker stays unless the files are gone
+            for file in moved:
+                file.unlink(missing_ok=True)
+            _sync(directory)
+            marker.rmdir()
+        raise
+    shutil.rmtree(marker)
+    _sync(directory)
+
+
+def _check_empty(directory: Path, *, was_killed: bool) -> None:
+    """Hidden entries, such as ``.snapshot``, do not count, unless they are of a service whose name begins with a dot.
+
+    Files beside the marker are not deleted unasked: an older release ignores the marker, and may have used them.
+    """
+    names = sorted(each.name for each in directory.iterdir() if each.name not in OF_THE_VOLUME)
+    if not (names := [name for name in names if not name.startswith(".") or ".sqlite" in name]):
+        return
+    if was_killed:
+        raise StorageError(
+            f"{directory} has the files of a restore that was killed: delete these, and restore again: "
+            + ", ".join(names)
+        )
+    raise StorageError(
+        f"{directory} is not an empty directory (it has {names[0]}): empty it, or restore into a new one"
+    )
+
+
+@contextlib.contextmanager
+def _workspace(parent: Path, prefix: str) -> Iterator[Path]:
+    for left in parent.glob(glob.escape(prefix) + "*"):
+        with contextlib.suppress(OSError):  # renamed first, so that a writer that still runs fails as a whole
+            shutil.rmtree(left.rename(left.with_name(left.name + "x")))
+    with tempfile.TemporaryDirectory(prefix=prefix, dir=parent, ignore_cleanup_errors=True) as folder:
+        try:
+            yield Path(folder)
+        except StorageError as error:  # it would name a file that is gone
+            raise StorageError(str(error).replace(folder, str(parent))) from None
+
+
+@contextlib.contextmanager
+def _failures(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except InUseError:
+        raise StorageError(f"another restore is writing to {path}: wait until it has finished") from None
     except OSError as error:
         advice = "check that its directory exists, the permissions there, and the free space"
+        if error.errno == errno.EBUSY:
+            advice = "a file that is a mount point cannot be replaced; mount its directory instead"
         raise StorageError(f"cannot write {path} ({error.strerror or error}): {advice}") from None
 
 
 def _sync(directory: Path) -> None:
-    if sys.platform != "win32":  # it cannot open a directory
+    """Windows cannot open a directory, nor can a user who may only write to it. Some file systems cannot sync one."""
+    if sys.platform == "win32":
+        return
+    try:
         descriptor = os.open(directory, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+    except PermissionError:
+        return
+    try:
+        os.fsync(descriptor)
+    except OSError as error:
+        if error.errno != errno.EINVAL:
+            raise
+    finally:
+        os.close(descriptor)

@@ -15,6 +15,8 @@ from vsync.node.host.forks import leak_on_fork
 from vsync.node.storage.file_locks import InUseError, write_lock
 
 DAMAGED: Final = 'keep the file, and see "Damaged files" in docs/operations/backups.md'
+RESTORING: Final = ".restoring"
+"""A data directory has this entry while a restore fills it, and after one was killed."""
 PRAGMAS: Final = (
     "locking_mode = EXCLUSIVE",
     "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps
@@ -33,7 +35,7 @@ class StorageError(InputError):
 class Database:
     """A file with this format and version. A new one gets the given tables. One of an ``older`` version opens, too.
 
-    Raises ``StorageError`` if the file is in use, is damaged, or has another format.
+    Raises ``StorageError`` if the file is in use, is damaged, has another format, or is of an unfinished restore.
     """
 
     def __init__(self, path: Path, format: str, version: int, *tables: str, older: tuple[int, ...] = ()) -> None:
@@ -41,6 +43,7 @@ class Database:
         self._owner = os.getpid()
         leak_on_fork(self)
         with self._failures(), contextlib.ExitStack() as opened:
+            check_restore_finished(path.parent)
             path.parent.mkdir(parents=True, exist_ok=True)
             with contextlib.suppress(FileExistsError):  # SQLite gives its other files the mode of this one
                 os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
@@ -97,6 +100,14 @@ class Database:
             else:
                 advice = f"it is damaged; {DAMAGED}"
             raise StorageError(f"cannot use {self.path} ({error}): {advice}") from None
+
+
+def check_restore_finished(directory: Path) -> None:
+    """Raise ``StorageError`` if a data directory may have only a part of what was being restored."""
+    if os.path.lexists(directory / RESTORING):
+        raise StorageError(
+            f"the restore into {directory} has not finished: wait for it, or run `vsync restore` again if it was killed"
+        )
 
 
 def _make_private(path: Path) -> None:

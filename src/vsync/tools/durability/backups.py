@@ -11,7 +11,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-from collections.abc import Collection, Sequence
+import stat
+from collections.abc import AsyncIterator, Collection, Sequence
 from pathlib import Path
 from typing import IO, Final
 
@@ -27,10 +28,13 @@ from vsync.node.server.tunnel import TunnelNetwork
 from vsync.node.site.watermarks import TOKENS, VIEW, logged_services
 from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import StorageError
+from vsync.node.storage.file_locks import private
+from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.events import T
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
 from vsync.tools.logs.file_thread import off_loop
+from vsync.tools.logs.streams import is_stream, spooled_to
 from vsync.tools.members.protection import ADMIT
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.caller import Caller
@@ -73,7 +77,8 @@ async def backup(
 
     Args:
         node: An open node, or the address of any node of the cluster.
-        path: The file. It may exist if it is a backup, and is then replaced, unless that would lose a service.
+        path: The file. It may exist if it is empty or a backup, and is then replaced, unless that would lose a service.
+            A pipe or a device, such as ``/dev/stdout``, gets the backup once that is complete in a temporary file.
         without: The names of services to leave out, such as those that are no longer used.
         credentials: The credentials for services that require them of a joiner.
         keys: With an address, the files with the keys of the cluster. By default they come from ``VSYNC_KEYS``.
@@ -88,41 +93,58 @@ async def backup(
     """
     if isinstance(node, str):
         return await backup_through(node, Network(key_files(keys)), Path(path), without, credentials)
-    return await _backup(node.spawn(), Path(path), without, credentials)
+    async with _target(Path(path)) as file:
+        return await _backup(node.spawn(), Path(path), file, without, credentials)
 
 
 async def backup_through(
     address: str, network: Network, path: Path, without: Collection[str] = (), credentials: str = ""
 ) -> Contents:
     """The same as ``backup``, with a process that runs at the node with this address."""
-    status = await status_of(address, network)
-    if "watermarks" not in status:
-        raise InputError(f"{address} runs an older release, which cannot make a backup: upgrade it")
-    if not status["sites"]:
-        raise InputError(f"{address} cannot make a backup, because it waits for {status['waits_for']}")
-    node = Node(settings_of({"socket": "tunnel"}, {}), Attached(address, TunnelNetwork(network)))
-    return await _backup(node, path, without, credentials)
+    async with _target(path) as file:
+        status = await status_of(address, network)
+        if "watermarks" not in status:
+            raise InputError(f"{address} runs an older release, which cannot make a backup: upgrade it")
+        if not status["sites"]:
+            raise InputError(f"{address} cannot make a backup, because it waits for {status['waits_for']}")
+        node = Node(settings_of({"socket": "tunnel"}, {}), Attached(address, TunnelNetwork(network)))
+        return await _backup(node, path, file, without, credentials)
 
 
-async def _backup(node: Node, path: Path, without: Collection[str], credentials: str) -> Contents:
+@contextlib.asynccontextmanager
+async def _target(path: Path) -> AsyncIterator[IO[bytes]]:
+    """Yield a file whose content goes to ``path`` if the block succeeds."""
+    if is_stream(path):
+        async with spooled_to(path) as file:
+            yield file
+        return
     _check_replaceable(path)
+    with replacing(path) as partial, open(partial, "xb", opener=private) as file:
+        yield file
+        file.flush()
+        await off_loop(lambda: os.fsync(file.fileno()))
+
+
+async def _backup(node: Node, path: Path, file: IO[bytes], without: Collection[str], credentials: str) -> Contents:
+    without = {without} if isinstance(without, str) else set(without)
     try:
-        with replacing(path) as partial, open(partial, "xb", opener=_private) as file:
-            async with node, in_background(lambda: _fail_when_stalled(node)):
-                contents = await _write(node, file, without, credentials)
-            _check_none_lost(path, await off_loop(BackupReader(path).names), {*contents.services, *without})
-            file.flush()
-            await off_loop(lambda: os.fsync(file.fileno()))
+        async with node, in_background(lambda: _fail_when_stalled(node)):
+            contents = await _write(node, file, without, credentials)
     except Excluded as error:
         raise InputError(f"no backup was made, because its process has failed ({error}): try again") from None
+    if not is_stream(path):
+        _check_none_lost(path, await off_loop(BackupReader(path).names), {*contents.services, *without})
     return contents
 
 
 def _check_replaceable(path: Path) -> None:
-    with contextlib.suppress(OSError), path.open("rb") as file:
-        if version_of(file) is not None:
-            return
-    if path.exists():
+    with reading(path), contextlib.suppress(FileNotFoundError):
+        if stat.S_ISDIR((found := path.stat()).st_mode):
+            raise StorageError(f"{path} is a directory: name a file in it")
+        if stat.S_ISREG(found.st_mode):
+            with path.open("rb") as file:
+                if not found.st_size or version_of(file) is not None:
+                    return
         raise StorageError(f"{path} exists, and is not a backup: name a new file")
 
 
@@ -134,10 +156,6 @@ def _check_none_lost(path: Path, before: list[str], known: set[str]) -> None:
         )
 
 
-def _private(path: str, flags: int) -> int:
-    return os.open(path, flags, 0o600)
-
-
 async def _fail_when_stalled(node: Node) -> None:
     seconds = 0
     while seconds < STALLED_SECONDS:
@@ -146,13 +164,13 @@ async def _fail_when_stalled(node: Node) -> None:
     raise InputError(f"no backup was made, because {node.address} waits for {node.status()['waits_for']}")
 
 
-async def _write(node: Node, file: IO[bytes], without: Collection[str], credentials: str) -> Contents:
+async def _write(node: Node, file: IO[bytes], without: set[str], credentials: str) -> Contents:
     process = await node._sending_process()
     await process.confirm()
     status = node.status()  # that of a daemon may be a little old, so it only supplies names
     names = {TOKENS, *status["watermarks"], *(VIEW + group for group in status["groups"])}
     known = [name for name in sorted(names) if (await process.raise_watermark(name, 0)).value]
-    if unknown := sorted(set(without).difference(logged_services(known))):
+    if unknown := sorted(without.difference(logged_services(known))):
         raise Refused(f"there is no logged service {unknown[0]!r} to leave out: check the name")
     file.write(HEADER)
     caller, wanted = Caller.of(process), [name for name in logged_services(known) if name not in without]

@@ -13,7 +13,7 @@ import contextlib
 import functools
 import os
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import AsyncGenerator, Generator, Iterable
 from pathlib import Path
 from typing import Final
 
@@ -22,13 +22,15 @@ from msgspec.structs import replace
 from vsync.node import Refused
 from vsync.node.site.watermarks import STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
 from vsync.node.storage import persistent_state
-from vsync.node.storage.atomic import replacing
-from vsync.node.storage.database import StorageError
+from vsync.node.storage.atomic import new_directory
+from vsync.node.storage.database import StorageError, check_restore_finished
+from vsync.node.storage.file_locks import LOCK_SUFFIX
 from vsync.node.storage.persistent_state import RESTORED
+from vsync.node.storage.scratch_copy import reading, scratch_copy
 from vsync.tools.durability.backups import Contents
 from vsync.tools.logs import restart
 from vsync.tools.logs.backup_format import BackupReader
-from vsync.tools.logs.file_thread import off_loop
+from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import Batch, LogFile, Mark
 from vsync.tools.logs.log_copies import log_path, logs_in, write_log
 
@@ -41,26 +43,31 @@ class _Source:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        self.is_directory = path.is_dir()
+        self.is_directory = os.path.isdir(path)
         self.watermarks: dict[str, int] = {}
         self.clock = 0
 
-    def services(self) -> Iterator[tuple[str, Batch]]:
+    def services(self, scratch: Path) -> Generator[tuple[str, Batch]]:
+        """Yield each service with its content. The files of a directory are read from copies in ``scratch``."""
         if not self.is_directory:
             yield from (reader := BackupReader(self.path)).services()
             self.watermarks, self.clock = reader.end.watermarks, reader.end.clock
             return
-        logs, state = logs_in(self.path), self.path / persistent_state.FILE
-        if state.exists():
-            self.clock = state.stat().st_mtime_ns // 1000
-            self.watermarks = persistent_state.watermarks_in(self.path)
-        elif not logs:
-            raise StorageError(f"{self.path} is not a data directory: it has no logs, and no {state.name}")
-        for name, path in logs.items():
-            with contextlib.closing(LogFile(path)) as file:
-                content = file.read()
-            if content.mark.starts:
-                yield name, content
+        check_restore_finished(self.path)
+        with reading(self.path):
+            logs, state = logs_in(self.path), self.path / persistent_state.FILE
+        with contextlib.ExitStack() as held:
+            if os.path.lexists(state):
+                copy = held.enter_context(scratch_copy(state, scratch))  # no node starts until all logs are read
+                self.clock = state.stat().st_mtime_ns // 1000
+                self.watermarks = persistent_state.watermarks_in(copy.parent)
+            elif not logs:
+                raise StorageError(f"{self.path} is not a data directory: it has no logs, and no {state.name}")
+            for name, path in logs.items():
+                with scratch_copy(path, scratch) as copy, contextlib.closing(LogFile(copy)) as file:
+                    content = file.read()
+                if content.mark.starts:
+                    yield name, content
 
 
 async def restore(
@@ -72,12 +79,13 @@ async def restore(
 ) -> Contents:
     """Make the data directory for a node of a new cluster, which may have any addresses and any number of nodes.
 
-    The sources keep their data, and the directory appears whole or not at all. Restoring one node is enough, if it runs
-    all logged services. Stop the old cluster first.
+    The sources are only read, and no node starts on the directory unless it is complete. Restoring one node is enough,
+    if it runs all logged services. Stop the old cluster first.
 
     Args:
         sources: A backup or the data directory of a stopped node, or several. The best copy of each service is used.
-        directory: The new data directory. It must not exist, or be empty.
+            A backup may come from a pipe.
+        directory: The new data directory. It must not exist, or be empty but for ``lost+found`` and hidden files.
         accept_loss: Use the logs of data directories even if their watermarks show that they are behind.
         min_token: A value that all fencing tokens of the new cluster exceed. By default, they skip one token for each
             microsecond since the source was written.
@@ -95,8 +103,7 @@ async def restore(
         raise Refused("there is nothing to restore from: name a backup or a data directory")
     if not 0 <= min_token < VALUE_MAX // 2:
         raise Refused(f"the minimum token {min_token} is out of range: pass one from 0 to {VALUE_MAX // 2 - 1}")
-    with replacing(_new_directory(Path(directory))) as partial:
-        partial.mkdir(mode=0o700)
+    with new_directory(Path(directory)) as partial:
         marks = await _copy_logs(listed, partial)
         _check_one_history(listed)
         if not accept_loss:
@@ -109,33 +116,35 @@ async def restore(
         persistent_state.store_restored(partial, watermarks)
         if any(partial.glob("*-wal")):  # closing a file has failed to merge this into it
             raise OSError("a file is incomplete")
+        for lock in partial.glob("*" + LOCK_SUFFIX):
+            lock.unlink()
     return Contents({name: mark.updates for name, mark in sorted(marks.items())}, watermarks)
-
-
-def _new_directory(directory: Path) -> Path:
-    """Return the path to which the finished directory can be renamed."""
-    try:
-        if (directory := directory.resolve()).exists() and (not directory.is_dir() or any(directory.iterdir())):
-            raise StorageError(f"{directory} exists and is not an empty directory: restore into a new one")
-        if os.path.ismount(directory):
-            raise StorageError(f"{directory} is a mount point: restore into a new directory inside it")
-        directory.parent.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise StorageError(f"cannot use {directory} ({error.strerror}): check the path and its permissions") from None
-    return directory
 
 
 async def _copy_logs(sources: list[_Source], directory: Path) -> dict[str, Mark]:
     """Write the most advanced log of each service into the directory, and return their marks."""
     marks: dict[str, Mark] = {}
     for source in sources:
-        read_next = functools.partial(next, source.services(), None)
-        while found := await off_loop(read_next):
-            name, content = found
-            if name not in marks or content.mark.reach > marks[name].reach:
-                marks[name] = content.mark
-                await off_loop(functools.partial(write_log, log_path(directory, name), content))
+        async with contextlib.aclosing(_services_of(source, directory)) as services:
+            async for name, content in services:
+                if name not in marks or content.mark.reach > marks[name].reach:
+                    marks[name] = content.mark
+                    await off_loop(functools.partial(write_log, log_path(directory, name), content))
     return marks
+
+
+async def _services_of(source: _Source, scratch: Path) -> AsyncGenerator[tuple[str, Batch]]:
+    """Read in a thread. If this is cancelled, it waits for copies to be removed, but not for a pipe that is silent."""
+    with FileThread() as thread:
+        services, run = source.services(scratch), thread.finish if source.is_directory else thread.run
+        try:
+            while found := await run(functools.partial(next, services, None)):
+                yield found
+        finally:
+            if source.is_directory:
+                await thread.finish(services.close)
+            else:
+                thread.run(services.close)
 
 
 def _greatest(watermarks: Iterable[dict[str, int]]) -> dict[str, int]:

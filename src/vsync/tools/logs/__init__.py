@@ -14,6 +14,7 @@ failed, they compare their marks. Begin with ``Mark`` in ``log``, and then read 
   best log may be outdated, and whether a joiner's log has updates that the running group lacks.
 - ``log_copies``: the names of the logs in a data directory, and writing a whole log as a new file.
 - ``backup_format``: the records of a backup file, with their writer and their reader.
+- ``streams``: pipes and devices as the target or the source of a backup.
 - ``file_thread``: the thread that does blocking work on files, away from the event loop.
 
 Why can't the first member that is back restart the service? The member a fails, b and c acknowledge the update x, and

@@ -21,8 +21,10 @@ import msgspec
 from msgspec import Struct
 
 from vsync.node.storage.database import StorageError
+from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.log import Batch, Mark
+from vsync.tools.logs.streams import PIECE_BYTES, open_descriptor
 
 FORMAT: Final = "vsync backup"
 VERSION: Final = 1
@@ -80,7 +82,7 @@ class RecordWriter:
 
 
 class BackupReader:
-    """Reads a backup. ``end`` exists once ``services`` has yielded them all."""
+    """Reads a backup from a file or a stream. ``end`` exists once ``services`` has yielded them all."""
 
     end: End
 
@@ -90,13 +92,11 @@ class BackupReader:
     def services(self) -> Iterator[tuple[str, Batch]]:
         """Yield each service with its content. Raise ``StorageError`` if the file is not an intact backup."""
         try:
-            with self.path.open("rb") as file:
+            with reading(self.path), open(self.path, "rb", opener=open_descriptor) as file:
                 self._check_header(file)
                 yield from self._services(self._records(file))
         except StorageError:
             raise
-        except OSError as error:
-            raise StorageError(f"cannot read {self.path} ({error.strerror}): check the path") from None
         except UNREADABLE as error:
             raise StorageError(f"{self.path} is damaged ({error}): use another copy of the backup") from None
 
@@ -111,7 +111,8 @@ class BackupReader:
 
     def _check_header(self, file: IO[bytes]) -> None:
         if (version := version_of(file)) is None:
-            raise StorageError(f"{self.path} is not a backup: name a file of `vsync backup`, or a data directory")
+            advice = "name an uncompressed file of `vsync backup`, or a data directory"
+            raise StorageError(f"{self.path} is not a backup: {advice}")
         if version != VERSION:
             raise StorageError(f"{self.path} has version {version}, but this release reads {VERSION}: upgrade vsync")
 
@@ -131,17 +132,26 @@ class BackupReader:
 
     def _records(self, file: IO[bytes]) -> Iterator[Record]:
         """Yield records until the file ends, which is an error."""
-        size, checksum = self.path.stat().st_size, 0
+        checksum = 0
         while len(prefix := file.read(_PREFIX.size)) == _PREFIX.size:
             length, expected = _PREFIX.unpack(prefix)
-            if length > size - file.tell():
+            if len(data := _read_up_to(file, length)) < length:
                 break
-            if (checksum := zlib.crc32(data := file.read(length), checksum)) != expected:
+            if (checksum := zlib.crc32(data, checksum)) != expected:
                 raise ValueError("a checksum is wrong")
             if isinstance(record := decoder_of(Record)(data), Complete):
                 checksum = 0
             yield record
         raise ValueError("its end is missing")
+
+
+def _read_up_to(file: IO[bytes], length: int) -> bytes:
+    """Read in pieces, so that a damaged length does not allocate gigabytes."""
+    pieces = []
+    while length and (piece := file.read(min(length, PIECE_BYTES))):
+        pieces.append(piece)
+        length -= len(piece)
+    return b"".join(pieces)
 
 
 def version_of(file: IO[bytes]) -> int | None:

@@ -24,7 +24,8 @@ def log_path(directory: str | os.PathLike[str], service: str) -> Path:
 
 def logs_in(directory: Path) -> dict[str, Path]:
     """Return the logs in a directory, by the names of their services."""
-    return {unquote(path.name.removesuffix(SUFFIX)): path for path in sorted(directory.glob("*" + SUFFIX))}
+    paths = sorted(directory.iterdir())  # unlike glob, this fails if the directory cannot be read
+    return {unquote(path.name.removesuffix(SUFFIX)): path for path in paths if path.name.endswith(SUFFIX)}
 
 
 def write_log(path: Path, content: Batch) -> None:

@@ -1,0 +1,63 @@
+"""Reading a SQLite file of a stopped node without changing it, and without the permission to write.
+
+SQLite cannot do that itself. After a kill, the last commits are in the write-ahead log, and to read them it makes or
+changes files beside the database. So it is given a copy.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO, Final
+
+from vsync.node.storage.database import StorageError
+from vsync.node.storage.file_locks import InUseError, companion, read_lock
+
+JOURNALS: Final = ("-wal", "-journal")
+PIECE_BYTES: Final = 1 << 20
+
+
+@contextlib.contextmanager
+def scratch_copy(database: Path, scratch: Path) -> Iterator[Path]:
+    """Yield a copy of the same name, in a temporary directory inside ``scratch``. Nobody writes the original meanwhile.
+
+    Raises ``StorageError`` if the original is in use or cannot be read, and ``OSError`` if the copy cannot be written.
+    A ``StorageError`` of the block is made to name the original.
+    """
+    with contextlib.ExitStack() as held:
+        with reading(database):
+            files = {"": held.enter_context(read_lock(database))}
+            for suffix in JOURNALS:
+                with contextlib.suppress(FileNotFoundError):
+                    files[suffix] = held.enter_context(companion(database, suffix).open("rb"))
+        copy = Path(held.enter_context(tempfile.TemporaryDirectory(dir=scratch)), database.name)
+        for suffix, file in files.items():
+            with companion(copy, suffix).open("xb") as target:
+                target.writelines(_pieces(database, file))
+        try:
+            yield copy
+        except StorageError as error:
+            raise StorageError(str(error).replace(str(copy), str(database))) from None
+
+
+@contextlib.contextmanager
+def reading(path: Path) -> Iterator[None]:
+    """Turn an ``OSError`` of the block into a ``StorageError`` about reading this path."""
+    try:
+        yield
+    except InUseError:
+        advice = "stop the node and its applications first, or use `vsync backup`"
+        raise StorageError(f"cannot read {path}, because another process has it open: {advice}") from None
+    except OSError as error:
+        reason = error.strerror or error
+        raise StorageError(
+            f"cannot read {error.filename or path} ({reason}): check the path and its permissions"
+        ) from None
+
+
+def _pieces(database: Path, file: IO[bytes]) -> Iterator[bytes]:
+    with reading(database):
+        while piece := file.read(PIECE_BYTES):
+            yield piece
