@@ -26,7 +26,7 @@ from vsync.node.client.outbox import encode_body
 from vsync.node.client.process import Process, validated_route
 from vsync.node.client.state import transferable
 from vsync.node.client.stream import Stream
-from vsync.node.host.environment import SettingsArguments, settings_of
+from vsync.node.host.environment import SettingsArguments, overridden, settings_of
 from vsync.node.host.log import Log
 from vsync.node.net.network import Network
 from vsync.node.server.embedded import Embedded
@@ -52,7 +52,7 @@ class Node:
     arrived. Most programs use ``vsync.run``, which opens the node and restarts the application after an exclusion.
 
     Args:
-        settings: Complete settings, to use instead of keyword arguments and the environment.
+        settings: Complete settings, to use instead of the environment. Keyword arguments override them.
         through: Internal. Replaces the network, or the access to the site.
         **given: The fields of ``Settings``, and ``config``. Those that are not passed come from the environment.
 
@@ -73,7 +73,7 @@ class Node:
         /,
         **given: Unpack[SettingsArguments],
     ) -> None:
-        self.settings = settings = settings or settings_of(given)
+        self.settings = settings = overridden(settings, given) if settings else settings_of(given)
         if through is None or isinstance(through, Network):
             through = Attached(settings.socket, through) if settings.socket else Embedded(settings, through)
         self._access: calls.Access = Journal(settings, through) if settings.journal else through

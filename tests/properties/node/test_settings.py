@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from vsync import Node, Settings
 from vsync.errors import InputError
 from vsync.node.host.environment import settings_of
 
@@ -67,3 +68,32 @@ def test_a_tilde_is_the_home_directory_unless_data_is_stored_under_that_name(tmp
     assert [settings.directory, *settings.keys] == [str(tmp_path / "home" / x) for x in ("data", "a.key", "b.key")]
     (tmp_path / "~" / "data").mkdir(parents=True)
     assert settings_of(given, {}).directory == "~/data"
+
+
+@pytest.mark.parametrize(("name", "value"), [
+    ("lease_seconds", 0), ("lease_seconds", float("nan")), ("failure_seconds", 61), ("processes_max", 0),
+    ("rotate_bytes", -1), ("unread_bytes_max", "much"), ("insecure", "perhaps"), ("directory", 7), ("keys", [1]),
+])  # fmt: skip
+def test_a_wrong_value_is_refused_in_code_as_it_is_when_read(name: str, value: object) -> None:
+    """The message names the setting."""
+    for make in (Settings, Node):
+        with pytest.raises(InputError, match=f"invalid setting {name}="):
+            make(address=A, cluster=[A], **{name: value})
+
+
+def test_values_are_converted_in_code_as_they_are_when_read() -> None:
+    """In particular, the text "false" does not turn the need for a key off."""
+    given = {"address": f"tcp://{A}", "cluster": f"{A},{B}", "new": "off", "trace": Path("t"), "lease_seconds": "2"}
+    expected = Settings(address=A, cluster=(A, B), trace="t", lease_seconds=2.0)
+    assert Settings(**given, directory=None) == Node(**given).settings == expected
+    with pytest.raises(InputError, match="cluster key is required"):
+        Settings(address=A, cluster=(A, "node.invalid:7001"), insecure="false")
+
+
+def test_arguments_beside_a_settings_object_override_it() -> None:
+    """They are validated, and an argument that cannot have an effect is refused."""
+    settings = Settings(address=A, cluster=(A, B))
+    assert Node(settings, address=B, trace=None).settings == Settings(address=B, cluster=(A, B))
+    for wrong in ({"lease_seconds": 0}, {"seeds": [B]}, {"config": "node.toml"}):
+        with pytest.raises(InputError, match=next(iter(wrong))):
+            Node(settings, **wrong)

@@ -1,23 +1,17 @@
-"""Reads the settings of a node from arguments, environment variables and a TOML file, as people write them."""
+"""Reads the settings of a node from arguments, environment variables and a TOML file."""
 
 from __future__ import annotations
 
 import os
 import tomllib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final, TypedDict
+from typing import Any, TypedDict
 
-import msgspec
+from msgspec.structs import asdict
 
 from vsync.errors import InputError
-from vsync.node.values.settings import PREFIX, Settings, without_scheme
-
-_LISTS: Final = ("cluster", "join", "machines", "keys")
-_ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
-_PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
-_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
-_TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
+from vsync.node.values.settings import PREFIX, Settings, expanded, split_list
 
 
 class SettingsArguments(TypedDict, total=False):
@@ -57,20 +51,19 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
     """Combine arguments, the environment and the ``config`` file, in that precedence, or raise ``InputError``."""
     names = (*Settings.__struct_fields__, "config")
     values = {name: value for name in names if (value := environment.get(PREFIX + name.upper()))}
-    chosen: dict[str, Any] = values | {name: _plain(value) for name, value in given.items() if value is not None}
+    chosen: dict[str, Any] = values | _without_none(given)
     if "config" in chosen:
-        chosen = _read(Path(expanded(chosen.pop("config")))) | chosen
-    for name in _LISTS:
-        if isinstance(chosen.get(name), str):
-            text = chosen[name]
-            chosen[name] = text.replace(",", " ").split() if name in _ADDRESSES else split_list(text)
-    _rewrite(chosen, _ADDRESSES, without_scheme)
-    _rewrite(chosen, _PATHS, expanded)
-    _rewrite(chosen, _SWITCHES, lambda text: _TRUTH.get(text.strip().lower(), text.strip()))
-    try:
-        return msgspec.convert(chosen, Settings, strict=False)
-    except msgspec.ValidationError as error:
-        raise InputError(f"invalid setting: {error}. The settings are {', '.join(names)}") from None
+        chosen = _read(Path(expanded(os.fspath(chosen.pop("config"))))) | chosen
+    if unknown := [name for name in chosen if name not in Settings.__struct_fields__]:
+        raise InputError(f"invalid setting: unknown field `{unknown[0]}`. The settings are {', '.join(names)}")
+    return Settings(**chosen)
+
+
+def overridden(settings: Settings, given: Mapping[str, Any]) -> Settings:
+    """Return complete settings with some of them replaced by arguments, or raise ``InputError``."""
+    if "config" in (given := _without_none(given)):
+        raise InputError("a Settings object is complete, so the file config= would have no effect: pass only one")
+    return settings_of(asdict(settings) | given, {}) if given else settings
 
 
 def key_files(keys: Sequence[str | os.PathLike[str]] | None) -> list[str]:
@@ -79,32 +72,8 @@ def key_files(keys: Sequence[str | os.PathLike[str]] | None) -> list[str]:
     return [expanded(os.fspath(file)) for file in ([files] if isinstance(files, str | os.PathLike) else files)]
 
 
-def split_list(text: str) -> list[str]:
-    """Return the elements of a setting that is written with commas."""
-    return [each.strip() for each in text.split(",") if each.strip()]
-
-
-def expanded(path: str) -> str:
-    """Replace a leading ``~`` by the home directory, unless a file or folder has that very name.
-
-    Earlier releases took the path literally, and their data directories must still open.
-    """
-    return path if os.path.exists(path) else os.path.expanduser(path)
-
-
-def _rewrite(values: dict[str, Any], names: Sequence[str], change: Callable[[str], object]) -> None:
-    """Apply ``change`` to the text of these settings, also in lists. Values of other types are reported later."""
-    for name in values.keys() & names:
-        if isinstance(value := values[name], list):
-            values[name] = [change(each) if isinstance(each, str) else each for each in value]
-        elif isinstance(value, str):
-            values[name] = change(value)
-
-
-def _plain(value: Any) -> Any:
-    if isinstance(value, list | tuple):
-        return [_plain(each) for each in value]
-    return os.fspath(value) if isinstance(value, os.PathLike) else value
+def _without_none(given: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in given.items() if value is not None}
 
 
 def _read(path: Path) -> dict[str, Any]:

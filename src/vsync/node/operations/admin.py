@@ -14,12 +14,12 @@ from typing import Final
 from attrs import frozen
 
 from vsync.errors import InputError, VsyncError
-from vsync.node.host.environment import key_files, split_list
+from vsync.node.host.environment import key_files
 from vsync.node.lifecycle.roster import node_at
 from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
 from vsync.node.values.frames import NAME_MAX, Nodes, NodesAnswer
-from vsync.node.values.settings import normalized
+from vsync.node.values.settings import normalized, split_list
 from vsync.types import ListedNode, Role
 
 POLL_SECONDS: Final = 0.05

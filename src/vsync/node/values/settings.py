@@ -4,15 +4,23 @@ from __future__ import annotations
 
 import hashlib
 import ipaddress
+import os
 import re
+from functools import cache
 from typing import Annotated, Final
 
 import msgspec
+from msgspec.structs import FieldInfo, fields, force_setattr
 
 from vsync.errors import InputError
 
 PREFIX: Final = "VSYNC_"
 _SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
+_LISTS: Final = ("cluster", "join", "machines", "keys")
+_ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
+_PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
+_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
+_TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -20,6 +28,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     ``run`` and ``Node`` take them as keyword arguments. A setting that is not passed comes from the environment
     (``VSYNC_ADDRESS`` and so on), and otherwise from the TOML file that ``config`` or ``VSYNC_CONFIG`` names.
+
+    Values are converted and validated in the same way wherever they come from, also when this class is called directly.
 
     Attributes:
         address: Where the other nodes reach this one, as ``host:port``. Required unless ``socket`` is set.
@@ -55,7 +65,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         voting: Whether a node that adds itself becomes a voter. Turn it off for a client.
 
     Raises:
-        InputError: A required setting is missing, or the settings contradict each other.
+        InputError: A value is invalid, a required setting is missing, or the settings contradict each other.
     """
 
     address: str = ""
@@ -83,6 +93,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     voting: bool = True
 
     def __post_init__(self) -> None:
+        for field in _fields():
+            force_setattr(self, field.name, _converted(field, getattr(self, field.name)))
         if self.address or not self.socket:
             self.check_site()
 
@@ -228,3 +240,47 @@ def _is_host(host: str) -> bool:
 def without_scheme(address: str) -> str:
     """Return an address without a leading ``tcp://`` or ``http://``."""
     return found[1] if (found := _SCHEME.fullmatch(address.strip())) else address.strip()
+
+
+def split_list(text: str) -> list[str]:
+    """Return the elements of a setting that is written with commas."""
+    return [each.strip() for each in text.split(",") if each.strip()]
+
+
+def expanded(path: str) -> str:
+    """Replace a leading ``~`` by the home directory, unless a file or folder has that very name.
+
+    Earlier releases took the path literally, and their data directories must still open.
+    """
+    return path if os.path.exists(path) else os.path.expanduser(path)
+
+
+@cache
+def _fields() -> tuple[FieldInfo, ...]:
+    return fields(Settings)
+
+
+def _converted(field: FieldInfo, value: object) -> object:
+    """Return a value, as people write it, in the type of its setting, or raise ``InputError``. None is the default."""
+    if value is None or value is field.default:
+        return field.default
+    name, given = field.name, os.fspath(value) if isinstance(value, os.PathLike) else value
+    if name in _LISTS and isinstance(given, str):
+        given = given.replace(",", " ").split() if name in _ADDRESSES else split_list(given)
+    if isinstance(given, list | tuple | set | frozenset):
+        given = [_spelled_out(name, each) for each in given]
+    else:
+        given = _spelled_out(name, given)
+    try:
+        return msgspec.convert(given, field.type, strict=False)
+    except msgspec.ValidationError as error:
+        raise InputError(f"invalid setting {name}={value!r}: {error}") from None
+
+
+def _spelled_out(name: str, value: object) -> object:
+    """Resolve the shorthands in one value or list element: schemes, ``~``, and words for true and false."""
+    if not isinstance(text := os.fspath(value) if isinstance(value, os.PathLike) else value, str):
+        return value
+    if name in _SWITCHES:
+        return _TRUTH.get(text.strip().lower(), text.strip())
+    return without_scheme(text) if name in _ADDRESSES else expanded(text) if name in _PATHS else text
