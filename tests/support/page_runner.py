@@ -68,6 +68,19 @@ class Shell:
             os.killpg(self._bash.pid, signal.SIGKILL)
 
 
+def check_unit(text: str) -> None:
+    """Check the command of a daemon's unit; or that an application's unit starts with it, and does not wait for it."""
+    unit = configparser.ConfigParser()
+    unit.read_string(text)
+    if daemon := unit["Unit"].get("PartOf"):
+        assert unit["Install"]["WantedBy"] == daemon
+        assert daemon not in unit["Unit"].get("After", "")
+        assert settings_of({}, dict(each.split("=") for each in unit["Service"]["Environment"].split())).socket
+    else:
+        _, command, *arguments = shlex.split(unit["Service"]["ExecStart"])
+        assert load_command(command).parser.parse(arguments).services
+
+
 def check_manifest(text: str) -> None:
     """Check that each pod of a StatefulSet is a node of one cluster, and that its probes ask for what it serves."""
     (stateful,) = [each["spec"] for each in yaml.safe_load_all(text) if each["kind"] == "StatefulSet"]
@@ -77,6 +90,8 @@ def check_manifest(text: str) -> None:
         environment = {each["name"]: each.get("value", "").replace("$(POD)", f"{name}-{pod}") for each in daemon["env"]}
         settings = settings_of({}, environment)
         assert (settings.number, len(settings.cluster)) == (pod + 1, stateful["replicas"])
+        assert settings.services
+    assert stateful["podManagementPolicy"] == "Parallel"  # no pod is ready before the others run
     for probe in (daemon["readinessProbe"]["httpGet"], daemon["livenessProbe"]["httpGet"]):
         assert settings.metrics == f":{probe['port']}"
         assert http_response(lambda: {"waits_for": ""}, {}, f"GET {probe['path']} HTTP/1.1".encode())[0] == "200 OK"
@@ -132,10 +147,7 @@ class PageRunner:
             for line, expected in block.commands():
                 self._run_command(line, expected)
         elif block.language == "ini":
-            unit = configparser.ConfigParser()
-            unit.read_string(block.text)
-            _, command, *arguments = shlex.split(unit["Service"]["ExecStart"])
-            load_command(command).parser.parse(arguments)
+            check_unit(block.text)
         elif block.language == "yaml":
             check_manifest(block.text)
         else:

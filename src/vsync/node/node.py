@@ -75,7 +75,10 @@ class Node:
     ) -> None:
         self.settings = settings = overridden(settings, given) if settings else settings_of(given)
         if through is None or isinstance(through, Network):
-            through = Attached(settings.socket, through) if settings.socket else Embedded(settings, through)
+            if settings.socket:
+                through = Attached(settings.socket, through)
+            else:  # only with ``services`` does the node know when its application has started
+                through = Embedded(settings, through, owns_unit=through is None and bool(settings.services))
         self._access: calls.Access = Journal(settings, through) if settings.journal else through
         self._process: Process | None = None
         self._starting = asyncio.Lock()

@@ -7,6 +7,7 @@ import asyncio
 import pytest
 
 from support.node_clusters import EMBEDDED, VIRTUAL, Live, Log, Member, cluster_test, until
+from vsync import tools
 from vsync.errors import InputError
 from vsync.node.lifecycle import discovery
 from vsync.node.operations.force_quorum import find_quorum_loss
@@ -115,3 +116,75 @@ def test_a_node_that_waits_for_a_blocking_save_does_not_suggest_forcing_quorum()
         assert f"{status['cluster'][0]} is blocked in a state transfer; wait for it" in status["waits_for"]
 
     simulate(main, nodes=2, faults=watch, seconds=4.5)
+
+
+@cluster_test(worlds=("virtual", "virtual daemons"), services="shop, mail")
+async def test_a_node_is_ready_only_while_it_runs_its_services(live: Live) -> None:
+    """A member at another node does not count, nor does one that is loading its state, or has left."""
+
+    class Slow(Log):
+        async def load(self, data: bytes) -> None:
+            await may_load.wait()
+
+    async def lacking() -> list[str]:
+        await asyncio.sleep(2)
+        assert one.status()["ready"] == (not one.status()["lacks_services"])
+        return one.status()["lacks_services"]
+
+    may_load, (one, two, _) = asyncio.Event(), await live.start()
+    async with tools.Service(two, "shop", state=Log()):
+        assert await lacking() == ["mail", "shop"]
+        assert waits_for(live, 1).startswith("a member of 'mail', 'shop' at this node: start the application")
+        shop = asyncio.create_task(tools.Service(one, "shop", state=Slow()).serve())
+        assert await lacking() == ["mail", "shop"]
+        assert waits_for(live, 1).startswith("the state of 'shop'; and for a member of 'mail' at this node")
+        may_load.set()
+        async with tools.Service(one, "mail"):
+            assert await lacking() == []
+        assert await lacking() == ["mail"]
+        shop.cancel()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("daemons", [False, True])
+def test_a_rolling_restart_that_waits_for_readiness_keeps_the_state_of_slow_starters(daemons: bool, caplog) -> None:
+    """The state is in memory only. The log says what is missing meanwhile."""
+    counters = {}
+
+    async def main(node) -> None:
+        await asyncio.sleep(5)
+        counters[node.number] = tools.Counter(service := tools.Service(node, "shop"), "sold")
+        await service.serve()
+
+    async def roll(cluster) -> None:
+        await cluster.ready()
+        await cluster.run_at(1, counters[1].add(7))
+        for number in (1, 2, 3):
+            await cluster.stop(number)
+            cluster.start(number)
+            await cluster.ready()
+        counters["sold"] = await cluster.run_at(3, counters[3].get())
+
+    simulate(main, faults=roll, daemons=daemons, services=["shop"], seconds=30)
+    assert counters["sold"] == 7
+    assert "a member of 'shop' at this node" in caplog.text
+
+
+@pytest.mark.slow
+def test_logged_services_become_ready_at_the_first_start_and_after_a_restart_of_all_nodes() -> None:
+    """Their members need each other, but nobody's readiness."""
+    states = []
+
+    async def main(node) -> None:
+        tools.Recovery(service := tools.Service(node, "shop"))
+        await service.serve()
+
+    async def restart(cluster) -> None:
+        for _ in range(2):
+            await cluster.ready()
+            states.append(len(cluster.sites[1].status()["groups"]["shop"]["members"]))
+            cluster.crash(1, 2, 3)
+            cluster.start(1, 2, 3)
+
+    simulate(main, faults=restart, daemons=True, directories=True, services=["shop"], seconds=8)
+    assert states == [3, 3]

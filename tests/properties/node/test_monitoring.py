@@ -19,6 +19,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import vsync
 from vsync.cli import main
+from vsync.node.host import systemd
 from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS
 from vsync.node.storage import append_file
 from vsync.node.values.settings import split
@@ -94,6 +95,47 @@ def test_a_daemon_tells_systemd_what_it_waits_for_and_when_it_is_ready() -> None
             finally:
                 daemon.terminate()
         assert daemon.returncode == 0
+
+
+@pytest.mark.sockets
+@pytest.mark.slow
+@pytest.mark.parametrize("has_daemon", [False, True])
+def test_systemd_hears_of_readiness_once_the_services_run(has_daemon: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The manager's socket is full at that moment, so the first report is lost."""
+    (address,) = free_addresses(1)
+
+    async def start(settings: dict) -> None:
+        async def until_reported(expected: str) -> None:
+            while expected not in (text := (await asyncio.get_running_loop().sock_recv(manager, 4096)).decode()):
+                assert "READY" not in text
+
+        async with asyncio.timeout(30), contextlib.AsyncExitStack() as block:
+            if not has_daemon:
+                node = await block.enter_async_context(vsync.Node(**settings))
+            await until_reported("STATUS=waiting for a member of 'shop'")
+            if has_daemon:
+                node = await block.enter_async_context(vsync.Node(socket=f"{folder}/s"))
+            assert await asyncio.to_thread(main, ["status", address]) == 1
+            with contextlib.suppress(BlockingIOError):
+                for _ in range(10_000):
+                    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as other:
+                        other.sendto(b"STATUS=another unit", socket.MSG_DONTWAIT, path)
+            async with node.join("shop"):
+                assert await asyncio.to_thread(main, ["status", address]) == 0
+                await asyncio.sleep(3 * systemd.POLL_SECONDS)
+                await until_reported("READY=1")
+
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        manager = stack.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.bind(path := f"{folder}/notify")
+        manager.setblocking(False)
+        monkeypatch.setenv("NOTIFY_SOCKET", path)
+        settings = {"address": address, "cluster": address, "services": "shop"}
+        if has_daemon:
+            options = [f"--{name}={value}" for name, value in (settings | {"socket": f"{folder}/s"}).items()]
+            command = [sys.executable, "-m", "vsync", "node", *options]
+            stack.callback(stack.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL)).terminate)
+        asyncio.run(start(settings))
 
 
 def test_a_full_disk_ends_the_trace_and_not_the_node(monkeypatch: pytest.MonkeyPatch, caplog) -> None:

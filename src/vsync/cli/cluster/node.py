@@ -17,7 +17,6 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.daemon import Daemon
-from vsync.node.host import systemd
 from vsync.node.host.environment import settings_of
 from vsync.node.host.forks import on_signals
 from vsync.node.values.settings import Settings
@@ -33,6 +32,7 @@ _VALUES: Final = {
     "directory": ("DIR", "the data directory, for the node's persistent state"),
     "trace": ("FILE", "record views, multicasts and deliveries in this file"),
     "metrics": ("HOST:PORT", "serve /metrics, /ready and /live at this address"),
+    "services": ("NAMES", "be ready only while these services, separated by commas, have a member at this node"),
 }
 _SWITCHES: Final = {
     "steps": "also record protocol steps in the trace",
@@ -85,17 +85,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 async def _serve(settings: Settings) -> dict[str, Any]:
-    stop = asyncio.Event()
-    async with Daemon(settings) as daemon:
+    stop, daemon = asyncio.Event(), Daemon(settings)
+    daemon.site.owns_unit = True
+    async with daemon:
         with on_signals(stop.set, signal.SIGINT, signal.SIGTERM):
             daemon.site.supervisor.log.info("serves", socket=settings.socket)
-            reporting = asyncio.create_task(systemd.keep_reporting(daemon.site.supervisor.waits_for))
             while not stop.is_set():
                 if failure := daemon.site.supervisor.failure:
                     raise InputError(failure)
                 with contextlib.suppress(TimeoutError):
                     await asyncio.wait_for(stop.wait(), 1)
-        reporting.cancel()
         return daemon.site.status()
 
 

@@ -45,6 +45,7 @@ class SettingsArguments(TypedDict, total=False):
     processes_max: int | None
     join: Sequence[str] | None
     voting: bool | None
+    services: Sequence[str] | None
 
 
 def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:

@@ -14,7 +14,7 @@ REQUEST_SECONDS_MAX: Final = 5
 REQUEST_BYTES_MAX: Final = 1 << 14
 
 GAUGES: Final = {
-    "ready": "1 if the node holds a lease and its processes have their states, else 0.",
+    "ready": "1 if the node holds a lease, runs its services, and its processes have their states, else 0.",
     "has_majority": "1 if the node holds a lease from the majority, else 0.",
     "view": "The number of the current view of the cluster.",
     "slows_senders": "1 if a slow reader at this node causes backpressure, else 0.",

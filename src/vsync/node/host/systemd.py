@@ -13,17 +13,21 @@ POLL_SECONDS: Final = 0.2
 
 
 async def keep_reporting(waits_for: Callable[[], str]) -> None:
-    """Report what the node waits for, and that it has started once it waits for nothing."""
+    """Report what the node waits for, and that it has started once it waits for nothing.
+
+    A report that cannot be sent, as when many units start at once and fill the manager's socket, is tried again.
+    """
     reported = None
     while os.environ.get("NOTIFY_SOCKET"):
         if (cause := waits_for()) != reported:
-            reported = cause
-            _notify(f"STATUS=waiting for {cause}" if cause else "READY=1\nSTATUS=ready")
+            with contextlib.suppress(OSError):
+                _notify(f"STATUS=waiting for {cause}" if cause else "READY=1\nSTATUS=ready")
+                reported = cause
         await asyncio.sleep(POLL_SECONDS)
 
 
 def _notify(text: str) -> None:
     address = os.environ["NOTIFY_SOCKET"]
-    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as end:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as end:
         end.setblocking(False)
         end.sendto(text.encode(), "\0" + address[1:] if address.startswith("@") else address)

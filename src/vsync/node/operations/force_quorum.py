@@ -48,7 +48,7 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
     """
     status = await status_of(address, network)
     lost = {site: at for site, at in status["sites"].items() if at in status["suspected"]}
-    if not lost or status["ready"]:
+    if not lost or status.get("has_majority", status["ready"]):
         if status["ready"]:
             raise InputError(f"{address} is ready, so there is no quorum to force")
         raise InputError(f"{address} is not a node that has lost its majority. It waits for {status['waits_for']}")

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.node.host import systemd
 from vsync.node.host.metrics import HTTP_CONNECTIONS_MAX, HttpResponder, http_response
 from vsync.node.net.network import CONNECTIONS_MAX, Network
 from vsync.node.server import tunnel
@@ -27,10 +28,11 @@ LINGER_SECONDS: Final = 1
 
 
 class Embedded:
-    """The ``Access`` to a site that runs in this process."""
+    """The ``Access`` to a site that runs in this process. If it ``owns_unit``, it reports to systemd while open."""
 
-    def __init__(self, settings: Settings, network: Network | None = None) -> None:
+    def __init__(self, settings: Settings, network: Network | None = None, *, owns_unit: bool = False) -> None:
         self.settings = settings
+        self.owns_unit = owns_unit
         network = network or Network(settings.keys, CONNECTIONS_MAX + len(settings.cluster))
         self.supervisor = SiteSupervisor(settings, network, self.status)
         self.supervisor.accept_tunnel = partial(tunnel.accept, self)
@@ -66,6 +68,9 @@ class Embedded:
             supervisor.log.warning("every user of this host can read the key", file=file, remedy="chmod o-r")
         supervisor.open(on_failure=self.abort, on_removal=self._close_soon)
         supervisor.start(self._tick_every_second())
+        if self.owns_unit:  # without ``services``, applications may be ordered after the unit: it waits for no process
+            waits_for = self._reporter.waits_for if settings.services else supervisor.waits_for
+            supervisor.start(systemd.keep_reporting(waits_for))
 
     async def start(self, listener: calls.NoticeListener, version: int = calls.VERSION) -> ProcessProxy:
         """Start a process that speaks this version of the calls, when the site is ready."""

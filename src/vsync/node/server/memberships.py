@@ -103,6 +103,11 @@ class Memberships:
         waiting |= {name: None for name, record in self._records.items() if record.join.state and not record.has_state}
         return [*(waiting | self._retrying)]
 
+    def is_serving(self, name: str) -> bool:
+        """Return whether the process is a member of this group, has its state, and is not leaving."""
+        record = self._records.get(name)
+        return bool(record and record.has_state and not (record.is_given_up or record.is_leaving or record.has_left))
+
     def leaving(self) -> list[Address]:
         """Return the groups that the process has asked to leave and has not left yet."""
         return [

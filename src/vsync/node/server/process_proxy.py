@@ -172,6 +172,10 @@ class ProcessProxy:
         """Return the names of the groups whose state the process is waiting for."""
         return self.memberships.awaited()
 
+    def is_serving(self, name: str) -> bool:
+        """Return whether the process is a member of this group, and has its state."""
+        return self.memberships.is_serving(name)
+
     def tick(self) -> None:
         """Time out joiners, and exclude the process if too much is queued behind a state. Called once a second."""
         self.memberships.tick()

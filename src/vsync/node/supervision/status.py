@@ -25,13 +25,32 @@ class StatusReporter:
         self._rates = dict.fromkeys(COUNTERS, 0)
         self._before: Counter[str] = Counter()
         self._before_at: float | None = None
+        self._logged: list[str] = []  # the missing services, as last logged
 
     def tick(self) -> None:
-        """Compute the rates. Called once a second."""
+        """Compute the rates, and log which services are missing. Called once a second."""
         counts, now = self.supervisor.counts.copy(), asyncio.get_running_loop().time()
         seconds = 1 if self._before_at is None else now - self._before_at
         self._rates = {name: round((counts[name] - self._before[name]) / seconds) for name in COUNTERS}
         self._before, self._before_at = counts, now
+        missing = self._missing_services()
+        before, self._logged = self._logged, missing if missing and not self.supervisor.waits_for() else []
+        if self._logged and self._logged != before:
+            self.supervisor.log.warning("not ready", waits_for=self.waits_for())
+
+    def waits_for(self) -> str:
+        """Return why the node is not ready, with the remedy; empty if it is ready."""
+        supervisor = self.supervisor
+        if cause := supervisor.waits_for():
+            return cause
+        causes, lacking = [], self._lacking_states()
+        if lacking and supervisor.driver:
+            members = {group.name: group.view.members for group in supervisor.driver.site.all_groups()}
+            causes += _awaited_states(lacking, members, supervisor.roster)
+        if absent := [repr(name) for name in self._missing_services() if name not in lacking]:
+            remedy = "start the application, without waiting for the node to be ready, or correct the setting services"
+            causes.append(f"a member of {', '.join(absent)} at this node: {remedy}")
+        return "; and for ".join(causes)
 
     def status(self) -> dict[str, Any]:
         """Return the status; ``docs/operations/monitoring.md`` explains its fields."""
@@ -41,9 +60,7 @@ class StatusReporter:
         view = site.agreed_view() if site else None
         groups = site.all_groups() if site else ()
         clients = supervisor.clients()
-        lacking = sorted({name for client in clients for name in client.awaited()})
-        members = {group.name: group.view.members for group in groups}
-        waits_for = supervisor.waits_for() or _awaited_states(lacking, members, roster)
+        waits_for = self.waits_for()
         return {
             "address": supervisor.settings.address,
             "cluster": list(roster.addresses.values()),
@@ -54,7 +71,8 @@ class StatusReporter:
             "ready": not waits_for,
             "waits_for": waits_for,
             "has_majority": bool(supervisor.driver and supervisor.driver.is_active),
-            "lacks_states": lacking,
+            "lacks_states": self._lacking_states(),
+            "lacks_services": self._missing_services(),
             "system": supervisor.discovery.system,
             "site": str(site.who) if site else None,
             "view": view.id if view else 0,
@@ -74,8 +92,15 @@ class StatusReporter:
             "rates": dict(self._rates),
         }
 
+    def _lacking_states(self) -> list[str]:
+        return sorted({name for client in self.supervisor.clients() for name in client.awaited()})
 
-def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address]], roster: Roster) -> str:
+    def _missing_services(self) -> list[str]:
+        names, clients = self.supervisor.settings.services, self.supervisor.clients
+        return sorted({name for name in names if not any(client.is_serving(name) for client in clients())})
+
+
+def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address]], roster: Roster) -> list[str]:
     """Return what a node waits for while its processes lack the states of these groups, given the members of all."""
     restarting = [name for name in names if name not in members and LOBBY + name in members]
     joining = [repr(name) for name in names if name not in restarting]
@@ -89,4 +114,4 @@ def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address
             cause = "a member waits at every node; if this lasts, the latest log is elsewhere"
             cause += f": if a removed node has it, add that again; if it is lost or outdated, {force}"
         causes.append(f"the latest log of {name!r}: {cause}")
-    return "; and for ".join(causes)
+    return causes

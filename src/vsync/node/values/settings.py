@@ -16,7 +16,7 @@ from vsync.errors import InputError
 
 PREFIX: Final = "VSYNC_"
 _SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
-_LISTS: Final = ("cluster", "join", "machines", "keys")
+_LISTS: Final = ("cluster", "join", "machines", "keys", "services")
 _ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
 _PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
 _SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
@@ -63,6 +63,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         join: Instead of ``cluster``: one or more nodes of a running cluster, to which this node adds itself. A host
             name stands for all its addresses.
         voting: Whether a node that adds itself becomes a voter. Turn it off for a client.
+        services: The names of the services, or other groups, that this node should run. It is ready only while each has
+            a member at this node that has its state. With a daemon, this is a setting of the daemon.
 
     Raises:
         InputError: A value is invalid, a required setting is missing, or the settings contradict each other.
@@ -91,6 +93,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     processes_max: Annotated[int, msgspec.Meta(ge=1)] = 4096
     join: tuple[str, ...] = ()
     voting: bool = True
+    services: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         for field in _fields():
