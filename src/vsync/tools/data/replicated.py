@@ -240,7 +240,7 @@ class Item(Generic[D]):
             return await self._read_one(query, returns)
         caller, watch, _ = await self.client._resolve(f"read {self.name}")
         result = await self._read_one(query, returns)
-        await _caught_up_everywhere(caller, watch)
+        await caught_up_everywhere(caller, watch)
         return result
 
     async def _read_one(self, query: object, returns: Any) -> Any:
@@ -343,7 +343,7 @@ async def update_everywhere(
         raise Excluded(caller.process.ended)
     replies = batch.single(index, returns).result(f"{entry!r} of {watch.name!r}")
     if replies.failed:  # else a failed member with a log could restart the group without it
-        await _caught_up_everywhere(caller, watch)
+        await caught_up_everywhere(caller, watch)
     if not replies:
         raise Unanswered(f"{entry!r} was applied, but the members failed before they sent its result", replies)
     if kind != "cbcast" and _differ(replies):
@@ -359,7 +359,7 @@ class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
     """For each group, a round of one process to all members that has yet to begin, so that others can share it."""
 
 
-async def _caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
+async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
     """Wait until all members have applied every update that this process knows of, and logged it if they log."""
     barriers = caller.share(_Barriers)
     if (barrier := barriers.get(watch)) is None:

@@ -2,7 +2,8 @@
 
 This package has the procedures. The formats of the files, and the rules that decide whose log restarts a service, are
 in ``vsync.tools.logs``. What is logged are the replicated items of a service, and so its maps, queues, counters,
-boards, stores and schedules. Restarting the cluster of nodes itself is the job of ``vsync.node.lifecycle``.
+boards, stores and schedules; and its configurations. Restarting the cluster of nodes itself is the job of
+``vsync.node.lifecycle``.
 
 ``Recovery`` wraps the join of a service. If the group is running, the member joins it, gets the state, and replaces its
 log with a checkpoint of that. If not, it waits in a *lobby*, a group in which the waiting members show each other how

@@ -72,11 +72,13 @@ async def force_recovery(node: Node, name: str) -> None:
 
 
 class Recovery:
-    """Makes the ``Replicated`` items, boards and stores of a service durable, with a log at each member.
+    """Makes the ``Replicated`` items and the tools' data of a service durable, with a log at each member.
 
     An update that has returned survives the failure of all members. Entering the service then waits until one of the
     last members to fail has restarted the group from its log. Members whose nodes are down are not waited for if that
     log is known to have every acknowledged update. The service may have one member at each node.
+
+    Locks end with their holders, and are not logged. Nor is ``Service(state=...)``: keep such data in an item.
 
     Args:
         service: The service, which must not have joined yet.
@@ -208,16 +210,19 @@ class Recovery:
             log.warning(event, group=name, reason=cause, updates={node: mark.updates for node, mark in marks.items()})
 
     async def _reload(self, stored: Batch, start: _Start) -> None:
-        process = await self.service.node._sending_process()
+        member, process = self.service._member, await self.service.node._sending_process()
         starter = f"{process.system[:12]}/{process.address}"
         self._writer.mark = restart.restarted(stored.mark, start.number, starter, sufficed=start.sufficed)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)
                 with stray_cancellation_as_error():
-                    await self.service._member.replicas[name].load_chunks(paced(chunks), changes)
+                    await member.replicas[name].load_chunks(paced(chunks), changes)
             except Exception as error:
                 raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
+        if stored.mark.starts and (lost := member.rollout.states_of_application()):
+            event = "restarting without state that is not logged; to keep it, use a Replicated item"
+            member.log.warning(event, group=member.name, states=lost)
 
     async def _check_not_ahead(self, file: LogFile, own: Mark) -> None:
         name, group = self.service.name, self._writer.mark

@@ -69,6 +69,7 @@ class Member:
         # Hooks that tools add to, or replace.
         self.expendable: set[str] = set()  # the states that mean nothing once all members have left
         self.transient: dict[str, TransientState] = {}  # further states, which a joiner gets unless they are empty
+        self.logged: dict[str, Replica] = {}  # by the name of a state that is no item: the replica that logs it
         self.has_log = False
         self.reply_when_logged: Callable[[Request], None] = Request.skip
         self.predecessor: Address | None = None  # the member that it replaces, if it migrates
@@ -114,8 +115,9 @@ class Member:
 
     @property
     def replicas(self) -> dict[str, Replica]:
-        """The replicas of its items, by name."""
-        return {each.name: each for each in self.service.states.values() if isinstance(each, Replica)}
+        """The replicas that a log or a backup has, by name: those of its items, and those that are ``logged``."""
+        states = self.service.states | self.logged
+        return {each.name: each for each in states.values() if isinstance(each, Replica)}
 
     def share(self, kind: type[P]) -> P:
         """Return the one part of this kind; the first call makes it."""

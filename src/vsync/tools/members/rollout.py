@@ -57,6 +57,10 @@ class Rollout:
         """Declare that a state can be added to a running service, and that only these entries change it."""
         self._entries.setdefault(state, []).extend(entries)
 
+    def states_of_application(self) -> list[str]:
+        """Return the names of the states that belong to no tool."""
+        return [name for name in self._member.service.states if name == APPLICATION or name not in self._entries]
+
     def joined(self, given: Collection[str]) -> None:
         """Note which states the group has, or raise ``Refused``.  Spec: Rollout!Join."""
         member, own = self._member, self._member.service.states.keys()

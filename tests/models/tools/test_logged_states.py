@@ -1,0 +1,92 @@
+"""Each state of a logged service is restored after all members have failed, or is known to end with them."""
+
+import asyncio
+
+import pytest
+
+from support.node_clusters import Live, Log, cluster_test, until
+from support.services import logged_services, serving
+from vsync import tools
+from vsync.testing import simulate
+
+
+def switch(client):
+    return tools.Configuration(client, "mode", str, "first")
+
+
+async def restarted(live: Live, members: list, build) -> list:
+    """Crash all nodes at once, and start a logged member at each."""
+    live.crash(1, 2, 3)
+    await asyncio.wait([each.task for each in members])
+    members = [serving(node, lambda s: (tools.Recovery(s), build(s))[1]) for node in await live.start()]
+    await until(lambda: all(len(each.members) == 3 for each in members))
+    return members
+
+
+@pytest.mark.slow
+@cluster_test(worlds=("virtual daemons",), remember=True)
+async def test_a_configuration_survives_from_the_updates_and_from_the_checkpoint(live: Live) -> None:
+    """A member sets it, and then a client. The last restart finds it only in the checkpoints of the one before."""
+    members, _ = await logged_services(live, switch)
+    await members[1].tool.set("by a member")
+    members = await restarted(live, members, switch)
+    assert [await each.tool.get() for each in members] == ["by a member"] * 3
+    await switch(tools.Client(members[2].node, "s")).set("by a client")
+    for _ in range(2):
+        members = await restarted(live, members, switch)
+        assert [await each.tool.get() for each in members] == ["by a client"] * 3
+
+
+@pytest.mark.slow
+@cluster_test(worlds=("virtual",), remember=True)
+async def test_a_change_of_a_configuration_returns_only_when_all_members_have_logged_it(live: Live) -> None:
+    """One disk is slow."""
+    (a, _, c), client = await logged_services(live, switch)
+    writer, may_write = c._member.reply_when_logged.__self__, asyncio.Event()
+    write = writer._write
+
+    async def late(*given) -> None:
+        await may_write.wait()
+        await write(*given)
+
+    writer._write = late
+    changes = [asyncio.create_task(each.set("changed")) for each in (a.tool, switch(client))]
+    await asyncio.sleep(0.5)
+    assert (c.tool.value, [each.done() for each in changes]) == ("changed", [False, False])
+    may_write.set()
+    await asyncio.gather(*changes)
+
+
+def test_each_state_of_a_tool_is_logged_or_listed_as_ending_with_the_members() -> None:
+    """If a new tool fails here, log its state, or add it to the table in docs/guides/recovery.md."""
+
+    async def main(node) -> set[str]:
+        service = tools.Service(node, "s")
+        for tool in (tools.Map, tools.Queue, tools.Board, tools.Store):
+            tool(service, tool.__name__, int)
+        tools.Counter(service, "counter"), switch(service), tools.Semaphores(service), tools.Migration(service)
+        tools.Scheduler(clock := tools.Clock(service), "jobs", print), tools.Sensors(clock, keep=1)
+        member = service._member
+        assert not member.rollout.states_of_application()
+        states = service.states | member.logged
+        return {name for name, state in states.items() if state not in member.replicas.values()}
+
+    assert simulate(main, nodes=1).results[1] == {"semaphores", "locks Store", "migration", "sensors", "past readings"}
+
+
+@pytest.mark.slow
+def test_a_restart_without_the_state_of_the_application_is_reported(caplog) -> None:
+    """Once: the first start has lost nothing."""
+
+    async def main(node) -> None:
+        tools.Recovery(service := tools.Service(node, "s", state=Log()))
+        await service.serve()
+
+    async def restart(cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(0.2)
+        cluster.crash(1)
+        cluster.start(1)
+
+    simulate(main, nodes=1, faults=restart, directories=True, services=["s"], seconds=3)
+    assert [each.fields["states"] for each in caplog.records if "not logged" in each.message] == [["the application"]]
