@@ -1,6 +1,7 @@
 """Each state of a logged service is restored after all members have failed, or is known to end with them."""
 
 import asyncio
+import contextlib
 
 import pytest
 
@@ -8,6 +9,8 @@ from support.node_clusters import Live, Log, cluster_test, until
 from support.services import logged_services, serving
 from vsync import tools
 from vsync.testing import simulate
+from vsync.tools.logs.log import LogFile
+from vsync.tools.logs.log_copies import log_path
 
 
 def switch(client):
@@ -90,3 +93,90 @@ def test_a_restart_without_the_state_of_the_application_is_reported(caplog) -> N
 
     simulate(main, nodes=1, faults=restart, directories=True, services=["s"], seconds=3)
     assert [each.fields["states"] for each in caplog.records if "not logged" in each.message] == [["the application"]]
+
+
+# -- Removed tools ------------------------------------------------------------------------------
+
+
+def earlier(service):
+    return {"users": tools.Map(service, "users", int)}
+
+
+def later(service):
+    added = {"carts": tools.Map(service, "carts", int), "jobs": tools.Queue(service, "jobs", int)}
+    return earlier(service) | added | {"mode": switch(service)}
+
+
+async def rolled_back(live: Live) -> list:
+    """Members of the earlier release, after those of the later one have used all of its tools."""
+    members, _ = await logged_services(live, later)
+    made = members[0].tool
+    await made["carts"].put("kept", 1)
+    await made["carts"].put("ephemeral", 2, ephemeral=True)
+    await made["jobs"].put(3)
+    await made["mode"].set("changed")
+    members = await restarted(live, members, earlier)
+    await members[1].tool["users"].put("ann", 4)
+    return members
+
+
+async def contents(made: dict) -> list:
+    await asyncio.sleep(0.5)  # for the ephemeral key to go
+    carts = [await made["carts"].get(key) for key in ("kept", "ephemeral")]
+    return [*carts, (await made["jobs"].counts()).ready, await made["mode"].get(), await made["users"].get("ann")]
+
+
+@pytest.mark.slow
+@cluster_test(worlds=("virtual",), remember=True)
+async def test_the_data_of_removed_tools_is_in_every_log_until_they_return(live: Live) -> None:
+    """The earlier release restarts from logs that it has written itself, too."""
+    members = await restarted(live, await rolled_back(live), earlier)
+    await asyncio.sleep(0.2)
+    for member in members:
+        member.stop()
+        await member.task
+        with contextlib.closing(LogFile(log_path(member.node.settings.directory, "s"))) as file:
+            assert len(file.read().checkpoint) == 4
+    assert await contents((await restarted(live, members, later))[2].tool) == [1, None, 1, "changed", 4]
+
+
+@pytest.mark.slow
+@cluster_test(worlds=("virtual",), remember=True)
+async def test_removed_tools_return_node_by_node_with_their_data(live: Live) -> None:
+    """Members with and without the tools hand it on. Once they are enabled, a joiner gets their current state."""
+    members = await rolled_back(live)
+
+    async def replace(index: int, build) -> None:
+        members[index].stop()
+        await members[index].task
+        members[index] = serving(members[index].node, lambda s: (tools.Recovery(s), build(s))[1])
+        await until(lambda: len(members[index].members) == 3)
+        await asyncio.sleep(0.1)
+
+    for index, build in ((0, later), (1, earlier), (2, earlier), (1, later), (2, later)):
+        await replace(index, build)
+    assert [await contents(each.tool) for each in members] == [[1, None, 1, "changed", 4]] * 3
+    await members[0].tool["carts"].put("kept", 5)
+    await replace(1, later)
+    assert await members[1].tool["carts"].get("kept") == 5
+    assert await contents((await restarted(live, members, later))[0].tool) == [5, None, 1, "changed", 4]
+
+
+@pytest.mark.slow
+def test_the_data_of_a_removed_tool_is_reported_and_deleted_only_on_request(tmp_path, caplog) -> None:
+    """Naming an item whose tool is there does nothing."""
+
+    def release(names: list[str], discard: tuple[str, ...] = ()) -> list[int]:
+        async def main(node) -> list[int]:
+            tools.Recovery(service := tools.Service(node, "s"), discard=discard)
+            counters = [tools.Counter(service, name) for name in names]
+            async with service:
+                return [await each.add() for each in counters]
+
+        return simulate(main, nodes=1, directory=tmp_path).results[1]
+
+    assert release(["a", "b", "c"]) == [1, 1, 1]
+    assert release(["a"], discard=("counter a", "counter b")) == [2]
+    reported = [(each.event.split()[0], each.fields["item"]) for each in caplog.records if "item" in each.fields]
+    assert reported == [("discarding", "counter b"), ("keeping", "counter c")]
+    assert release(["a", "b", "c"]) == [3, 1, 2]

@@ -14,6 +14,7 @@ writes updates in batches, and lets its replies go only after the write. Begin w
   happens to a joiner whose log is ahead of the group.
 - ``log_writer``: the write path: when updates are written and acknowledged (group commit), and when a checkpoint is
   taken to compact the log.
+- ``retained``: items of a log for which the service has no tool, as after a rollback: they are kept until it has one.
 - ``backups``: ``backup``: a process collects a checkpoint of each logged service, and then the watermarks, into a file.
 - ``backup_source``: the member's side of that: it checks the caller, takes the checkpoint, and hands it out in pieces.
 - ``restoring``: ``restore``: it makes the data directory of a new cluster from backups or from old directories, and

@@ -22,7 +22,6 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from vsync.node import Node, Refused
-from vsync.node.client.state import paced
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.site.watermarks import MIXED, STARTS, VIEW, forced_start
 from vsync.node.storage.database import StorageError
@@ -30,6 +29,7 @@ from vsync.node.values.events import LOBBY, NoGroup, StateLost
 from vsync.tools.data.replicated import LOGGED
 from vsync.tools.durability.backup_source import BackupSource
 from vsync.tools.durability.log_writer import LogWriter
+from vsync.tools.durability.retained import RetainedItems, load_item
 from vsync.tools.logs import restart
 from vsync.tools.logs.log import Batch, LogFile, Mark
 from vsync.tools.logs.log_copies import log_path, write_log
@@ -85,6 +85,8 @@ class Recovery:
         directory: The directory of the log; by default the node's data directory.
         nodes: The addresses of all nodes that may ever have a member; by default the whole cluster.
         log_bytes: A checkpoint replaces the log when that is larger than this, and than the last checkpoint.
+        discard: Items to delete if this member restarts the service from its log, and has no tool for them. Name them
+            as the warning about them does. Other items without a tool are kept, until one is added again.
 
     Attributes:
         path: The log file.
@@ -102,6 +104,7 @@ class Recovery:
         *,
         nodes: Sequence[str] = (),
         log_bytes: int = 1 << 20,
+        discard: Sequence[str] = (),
     ) -> None:
         checked_client(service)
         self.service = service
@@ -114,6 +117,8 @@ class Recovery:
         self.has_restarted = False
         self._writer = LogWriter(service, log_bytes)
         self._backups = BackupSource(self._writer, self.path.parent)
+        self._retained = RetainedItems(service._member)
+        self._discard = {discard} if isinstance(discard, str) else set(discard)
         self._raised = 0  # the watermark of the view, as far as this member has raised it
         self._is_added = False  # whether the group got its logs while this was a member
         service._member.enter = self._serving
@@ -214,15 +219,25 @@ class Recovery:
         starter = f"{process.system[:12]}/{process.address}"
         self._writer.mark = restart.restarted(stored.mark, start.number, starter, sufficed=start.sufficed)
         for name, chunks in (stored.checkpoint or {}).items():
-            try:
-                changes = (change for item, change in stored.changes if item == name)
-                with stray_cancellation_as_error():
-                    await member.replicas[name].load_chunks(paced(chunks), changes)
-            except Exception as error:
-                raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
+            await self._reload_item(name, chunks, [change for item, change in stored.changes if item == name])
         if stored.mark.starts and (lost := member.rollout.states_of_application()):
             event = "restarting without state that is not logged; to keep it, use a Replicated item"
             member.log.warning(event, group=member.name, states=lost)
+
+    async def _reload_item(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
+        member = self.service._member
+        if replica := member.replicas.get(name):
+            try:
+                with stray_cancellation_as_error():
+                    await load_item(replica, chunks, changes)
+            except Exception as error:
+                raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
+        elif name in self._discard:
+            member.log.warning("discarding a logged item", group=member.name, item=name)
+        else:
+            self._retained.keep(name, chunks, changes)
+            event = "keeping a logged item that has no tool; to delete it, name it in discard= of Recovery"
+            member.log.warning(event, group=member.name, item=name)
 
     async def _check_not_ahead(self, file: LogFile, own: Mark) -> None:
         name, group = self.service.name, self._writer.mark

@@ -10,7 +10,7 @@ Paper: Birman and Joseph 1987, section 3.8.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Collection, Mapping
+from collections.abc import AsyncIterator, Awaitable, Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from vsync.node.client.state import Chunks, Confirm, Transferable, transferable
@@ -46,7 +46,7 @@ class TransientState(Protocol):
 
     def save(self) -> bytes: ...
 
-    def load(self, data: bytes, /) -> None: ...
+    def load(self, data: bytes, /) -> Awaitable[None] | None: ...
 
 
 class ServiceState(Transferable):
