@@ -17,7 +17,6 @@ NAMES: dict[str, dict[str, object]] = {
     "node.net.network": {"in_words": "describe_error"},
     "node.node": {"Node.begin_anew": "acknowledge_exclusion", "Node.process": "_sending_process"},
     "node.values.settings": {
-        name: f"node.host.environment:{name}"
-        for name in ("SettingsArguments", "expanded", "key_files", "settings_of", "split_list")
+        name: f"node.host.environment:{name}" for name in ("SettingsArguments", "expanded", "key_files", "settings_of")
     },
 }

@@ -66,6 +66,7 @@ def test_a_tilde_is_the_home_directory_unless_data_is_stored_under_that_name(tmp
     given = {"address": A, "cluster": [A], "directory": "~/data", "keys": "~/a.key, ~/b.key"}
     settings = settings_of(given, {})
     assert [settings.directory, *settings.keys] == [str(tmp_path / "home" / x) for x in ("data", "a.key", "b.key")]
+    assert Node(Settings(socket="~/s")).settings.socket == str(tmp_path / "home" / "s")
     (tmp_path / "~" / "data").mkdir(parents=True)
     assert settings_of(given, {}).directory == "~/data"
 

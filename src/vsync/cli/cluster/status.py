@@ -17,10 +17,11 @@ from rich.text import Text
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.node.host.environment import expanded
 from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
 from vsync.node.values.events import LOBBY
-from vsync.node.values.settings import PREFIX, expanded, split_list
+from vsync.node.values.settings import PREFIX, split_list
 
 DESCRIPTION = "Show the state of a running node: its view, groups, suspected nodes, queues and message rates."
 EXIT_CODES = {0: "the node is ready", 1: "the node is running, but not ready", 2: "the node does not answer"}

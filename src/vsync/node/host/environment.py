@@ -6,12 +6,14 @@ import os
 import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypedDict
+from typing import Any, Final, TypedDict
 
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from vsync.errors import InputError
-from vsync.node.values.settings import PREFIX, Settings, expanded, split_list
+from vsync.node.values.settings import PREFIX, Settings, split_list
+
+_PATHS: Final = ("socket", "directory", "trace", "journal")
 
 
 class SettingsArguments(TypedDict, total=False):
@@ -57,20 +59,30 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
         chosen = _read(Path(expanded(os.fspath(chosen.pop("config"))))) | chosen
     if unknown := [name for name in chosen if name not in Settings.__struct_fields__]:
         raise InputError(f"invalid setting: unknown field `{unknown[0]}`. The settings are {', '.join(names)}")
-    return Settings(**chosen)
+    settings = Settings(**chosen)
+    paths = {name: expanded(getattr(settings, name)) for name in _PATHS}
+    return replace(settings, keys=tuple(map(expanded, settings.keys)), **paths)
 
 
 def overridden(settings: Settings, given: Mapping[str, Any]) -> Settings:
     """Return complete settings with some of them replaced by arguments, or raise ``InputError``."""
     if "config" in (given := _without_none(given)):
         raise InputError("a Settings object is complete, so the file config= would have no effect: pass only one")
-    return settings_of(asdict(settings) | given, {}) if given else settings
+    return settings_of(asdict(settings) | given, {})
 
 
 def key_files(keys: Sequence[str | os.PathLike[str]] | None) -> list[str]:
     """Return the key files that a caller has named; by default, those in ``VSYNC_KEYS``."""
     files = split_list(os.environ.get(PREFIX + "KEYS", "")) if keys is None else keys
     return [expanded(os.fspath(file)) for file in ([files] if isinstance(files, str | os.PathLike) else files)]
+
+
+def expanded(path: str) -> str:
+    """Replace a leading ``~`` by the home directory, unless a file or folder has that very name.
+
+    Earlier releases took the path literally, and their data directories must still open.
+    """
+    return path if os.path.exists(path) else os.path.expanduser(path)
 
 
 def _without_none(given: Mapping[str, Any]) -> dict[str, Any]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import ipaddress
-import os
 import re
 from functools import cache
 from typing import Annotated, Final
@@ -18,7 +17,6 @@ PREFIX: Final = "VSYNC_"
 _SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
 _LISTS: Final = ("cluster", "join", "machines", "keys", "services")
 _ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
-_PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
 _SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
 _TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
 
@@ -250,14 +248,6 @@ def split_list(text: str) -> list[str]:
     return [each.strip() for each in text.split(",") if each.strip()]
 
 
-def expanded(path: str) -> str:
-    """Replace a leading ``~`` by the home directory, unless a file or folder has that very name.
-
-    Earlier releases took the path literally, and their data directories must still open.
-    """
-    return path if os.path.exists(path) else os.path.expanduser(path)
-
-
 @cache
 def _fields() -> tuple[FieldInfo, ...]:
     return fields(Settings)
@@ -267,7 +257,7 @@ def _converted(field: FieldInfo, value: object) -> object:
     """Return a value, as people write it, in the type of its setting, or raise ``InputError``. None is the default."""
     if value is None or value is field.default:
         return field.default
-    name, given = field.name, os.fspath(value) if isinstance(value, os.PathLike) else value
+    name, given = field.name, _path_as_text(value)
     if name in _LISTS and isinstance(given, str):
         given = given.replace(",", " ").split() if name in _ADDRESSES else split_list(given)
     if isinstance(given, list | tuple | set | frozenset):
@@ -281,9 +271,13 @@ def _converted(field: FieldInfo, value: object) -> object:
 
 
 def _spelled_out(name: str, value: object) -> object:
-    """Resolve the shorthands in one value or list element: schemes, ``~``, and words for true and false."""
-    if not isinstance(text := os.fspath(value) if isinstance(value, os.PathLike) else value, str):
+    """Resolve the shorthands in one value or list element: schemes, and words for true and false."""
+    if not isinstance(text := _path_as_text(value), str):
         return value
     if name in _SWITCHES:
         return _TRUTH.get(text.strip().lower(), text.strip())
-    return without_scheme(text) if name in _ADDRESSES else expanded(text) if name in _PATHS else text
+    return without_scheme(text) if name in _ADDRESSES else text
+
+
+def _path_as_text(value: object) -> object:
+    return value.__fspath__() if hasattr(value, "__fspath__") else value
