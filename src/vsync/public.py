@@ -38,6 +38,7 @@ APPLICATIONS: Final = {
     ),
     "vsync.testing.callbacks.fixtures": "MakesGroup simulated_group",
     "vsync.testing.callbacks.machine": "ApplicationMachine",
+    "vsync.testing.nodes_machine": "NodesMachine",
     "vsync.conform": ALL,
     "vsync.conform.moves": (
         "Crash Delay Duplicate Flush Join Leave Lose Moment Move Ms Multicast Partition Reorder Settle Suspect Wait"

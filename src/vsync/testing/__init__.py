@@ -2,11 +2,13 @@
 
 - ``search`` makes many runs with random crashes and partitions, compares the replicas, and reduces a failing run.
 - ``simulate`` makes one run in virtual time, with the faults that you inject through a ``Cluster``.
+- ``SteppedCluster`` is such a run, driven step by step from synchronous code.
+- ``nodes_machine.NodesMachine`` is a Hypothesis state machine of faults, to which you add calls and invariants.
 - ``replay`` runs the application again on the journal of a real node.
 - ``History`` records what clients asked and were told; ``check_linearizable`` and the other checkers check it.
 
 Every simulated run is also checked against the guarantees of virtual synchrony. docs/guides/simulation.md is the
-manual. The submodules are internal, except ``callbacks``.
+manual. The submodules are internal, except ``nodes_machine`` and ``callbacks``.
 
 A simulation runs the real code of nodes, tools and application in one Python process, and replaces the event loop and
 the network beneath them. (``vsync.sim`` simulates only the protocols, and ``vsync.conform`` tests other implementations
@@ -17,10 +19,13 @@ of them.) Begin reading with ``simulation``, which puts these parts together:
 - ``virtual_network`` simulates TCP connections and local sockets, with buffers and seeded delays.
 - ``cluster`` starts, crashes and pauses nodes, changes the node list, and loses or restores their files. ``hosts`` is
   its other half, with partitions, bandwidth limits and clock skew.
+- ``node_faults`` has those faults as values, for whoever draws them at random.
+- ``stepping`` keeps the loop open between the steps of a ``SteppedCluster``.
 
 On top of that, ``searching`` draws the faults for ``search`` and watches the replicas. ``states`` compares their states
 and shows where they diverged, and ``service_states`` describes the difference for a ``tools.Service``. ``failures``
-shrinks a failing run, lists its steps in the error, and writes its trace.
+shrinks a failing run, lists its steps in the error, and writes its trace. In ``nodes_machine``, Hypothesis draws the
+faults and the calls, and ``programs`` shrinks the Python program that it prints for a failing run.
 
 Shrinking relies on the same seed giving the same run, down to details that asyncio leaves open. When a ``TaskGroup``
 cancels two tasks, it takes them from a set, ordered by their addresses in memory. If each sends a message as it ends,
@@ -54,6 +59,7 @@ from vsync.testing.journals import Diverged, replay
 from vsync.testing.searching import search
 from vsync.testing.simulation import Simulated, crashes, simulate
 from vsync.testing.states import ReplicasDiffer
+from vsync.testing.stepping import SteppedCluster
 from vsync.testing.virtual_loop import block
 
 __all__ = [
@@ -71,6 +77,7 @@ __all__ = [
     "Part",
     "ReplicasDiffer",
     "Simulated",
+    "SteppedCluster",
     "Undecided",
     "Verdict",
     "block",

@@ -5,12 +5,14 @@ Paper: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input,
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
+import logging
 import shutil
 import sys
 import time
 import traceback
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
@@ -31,6 +33,18 @@ S = TypeVar("S")
 def kinds() -> tuple[type[BaseException], ...]:
     """The exceptions by which a test fails. That of ``pytest.fail`` is not an ``Exception``."""
     return (Exception, pytest.fail.Exception) if (pytest := sys.modules.get("pytest")) else (Exception,)
+
+
+@contextlib.contextmanager
+def without_warnings() -> Iterator[None]:
+    """Silence the nodes, which would log each fault of each run."""
+    log = logging.getLogger("vsync")
+    level = log.level
+    log.setLevel(logging.ERROR)
+    try:
+        yield
+    finally:
+        log.setLevel(level)
 
 
 def asserted(name: str, result: object) -> None:

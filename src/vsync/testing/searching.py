@@ -10,12 +10,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-import logging
 import warnings
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from pathlib import Path
 from random import Random
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
+
+from attrs import evolve
 
 from vsync.errors import InputError
 from vsync.jobs.runner import first_failure
@@ -25,7 +26,8 @@ from vsync.node.node import Node
 from vsync.node.running import Main
 from vsync.node.values.events import Event, Message, State, View
 from vsync.testing.cluster import Cluster
-from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure
+from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure, without_warnings
+from vsync.testing.node_faults import Crash, Outage, Partition, inject
 from vsync.testing.service_states import comparable, described_request, differing_part
 from vsync.testing.simulation import Simulated, simulate
 from vsync.testing.states import States, Trail, brief, compare
@@ -35,20 +37,7 @@ from vsync.tools.rpc.envelopes import Ask
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import TraceWriter
 
-KINDS: Final = {"crashes": "restarts", "loses power": "restarts", "is partitioned": "is reachable again"}
 SECONDS_PER_FAULT: Final = 60
-
-
-class Fault(NamedTuple):
-    """A fault of one node: it begins ``after`` seconds from when all nodes are in one view, and has a ``duration``."""
-
-    after: float
-    node: int
-    kind: str
-    duration: float
-
-    def __str__(self) -> str:
-        return f"after {self.after:g} s, node {self.node} {self.kind}; {self.duration:g} s later it {KINDS[self.kind]}"
 
 
 def search(
@@ -93,11 +82,11 @@ def search(
         raise InputError(f"unknown argument {name!r}. Did you mean '{name}s'?")
     has_compared = False
 
-    def make_run(number: int) -> tuple[_Run, list[Fault], BaseException] | None:
+    def make_run(number: int) -> tuple[_Run, list[Outage], BaseException] | None:
         nonlocal has_compared
         chance = Random(f"faults {number}")
         count = chance.randint(min(1, faults), faults) if nodes > 2 else 0
-        schedule = [_random_fault(chance, nodes) for _ in range(count)]
+        schedule = [_drawn_outage(chance, nodes) for _ in range(count)]
         run = _Run(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
         error = run.error_with(schedule)
         has_compared |= run.has_compared
@@ -111,9 +100,19 @@ def search(
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
 
 
-def _random_fault(chance: Random, nodes: int) -> Fault:
+def _drawn_outage(chance: Random, nodes: int) -> Outage:
     after, duration = (round(chance.choice(most) * chance.random(), 3) for most in ((0.05, 0.3, 1), (0.1, 2, 4)))
-    return Fault(after, chance.randint(1, nodes), chance.choice([*KINDS]), duration)
+    victim = (chance.randint(1, nodes),)
+    faults: list[Crash | Partition] = [Crash(victim), Crash(victim, power=False), Partition(victim)]
+    return Outage(chance.choice(faults), after, duration)
+
+
+def _described(outage: Outage) -> str:
+    if isinstance(outage.fault, Partition):
+        begins, ends = "is partitioned", "is reachable again"
+    else:
+        begins, ends = "crashes" if outage.fault.power else "loses power", "restarts"
+    return f"after {outage.after:g} s, node {outage.fault.nodes[0]} {begins}; {outage.duration:g} s later it {ends}"
 
 
 class _Run:
@@ -126,7 +125,7 @@ class _Run:
         self.traces: list[bytes] = []
         self.has_compared = False
 
-    def error_with(self, schedule: Sequence[Fault]) -> BaseException | None:
+    def error_with(self, schedule: Sequence[Outage]) -> BaseException | None:
         """Make the run with these faults, and return its error, if any."""
         comparison, self.traces = _Comparison(), []
 
@@ -136,17 +135,10 @@ class _Run:
                 raise InputError(f"main returned {brief(running)}, not a coroutine: write async def")
             return await running
 
-        async def inject(cluster: Cluster) -> None:
-            for fault in schedule:
+        async def play(cluster: Cluster) -> None:
+            for outage in schedule:
                 await cluster.ready()
-                await asyncio.sleep(fault.after)
-                if fault.kind == "is partitioned":
-                    cluster.cut(fault.node)
-                else:
-                    cluster.crash(fault.node, power=fault.kind == "crashes")
-                await asyncio.sleep(fault.duration)
-                cluster.heal()
-                cluster.start(fault.node)
+                await inject(cluster, *outage.beginning(), *outage.end())
             await cluster.ready()
             await asyncio.sleep(self.seconds)
             comparison.at_rest()
@@ -154,19 +146,19 @@ class _Run:
             cluster.crash(*cluster.numbers)
 
         try:
-            with _without_warnings():
+            with without_warnings():
                 most = self.seconds + SECONDS_PER_FAULT * (1 + len(schedule))
-                result = simulate(watched, faults=inject, seconds=most, on_trace=self.traces.append, **self.settings)
+                result = simulate(watched, faults=play, seconds=most, on_trace=self.traces.append, **self.settings)
             if self.at_end:
                 asserted("at_end", self.at_end(result))
         except kinds() as error:
             return comparison.error or error
         return comparison.error
 
-    def reduced(self, schedule: Sequence[Fault], error: BaseException) -> BaseException:
+    def reduced(self, schedule: Sequence[Outage], error: BaseException) -> BaseException:
         """Reproduce the error with as few faults as possible, and add them and the trace to it."""
 
-        def fails(some: Sequence[Fault]) -> bool:
+        def fails(some: Sequence[Outage]) -> bool:
             return (other := self.error_with(some)) is not None and cause_of(other) == cause_of(error)
 
         def write(path: Path) -> None:
@@ -179,23 +171,11 @@ class _Run:
                 for fields in lines:
                     writer.write(fields)
 
-        schedule = smallest(schedule, fails, lambda fault: [fault._replace(kind="crashes")])
+        schedule = smallest(schedule, fails, lambda outage: [evolve(outage, fault=Crash(outage.fault.nodes))])
         error = self.error_with(schedule) or error
-        steps = [f"{self.settings['nodes']} nodes start (seed={self.settings['seed']})", *map(str, schedule)]
+        steps = [f"{self.settings['nodes']} nodes start (seed={self.settings['seed']})", *map(_described, schedule)]
         report(error, steps, self.main, write)
         return error
-
-
-@contextlib.contextmanager
-def _without_warnings() -> Iterator[None]:
-    """Silence the nodes, which would log each fault of each run."""
-    log = logging.getLogger("vsync")
-    level = log.level
-    log.setLevel(logging.ERROR)
-    try:
-        yield
-    finally:
-        log.setLevel(level)
 
 
 class _Comparison:

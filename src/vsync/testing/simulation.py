@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import tempfile
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Any, Self, TypeVar
 
 from attrs import frozen
 
@@ -15,11 +16,14 @@ from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.check.results import CheckResult
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
+from vsync.testing.node_faults import Crash, Heal, Partition, Start, Wait, inject
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
 from vsync.tools.data.replicated import ON_DIFFERENT_RESULTS
 from vsync.tools.rpc.replies import Replies
+
+T = TypeVar("T")
 
 
 @frozen(kw_only=True)
@@ -76,38 +80,82 @@ def simulate(
         TimeoutError: ``faults`` has not returned after ``seconds``.
         InputError: A setting is wrong.
     """
-    with tempfile.TemporaryDirectory(prefix="vsync-cluster-") as scratch:
-        cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, Path(scratch), settings, daemons=daemons)
-        cluster.has_directories = directories
+    with Simulation(main, nodes, seed, delay_seconds, directories, daemons, settings) as simulation:
         try:
             try:
-                with asyncio.Runner(loop_factory=VirtualLoop) as runner:
-                    runner.run(_run(cluster, faults, seconds))
+                simulation.run(lambda: simulation.cluster.run(faults, seconds))
             finally:
-                traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
-                for trace in traces:
+                for trace in simulation.traces():
                     if on_trace:
                         on_trace(trace.read_bytes())
-            check_results = tuple(map(check_file, traces))
-            if violations := [violation for check_result in check_results for violation in check_result.violations]:
-                raise GuaranteeViolated(violations)
+            return simulation.checked()
         except Exception as error:
             error.add_note(f"in the simulation with seed={seed}")
             raise
-        return Simulated(
-            results=cluster.results, check_results=check_results, traces=tuple(map(Path.read_bytes, traces))
-        )
 
 
-async def _run(cluster: Cluster, faults: Faults | None, seconds: float) -> None:
-    """Run the cluster, and fail if replicas give different results. The application cannot catch that error."""
+class Simulation:
+    """A cluster with its virtual event loop and its scratch folder, which both exist until ``close``."""
 
-    def report(item: str, change: object, replies: Replies) -> None:
-        if error := different_results(item, change, replies):
-            cluster._fail(error)
+    def __init__(
+        self,
+        main: Main[Any],
+        nodes: int,
+        seed: int,
+        delay_seconds: tuple[float, float],
+        directories: bool,
+        daemons: bool,
+        settings: dict[str, Any],
+    ) -> None:
+        self._scratch = tempfile.TemporaryDirectory(prefix="vsync-cluster-")
+        self._folder = Path(self._scratch.name)
+        self._runner = asyncio.Runner(loop_factory=VirtualLoop)
+        self._traces: list[Path] | None = None
+        self.cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, self._folder, settings, daemons=daemons)
+        self.cluster.has_directories = directories
 
-    ON_DIFFERENT_RESULTS.set(report)
-    await cluster.run(faults, seconds)
+    def run(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Run the loop until the work is done."""
+        return self._runner.run(self._comparing_results(work))
+
+    def traces(self) -> list[Path]:
+        """End the loop, so that the nodes close their files, and return the trace of each run of the cluster."""
+        if self._traces is None:
+            try:
+                self._runner.close()
+            finally:
+                self._traces = joined_by_run(sorted(self._folder.glob("*.jsonl")))
+        return self._traces
+
+    def checked(self) -> Simulated:
+        """End the loop and return the outcome, or raise ``GuaranteeViolated``."""
+        check_results = tuple(map(check_file, self.traces()))
+        if violations := [violation for check_result in check_results for violation in check_result.violations]:
+            raise GuaranteeViolated(violations)
+        traces = tuple(map(Path.read_bytes, self.traces()))
+        return Simulated(results=self.cluster.results, check_results=check_results, traces=traces)
+
+    def close(self) -> None:
+        """Kill the nodes that still run, end the loop, and remove the folder."""
+        with self._scratch, contextlib.closing(self._runner):
+            if self._traces is None and (self.cluster.nodes or self.cluster.sites):
+                self.run(lambda: inject(self.cluster, Crash(tuple(self.cluster.numbers))))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    async def _comparing_results(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Fail the run if replicas give different results. The application cannot catch that error."""
+
+        def report(item: str, change: object, replies: Replies) -> None:
+            if error := different_results(item, change, replies):
+                self.cluster._fail(error)
+
+        ON_DIFFERENT_RESULTS.set(report)
+        return await work()
 
 
 def crashes(times: int, *, cuts: bool = False) -> Faults:
@@ -121,19 +169,15 @@ def crashes(times: int, *, cuts: bool = False) -> Faults:
         The function, for ``simulate(faults=...)``.
     """
 
-    async def inject(cluster: Cluster) -> None:
+    async def draw_and_inject(cluster: Cluster) -> None:
         chance, most = cluster.chance, max(1, (len(cluster.numbers) - 1) // 2)
         for _ in range(times):
             await cluster.ready()
-            await asyncio.sleep(chance.choice((0.02, 0.2, 1)) * chance.random())
-            victims = chance.sample(cluster.numbers, chance.randint(1, most))
-            if cuts and chance.random() < 0.5:
-                cluster.cut(*victims)
-            else:
-                cluster.crash(*victims, power=chance.random() < 0.5)
-            await asyncio.sleep(chance.choice((0.1, 2, 6)) * chance.random())
-            cluster.heal()
-            cluster.start(*victims)
+            await inject(cluster, Wait(chance.choice((0.02, 0.2, 1)) * chance.random()))
+            victims = tuple(chance.sample(cluster.numbers, chance.randint(1, most)))
+            is_cut = cuts and chance.random() < 0.5
+            await inject(cluster, Partition(victims) if is_cut else Crash(victims, power=chance.random() < 0.5))
+            await inject(cluster, Wait(chance.choice((0.1, 2, 6)) * chance.random()), Heal(), Start(victims))
         await cluster.ready()
 
-    return inject
+    return draw_and_inject

@@ -42,6 +42,7 @@ class VirtualProcess:
         self.blocked_until = 0.0
         self.on_block: Callable[[float], object] | None = None
         self.backlog: list[asyncio.Handle] = []  # what has become due while it was suspended
+        self.disk_backlog: list[Callable[[], object]] | None = None  # while its disk hangs, what waits for it
         self._loop = loop
         self._context = contextvars.copy_context()
         self._context.run(PROCESS.set, self)
@@ -60,11 +61,19 @@ class VirtualProcess:
         self.is_paused = False
         self._update()
 
+    def hang_disk(self) -> None:
+        """Hold back the work that this process gives to a ``FileThread``, until it is killed."""
+        if self.disk_backlog is None:
+            self.disk_backlog = []
+
     def kill(self) -> None:
         """Cancel all tasks of this process."""
         self.is_killed, self.is_paused, self.blocked_until = True, False, 0.0
         for task in list(self.tasks):
             task.cancel()
+        for work in self.disk_backlog or ():  # a cancelled task waits for the work that it has begun
+            self._loop.call_soon(work, context=self._context)
+        self.disk_backlog = None
         self._update()
 
     def block_until(self, when: float) -> None:
@@ -149,6 +158,10 @@ class VirtualLoop(asyncio.BaseEventLoop):
                 process.on_block(seconds)
         else:
             self._shared_now = self._now
+
+    def disk_backlog(self) -> list[Callable[[], object]] | None:
+        """Return the list in which work on files waits, if the disk of the running process hangs."""
+        return process.disk_backlog if (process := PROCESS.get()) else None
 
     def run_first(self, handles: list[asyncio.Handle]) -> None:
         """Run these callbacks before all that are ready."""

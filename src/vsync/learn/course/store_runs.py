@@ -28,6 +28,7 @@ from vsync.learn.course.stages import StoreFault, StoreRuns
 from vsync.learn.course.store_module import described, loaded
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
 from vsync.testing.hosts import address_of
+from vsync.testing.node_faults import Crash, Outage, Partition, inject
 from vsync.tools import CallFailed
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.cohorts import coordinator_order
@@ -76,6 +77,15 @@ class Fault(NamedTuple):
     nodes: tuple[int, ...]
     after: float
     duration: float
+
+    def outage(self) -> Outage:
+        """Return what happens to the nodes, unless the fault is one of the two directed ones."""
+        strikes: dict[str, Crash | Partition] = {
+            "partitioned": Partition(self.nodes),
+            "killed": Crash(self.nodes, only="application"),
+            "without power": Crash(self.nodes, power=False),
+        }
+        return Outage(strikes[self.how], self.after, self.duration)
 
 
 _HOW: Final[dict[StoreFault, tuple[str, ...]]] = {
@@ -245,23 +255,16 @@ class _Run:
 
     async def _strike(self, cluster: Cluster, fault: Fault) -> None:
         working = self._burst(cluster, str(fault), BURST_CALLS, _TELLING_ACTIONS)
-        await asyncio.sleep(fault.after)
+        outage = fault.outage()
+        await inject(cluster, *outage.beginning())
         one = fault.nodes[0]
         who = "all servers are" if fault.nodes == SERVERS else f"{'server' if one in SERVERS else 'node'} {one} is"
         clients = " and ".join(name for name, (number, _) in self._clients.items() if number == one)
         self._note(f"{who} {fault.how} for {fault.duration:g} s" + (f", with the clients {clients}" if clients else ""))
-        if fault.how == "partitioned":
-            cluster.cut(*fault.nodes)
-        elif fault.how == "killed":
-            cluster.crash(*fault.nodes, only="application")
-        else:
-            cluster.crash(*fault.nodes, power=False)
         if self._test.kills_clients:
             self._note("all clients are killed, and new ones will take their places")
             cluster.crash(*CLIENT_NODES, only="application")
-        await asyncio.sleep(fault.duration)
-        cluster.heal()
-        cluster.start(*fault.nodes)
+        await inject(cluster, *outage.end())
         if self._test.kills_clients:
             await self._replace_clients(cluster, *CLIENT_NODES)
             working = [cluster.run_at(CLIENT_NODES[0], self._read_all("a"))]

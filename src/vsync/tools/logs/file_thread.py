@@ -20,7 +20,7 @@ class FileThread:
     """
 
     def __init__(self) -> None:
-        self._loop = asyncio.get_running_loop()
+        self._loop: Any = asyncio.get_running_loop()
         self._is_direct = getattr(self._loop, "is_virtual", False)
         self._queue: SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = SimpleQueue()
 
@@ -35,10 +35,12 @@ class FileThread:
     def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
         """Do work after that which was begun before. Cancelling the future does not stop it."""
         done: asyncio.Future[T] = self._loop.create_future()
-        if self._is_direct:
-            done.set_result(work())
-        else:
+        if not self._is_direct:
             self._queue.put((work, done))
+        elif (backlog := self._loop.disk_backlog()) is not None:  # the simulated disk hangs
+            backlog.append(lambda: _report(done, *_outcome_of(work)))
+        else:
+            done.set_result(work())
         return done
 
     async def finish(self, work: Callable[[], T]) -> T:
@@ -71,7 +73,7 @@ def _outcome_of(work: Callable[[], object]) -> tuple[object, BaseException | Non
         return None, error
 
 
-def _report(done: asyncio.Future[object], result: object, error: BaseException | None) -> None:
+def _report(done: asyncio.Future[Any], result: object, error: BaseException | None) -> None:
     if done.cancelled():
         return
     if error:

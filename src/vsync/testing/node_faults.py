@@ -1,0 +1,204 @@
+"""The faults of whole nodes as values, and the one function that carries them out.
+
+Whoever makes random runs draws a list of these, and shrinks a failing run by leaving some out. So each fault makes
+sense in any state of the cluster, unlike the method of ``Cluster`` behind it: a node whose disk is to be lost is
+crashed first, a fault of a node that no longer exists does nothing, and an operator who is refused gives up.
+
+Spec: the environment of SiteViews, SiteViewsNodes and Recovery.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable
+from typing import Final, assert_never
+
+from attrs import frozen
+
+from vsync.errors import InputError
+from vsync.testing.cluster import Cluster, Part
+
+OPERATOR_SECONDS: Final = 20
+"""How long an operator waits for a command."""
+
+
+@frozen
+class Crash:
+    """These nodes are killed at once. Without ``power``, only timeouts tell the others."""
+
+    nodes: tuple[int, ...]
+    power: bool = True
+    only: Part | None = None
+
+
+@frozen
+class Stop:
+    """These nodes stop cleanly, one after the other."""
+
+    nodes: tuple[int, ...]
+
+
+@frozen
+class Start:
+    """These nodes start, unless they are running."""
+
+    nodes: tuple[int, ...]
+
+
+@frozen
+class Partition:
+    """These nodes are partitioned from the others."""
+
+    nodes: tuple[int, ...]
+
+
+@frozen
+class Heal:
+    """All partitions end."""
+
+
+@frozen
+class Wait:
+    """Time passes."""
+
+    seconds: float
+
+
+@frozen
+class LoseDisk:
+    """The node crashes, and its data directory is emptied."""
+
+    node: int
+
+
+@frozen
+class DamageDisk:
+    """The node loses power, and a bit flips in these of its files, at this fraction of their length."""
+
+    node: int
+    files: str
+    at: float
+
+
+@frozen
+class HangDisk:
+    """Reads and writes of the node's logs no longer return, until it crashes."""
+
+    node: int
+
+
+@frozen
+class AddNode:
+    """An operator adds a node on a new host."""
+
+    voting: bool = True
+
+
+@frozen
+class RemoveNode:
+    """An operator removes the node."""
+
+    node: int
+
+
+@frozen
+class ReplaceNode:
+    """An operator replaces the node by one with an empty data directory."""
+
+    node: int
+
+
+@frozen
+class ForceQuorum:
+    """An operator tells this node, and those that it reaches, to continue without a majority."""
+
+    node: int
+
+
+DiskFault = LoseDisk | DamageDisk | HangDisk
+Command = AddNode | RemoveNode | ReplaceNode | ForceQuorum
+Fault = Crash | Stop | Start | Partition | Heal | Wait | DiskFault | Command
+
+
+@frozen
+class Outage:
+    """A fault that begins ``after`` so many seconds, and from which the nodes recover after its ``duration``."""
+
+    fault: Crash | Partition
+    after: float
+    duration: float
+
+    def beginning(self) -> tuple[Fault, ...]:
+        """Return the steps up to the fault."""
+        return Wait(self.after), self.fault
+
+    def end(self) -> tuple[Fault, ...]:
+        """Return the steps from the fault to the recovery."""
+        return Wait(self.duration), Heal(), Start(self.fault.nodes)
+
+
+async def inject(cluster: Cluster, *faults: Fault) -> None:
+    """Carry out the faults in their order."""
+    for fault in faults:
+        match fault:
+            case Crash(nodes, power, only):
+                cluster.crash(*nodes, power=power, only=only)
+            case Stop(nodes):
+                for node in nodes:
+                    await cluster.stop(node)
+            case Start(nodes):
+                cluster.start(*nodes)
+            case Partition(nodes):
+                cluster.cut(*nodes)
+            case Heal():
+                cluster.heal()
+            case Wait(seconds):
+                await asyncio.sleep(seconds)
+            case LoseDisk() | DamageDisk() | HangDisk():
+                if fault.node in cluster.numbers:
+                    await _break_disk(cluster, fault)
+            case AddNode() | RemoveNode() | ReplaceNode() | ForceQuorum():
+                await give(cluster, fault)
+            case _:
+                assert_never(fault)
+
+
+async def give(cluster: Cluster, command: Command) -> bool:
+    """Give an operator's command, and return False if it was refused. One that times out may still take effect."""
+    if not isinstance(command, AddNode) and command.node not in cluster.numbers:
+        return False
+    try:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(OPERATOR_SECONDS):
+                await _call(cluster, command)
+    except InputError:
+        return False
+    return True
+
+
+def _call(cluster: Cluster, command: Command) -> Awaitable[object]:
+    match command:
+        case AddNode(voting):
+            return cluster.add(voting=voting)
+        case RemoveNode(node):
+            return cluster.remove(node)
+        case ReplaceNode(node):
+            return cluster.replace(node)
+        case ForceQuorum(node):
+            return cluster.force_quorum(node)
+        case _:
+            assert_never(command)
+
+
+async def _break_disk(cluster: Cluster, fault: DiskFault) -> None:
+    match fault:
+        case LoseDisk(node):
+            cluster.crash(node)
+            await cluster.lose_files(node)
+        case DamageDisk(node, files, at):
+            await cluster.damage_files(node, files, at=at)
+        case HangDisk(node):
+            cluster.hang_disk(node)
+        case _:
+            assert_never(fault)

@@ -1,0 +1,267 @@
+"""A Hypothesis state machine on whole nodes, whose rules are the faults. A subclass adds an application and its calls.
+
+Each rule only injects a fault (``node_faults``), and lets some time pass. What must hold is up to the subclass.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from typing import Any, ClassVar, Final, Self, TypeVar
+
+import hypothesis
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
+
+from vsync.errors import InputError
+from vsync.node.node import Node
+from vsync.testing import node_faults
+from vsync.testing.cluster import Cluster
+from vsync.testing.failures import kinds, without_warnings
+from vsync.testing.programs import shrunk
+from vsync.testing.stepping import SteppedCluster
+
+T = TypeVar("T")
+Rule = TypeVar("Rule", bound=Callable[..., None])
+
+FAULTS: Final = (
+    *("crash", "stop", "fail_all", "partition"),
+    *("lose_disk", "damage_disk", "hang_disk"),
+    *("add_node", "remove_node", "replace_node", "force_quorum"),
+)
+NODES_MAX: Final = 7
+START_SECONDS: Final = 1
+"""How long the applications get to start, after the nodes are in one view."""
+SETTLE_SECONDS: Final = 3
+"""Long enough for a silent node to be excluded, with the default settings."""
+
+_NODE: Final = st.runner().flatmap(lambda machine: st.sampled_from(list(machine.cluster.numbers)))
+_NODES: Final = st.lists(_NODE, min_size=1, unique=True)
+_THEN: Final = st.sampled_from([SETTLE_SECONDS, 0, 0.02])
+
+
+def _fault(method: Rule) -> Rule:
+    """Make a rule depend on the attribute ``faults``."""
+    return precondition(lambda machine: method.__name__ in machine.faults)(method)
+
+
+class NodesMachine(RuleBasedStateMachine):
+    """Searches for a run of whole nodes in which an application fails. Subclass it, and call ``search`` in a test.
+
+    Override ``main``, add Hypothesis rules that use the application through ``call``, and assert in those, in
+    invariants or in ``at_end``. The nodes have data directories. The argument ``then`` of each fault is the number of
+    seconds that pass after it. To script one run, call the rules in a ``with`` block.
+
+    Attributes:
+        nodes: The number of nodes at the start.
+        daemons: Whether each node is a daemon, with the application in a process of its own.
+        node_settings: The settings of the nodes, as for ``Node``.
+        faults: The names of the faults that may occur; by default all. ``start``, ``heal`` and ``wait`` always may.
+        cluster: The ``Cluster``, to look at. Change it only through the rules.
+    """
+
+    nodes: ClassVar[int] = 3
+    daemons: ClassVar[bool] = False
+    node_settings: ClassVar[Mapping[str, Any]] = {}
+    faults: ClassVar[Collection[str]] = FAULTS
+
+    def __init__(self) -> None:
+        super().__init__()
+        if unknown := sorted({*self.faults} - {*FAULTS}):
+            raise InputError(f"unknown fault {unknown[0]!r}: choose a list from {', '.join(FAULTS)}")
+        self._stepped = SteppedCluster(
+            self.main, nodes=self.nodes, directories=True, daemons=self.daemons, **self.node_settings
+        )
+        self.cluster: Cluster = self._stepped.cluster
+        self._is_up = False
+        self._earlier_error = sys.exception()
+
+    async def main(self, node: Node) -> object:
+        """Override this with the application, as for ``vsync.run``. It runs at each node, again after each start."""
+        raise InputError(f"{type(self).__name__} has no application: add a method async def main(self, node)")
+
+    def at_end(self) -> None:
+        """Override this to assert something at the end of each run, for which it may call rules such as ``heal``."""
+
+    @classmethod
+    def search(cls, settings: hypothesis.settings | None = None) -> None:
+        """Make random runs, and raise the error of the first that fails, with its shortest program as a note.
+
+        Args:
+            settings: The settings of Hypothesis. ``max_examples`` is the number of runs, and ``stateful_step_count``
+                the most steps in one. The default is 50 runs of 12 steps.
+        """
+        __tracebackhide__ = True
+        given = settings or hypothesis.settings(max_examples=50, stateful_step_count=12)
+        chosen = hypothesis.settings(
+            given,
+            phases=[phase for phase in given.phases if phase.name not in ("shrink", "explain")],
+            deadline=None,
+            report_multiple_bugs=False,
+            suppress_health_check=[*hypothesis.HealthCheck],
+        )
+        with without_warnings():
+            try:
+                run_state_machine_as_test(cls, settings=chosen)
+                return
+            except kinds() as error:
+                found = error
+            raise shrunk(cls, found) or found
+
+    def call(self, node: int, function: Callable[[], Awaitable[T]], *, seconds: float = 5) -> asyncio.Task[T] | None:
+        """Start a call in the application's process at a node, and run the cluster until it ends, or for ``seconds``.
+
+        A call that has not ended by then continues during later steps, until its node crashes.
+
+        Args:
+            node: The node.
+            function: An ``async`` function without arguments. If it raises an exception, the run fails.
+            seconds: The limit in virtual time.
+
+        Returns:
+            The task of the call, or None if the application is not running at that node.
+        """
+        __tracebackhide__ = True
+
+        async def reporting() -> T:
+            try:
+                return await function()
+            except kinds() as error:
+                if node in self.cluster.nodes:
+                    self.cluster._fail(error, f"in a call at node {node}, ")
+                raise asyncio.CancelledError from None
+
+        async def start(cluster: Cluster) -> asyncio.Task[T] | None:
+            if node not in cluster.nodes:
+                return None
+            await asyncio.wait([task := cluster.run_at(node, reporting())], timeout=seconds)
+            return task
+
+        return self._step(start, seconds)
+
+    def teardown(self) -> None:
+        """Call ``at_end``, check the guarantees of virtual synchrony, and free the cluster."""
+        __tracebackhide__ = True
+        if sys.exception() is not self._earlier_error:  # a step has failed, or Hypothesis drops the run
+            self._stepped._discard()
+            return
+        with self._stepped:
+            self.wait(0)
+            self.at_end()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        __tracebackhide__ = True
+        self.teardown()
+
+    # -- Rules ----------------------------------------------------------------------------------
+
+    @initialize(seed=st.integers(0, 999))
+    def reseed(self, seed: int) -> None:
+        """The network's delays follow from this seed."""
+        self.cluster.chance.seed(seed)
+
+    @rule(seconds=st.sampled_from([SETTLE_SECONDS, 0.3, 10]))
+    def wait(self, seconds: float = SETTLE_SECONDS) -> None:
+        """Time passes."""
+        self._inject(then=seconds)
+
+    @_fault
+    @rule(nodes=_NODES, power=st.booleans(), then=_THEN)
+    def crash(self, nodes: Sequence[int], power: bool = True, then: float = SETTLE_SECONDS) -> None:
+        """These nodes are killed at once. Without ``power``, only timeouts tell the others."""
+        self._inject(node_faults.Crash(tuple(nodes), power), then=then)
+
+    @_fault
+    @rule(nodes=_NODES, then=_THEN)
+    def stop(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
+        """These nodes stop cleanly, one after the other."""
+        self._inject(node_faults.Stop(tuple(nodes)), then=then)
+
+    @precondition(lambda self: self._is_up and len(self.cluster.nodes) < len(self.cluster.numbers))
+    @rule(nodes=_NODES, then=_THEN)
+    def start(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
+        """These nodes start, unless they are running."""
+        self._inject(node_faults.Start(tuple(nodes)), then=then)
+
+    @_fault
+    @rule(missing=st.lists(_NODE, max_size=2, unique=True), cleanly=st.booleans(), then=_THEN)
+    def fail_all(self, missing: Sequence[int] = (), cleanly: bool = False, then: float = SETTLE_SECONDS) -> None:
+        """All nodes lose power, or stop ``cleanly``, and start again, except the ``missing`` ones."""
+        nodes = tuple(self.cluster.numbers)
+        failure = node_faults.Stop(nodes) if cleanly else node_faults.Crash(nodes, power=False)
+        back = node_faults.Start(tuple(node for node in nodes if node not in missing))
+        self._inject(failure, node_faults.Wait(0.1), back, then=then)
+
+    @_fault
+    @rule(nodes=_NODES, then=_THEN)
+    def partition(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
+        """These nodes are partitioned from the others."""
+        self._inject(node_faults.Partition(tuple(nodes)), then=then)
+
+    @precondition(lambda self: self.cluster._wires.cut)
+    @rule(then=_THEN)
+    def heal(self, then: float = SETTLE_SECONDS) -> None:
+        """All partitions end."""
+        self._inject(node_faults.Heal(), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def lose_disk(self, node: int, then: float = SETTLE_SECONDS) -> None:
+        """The node crashes, and its data directory is emptied."""
+        self._inject(node_faults.LoseDisk(node), then=then)
+
+    @_fault
+    @rule(node=_NODE, files=st.sampled_from(["*.log.*", "*"]), at=st.sampled_from([0.9, 0.5, 0.01, 0.99]), then=_THEN)
+    def damage_disk(self, node: int, files: str = "*.log.*", at: float = 0.9, then: float = SETTLE_SECONDS) -> None:
+        """The node loses power, and a bit flips in these of its files, at this fraction of their length."""
+        self._inject(node_faults.DamageDisk(node, files, at), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def hang_disk(self, node: int, then: float = SETTLE_SECONDS) -> None:
+        """Reads and writes of the node's logs no longer return, until it crashes."""
+        self._inject(node_faults.HangDisk(node), then=then)
+
+    @_fault
+    @precondition(lambda self: len(self.cluster.numbers) < NODES_MAX)
+    @rule(voting=st.booleans(), then=_THEN)
+    def add_node(self, voting: bool = True, then: float = SETTLE_SECONDS) -> None:
+        """An operator adds a node, if the cluster agrees."""
+        self._inject(node_faults.AddNode(voting), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def remove_node(self, node: int, then: float = SETTLE_SECONDS) -> None:
+        """An operator removes a node, if the cluster agrees."""
+        self._inject(node_faults.RemoveNode(node), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def replace_node(self, node: int, then: float = SETTLE_SECONDS) -> None:
+        """An operator replaces a node by one with an empty data directory, if the cluster agrees."""
+        self._inject(node_faults.ReplaceNode(node), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def force_quorum(self, node: int, then: float = SETTLE_SECONDS) -> None:
+        """An operator tells a node that has lost its majority to continue. That may lose acknowledged updates."""
+        self._inject(node_faults.ForceQuorum(node), then=then)
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _inject(self, *steps: node_faults.Fault, then: float) -> None:
+        __tracebackhide__ = True
+        self._step(lambda cluster: node_faults.inject(cluster, *steps, node_faults.Wait(then)), then)
+
+    def _step(self, action: Callable[[Cluster], Awaitable[T]], seconds: float) -> T:
+        """Make a step that takes about so long. The cluster starts first, when the subclass is fully initialized."""
+        __tracebackhide__ = True
+        if not self._is_up:
+            self._is_up = True
+            self._stepped.step(Cluster.ready)
+            self._stepped.wait(START_SECONDS)
+        return self._stepped.step(action, seconds=seconds + 120)
