@@ -11,6 +11,8 @@ Begin with `state_machine`, whose class `Search` is the common base, and then wi
 - `multicast_models`: the multicast protocols, over views that `agreed_views` decides for them;
 - `site_model`: whole sites in the simulator. `recording` writes a failing run as a trace that can be replayed.
 
+`durability` stands apart: it searches whole nodes, with disks and an operator, on `vsync.testing.nodes_machine`.
+
 `strategies` has the choices that they share. The rules for what processes may see are in `oracle`, in `list_oracle` for
 multicasts to lists of members, and in `groups_oracle` for several groups. An oracle uses sets and causal pasts, and
 none of the protocols' logic: if it called their comparison of vector clocks, a bug there would make both agree.
