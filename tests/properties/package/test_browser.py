@@ -44,7 +44,7 @@ def test_checkers_and_pictures_need_only_attrs_and_msgspec():
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("package", "missing"),
-    [("modelcheck.proofs", "z3"), ("cli", "rich"), ("modelcheck.tlc.engine_process", "subprocess")],
+    [("modelcheck.proofs", "z3"), ("cli.terminal", "rich"), ("modelcheck.tlc.engine_process", "subprocess")],
 )
 def test_a_package_that_needs_more_fails_to_import(package, missing):
     """This shows that the imitation of a browser can fail."""
