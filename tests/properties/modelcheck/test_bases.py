@@ -7,7 +7,9 @@ from pathlib import Path
 import pytest
 
 from vsync.errors import InputError
-from vsync.modelcheck.catalog.models import Model, load_models
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.models import Model, load_models, refuse_unknown_constants
+from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.tla.configurations import Configuration
 
 BASE = """\\* INVARIANT InAComment
@@ -123,3 +125,24 @@ def test_a_generated_file_is_removed_when_the_process_ends(tmp_path: Path) -> No
     path = Path(done.stdout.strip())
     assert path.name == "Mine.cfg"
     assert not path.parent.exists()
+
+
+@pytest.mark.java
+def test_a_misspelt_constant_is_not_checked_as_its_base(tmp_path: Path) -> None:
+    """TLC ignores the value of a name that no module has."""
+    (tmp_path / "Counter.tla").write_text(
+        "---- MODULE Counter ----\nCONSTANT Limit\nVARIABLE x\nInit == x = Limit\nNext == x' = x\n====\n"
+    )
+    (tmp_path / "Base.cfg").write_text("CONSTANT Limit = 2\nINIT Init\nNEXT Next\n")
+    (tmp_path / "models.toml").write_text(f'[Base]\n{KEYS}[Mine]\n{KEYS}base = "Base"\nCONSTANTS = ["Limits = 3"]\n')
+    (result,) = run_models(load_models(tmp_path)[1:])
+    assert result.tlc is None
+    assert result.reasons == ("CONSTANTS sets Limits, but Counter has no such constant: did you mean Limit?",)
+
+
+@pytest.mark.slow
+def test_the_bundled_models_set_only_constants_that_exist() -> None:
+    models, library = [model for model in load_models(spec_directory()) if model.new_constants], module_folders()
+    assert models
+    for model in models:
+        refuse_unknown_constants(model, library)

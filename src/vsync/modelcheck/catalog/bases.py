@@ -78,6 +78,14 @@ class Configurations:
                 self._known[name] = _changed(base, name, self._tables[name][1])
         return self._known[name]
 
+    def new_constants(self, name: str) -> tuple[str, ...]:
+        """Returns the names that a model gives a value and its base does not, except model values such as `p = p`."""
+        if "base" not in self._tables[name][1]:
+            return ()
+        inherited, own = self.content(self._base(name)).constants, self.content(name).constants
+        values = [key for key, given in own.items() if given.startswith("=") and given != f"= {key}"]
+        return tuple(key for key in values if key not in inherited)
+
     def _file(self, name: str) -> Path | None:
         """Returns the written configuration of a model; None if it has a base."""
         folder, table = self._tables[name]
@@ -96,7 +104,7 @@ class Configurations:
         base: str = self._tables[name][1]["base"]
         if base not in self._tables:
             near = difflib.get_close_matches(base, self._tables.keys() - {name}, n=1)
-            hint = f"did you mean {near[0]}?" if near else "name another table of models.toml"
+            hint = f"did you mean {near[0]}?" if near else "name a table of a models.toml in the same directory"
             raise InputError(f"{name}: unknown base {base!r}: {hint}")
         return base
 

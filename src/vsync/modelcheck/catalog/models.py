@@ -45,6 +45,7 @@ Spec: each `models.toml` below `spec/`, and the configurations beside it.
 """
 
 import difflib
+import re
 import tomllib
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
@@ -58,6 +59,7 @@ from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.results import MODELS, find_results, read_results
 from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
+from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.reached import kind_of
 from vsync.modelcheck.tlc.tlc import (
     RandomRuns,
@@ -115,6 +117,7 @@ class Model:
     heap_mb: int
     random: RandomRuns | None = None
     base: str | None = None
+    new_constants: tuple[str, ...] = ()
     listed_in: Path | None = None
     pinned_in: Path | None = None
 
@@ -195,6 +198,20 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
     return tuple(model for model in models if model.name in wanted or (model in in_tier and model.checks in wanted))
 
 
+def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
+    """Raises InputError if the table of a model gives a value to a name that none of its modules has.
+
+    TLC ignores such a value. After a spelling mistake it would check the base again, and report that it holds.
+    """
+    modules = modules_used(model.module, library).values() if model.new_constants else ()
+    words = {word for module in modules for word in re.findall(r"\w+", module.plain)}
+    for name in (each.rpartition("!")[2] for each in model.new_constants):
+        if name not in words:
+            near = difflib.get_close_matches(name, words, n=1)
+            hint = f"did you mean {near[0]}?" if near else "correct or remove it"
+            raise InputError(f"CONSTANTS sets {name}, but {model.module.stem} has no such constant: {hint}")
+
+
 def refuse_removed(name: str) -> None:
     """Raises InputError, with what to use instead, if a release had a model of this name that was removed."""
     if name in REMOVED_MODELS:
@@ -263,6 +280,7 @@ class _Catalog:
             random=random,
             fix=_fix(name, table),
             base=table.get("base"),
+            new_constants=self._configurations.new_constants(name),
             listed_in=file,
             pinned_in=file if in_table else self._results,
         )
@@ -340,7 +358,11 @@ def _check_keys(name: str, table: dict[str, Any]) -> None:
             continue
         if key not in _TYPES:
             near = difflib.get_close_matches(key.upper(), bases.KEYS, n=1, cutoff=0.8)
-            near = near or difflib.get_close_matches(key, [*_TYPES, *bases.KEYS], n=1) or sorted(_TYPES)
+            near = (
+                near
+                or difflib.get_close_matches(key, [*_TYPES, *bases.KEYS], n=1)
+                or [*sorted(_TYPES), "add", "remove"]
+            )
             raise InputError(f"{name}: unknown key {key!r}: did you mean {_one_of(near)}?")
         if not isinstance(value, _TYPES[key]) or (isinstance(value, bool) and _TYPES[key] != (bool,)):
             wanted = _one_of([kind.__name__ for kind in _TYPES[key]])

@@ -16,7 +16,7 @@ import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.modelcheck.catalog.models import LENGTHS, TWIN, Model
+from vsync.modelcheck.catalog.models import LENGTHS, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.reached import reached_in
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, Verdict, find_jar, find_java, run_tlc
@@ -167,6 +167,7 @@ class _Runner:
         self.report(ModelStarted(model=model, workers=workers))
         tlc: TlcResult | None = None
         try:
+            refuse_unknown_constants(model, self.library)
             alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches, random=model.random)
             check = run_distributed if distributed else alone
             tlc = check(
