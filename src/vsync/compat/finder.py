@@ -45,7 +45,7 @@ class OldNames:
         if fullname in DISSOLVED:
             return ModuleSpec(fullname, _Nothing(), is_package=True)
         if new := new_name(fullname):
-            return ModuleSpec(fullname, _SameModule(new))
+            return _alias(fullname, new)
         if not has_old_members(fullname):
             return None
         others = (each for each in sys.meta_path if each is not self and hasattr(each, "find_spec"))
@@ -53,6 +53,14 @@ class OldNames:
         if spec and spec.loader:
             spec.loader = _WithOldMembers(spec.loader)
         return spec
+
+
+def _alias(old: str, new: str) -> ModuleSpec | None:
+    """Returns the spec of a module under its old name; None if a moved package has no such module."""
+    from importlib.util import find_spec
+
+    present = find_spec(new)
+    return present and ModuleSpec(old, _SameModule(new), origin=present.origin)
 
 
 class _WithOldMembers(Loader):

@@ -1,6 +1,6 @@
 """Modules and members that were renamed are still found by their old names."""
 
-import importlib
+import importlib.util
 import json
 import subprocess
 import sys
@@ -85,3 +85,10 @@ def test_an_old_module_does_not_replace_a_new_subpackage_of_its_name():
     """The old `engines.tlc` and the new `modelcheck.tlc` are different things."""
     old = importlib.import_module("vsync.engines.tlc")
     assert importlib.import_module("vsync.modelcheck").tlc.tlc is old
+
+
+def test_find_spec_tells_whether_a_moved_package_has_a_module():
+    """Programs use it to probe for optional modules, and to find their files."""
+    sys.modules.pop("vsync.examples.chat", None)
+    assert importlib.util.find_spec("vsync.examples.chat").origin.endswith("chat.py")
+    assert importlib.util.find_spec("vsync.examples.nowhere") is None
