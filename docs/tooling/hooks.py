@@ -18,7 +18,7 @@ from vsync_dev.manual.filling import filled
 
 DOCS = Path(__file__).resolve().parents[1]
 ROOT = DOCS.parent
-SOURCE_LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+\.(?:tla|py|go|json|toml|yml|sh|story))\)")
+SOURCE_LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+(?:\.(?:tla|py|go|json|toml|yml|sh|story)|/README\.md))\)")
 API_ROW = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
 SEARCH_BOOST = {"operations/": 2, "contributing/": 0.5, "reference/api/callbacks": 0.1, "reference/models": 0.1}
 """The weight of some pages in search results; that of the others is 1."""
