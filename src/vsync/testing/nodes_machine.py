@@ -26,7 +26,7 @@ T = TypeVar("T")
 Rule = TypeVar("Rule", bound=Callable[..., None])
 
 FAULTS: Final = (
-    *("crash", "stop", "fail_all", "partition"),
+    *("crash", "stop", "restart", "fail_all", "partition"),
     *("lose_disk", "damage_disk", "hang_disk"),
     *("add_node", "remove_node", "replace_node", "force_quorum"),
 )
@@ -37,8 +37,14 @@ SETTLE_SECONDS: Final = 3
 """Long enough for a silent node to be excluded, with the default settings."""
 
 _NODE: Final = st.runner().flatmap(lambda machine: st.sampled_from(list(machine.cluster.numbers)))
-_NODES: Final = st.lists(_NODE, min_size=1, unique=True)
+_NODES: Final = _NODE.map(lambda node: [node]) | st.lists(_NODE, min_size=1, unique=True)
+"""Mostly one node: a cluster that has lost its majority does little."""
+_DOWN: Final = st.runner().flatmap(lambda machine: st.sampled_from(_not_running(machine.cluster)))
 _THEN: Final = st.sampled_from([SETTLE_SECONDS, 0, 0.02])
+
+
+def _not_running(cluster: Cluster) -> list[int]:
+    return [node for node in cluster.numbers if node not in cluster.nodes]
 
 
 def _fault(method: Rule) -> Rule:
@@ -90,10 +96,10 @@ class NodesMachine(RuleBasedStateMachine):
 
         Args:
             settings: The settings of Hypothesis. ``max_examples`` is the number of runs, and ``stateful_step_count``
-                the most steps in one. The default is 50 runs of 12 steps.
+                the most steps in one. The default is 100 runs of 12 steps.
         """
         __tracebackhide__ = True
-        given = settings or hypothesis.settings(max_examples=50, stateful_step_count=12)
+        given = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
         chosen = hypothesis.settings(
             given,
             phases=[phase for phase in given.phases if phase.name not in ("shrink", "explain")],
@@ -181,11 +187,18 @@ class NodesMachine(RuleBasedStateMachine):
         """These nodes stop cleanly, one after the other."""
         self._inject(node_faults.Stop(tuple(nodes)), then=then)
 
-    @precondition(lambda self: self._is_up and len(self.cluster.nodes) < len(self.cluster.numbers))
-    @rule(nodes=_NODES, then=_THEN)
+    @precondition(lambda self: self._is_up and _not_running(self.cluster))
+    @rule(nodes=st.lists(_DOWN, min_size=1, unique=True), then=_THEN)
     def start(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes start, unless they are running."""
         self._inject(node_faults.Start(tuple(nodes)), then=then)
+
+    @_fault
+    @rule(nodes=_NODES, cleanly=st.booleans(), then=_THEN)
+    def restart(self, nodes: Sequence[int], cleanly: bool = False, then: float = SETTLE_SECONDS) -> None:
+        """These nodes are killed, or stop ``cleanly``, and start again a moment later."""
+        failure = node_faults.Stop(tuple(nodes)) if cleanly else node_faults.Crash(tuple(nodes))
+        self._inject(failure, node_faults.Wait(0.1), node_faults.Start(tuple(nodes)), then=then)
 
     @_fault
     @rule(missing=st.lists(_NODE, max_size=2, unique=True), cleanly=st.booleans(), then=_THEN)
