@@ -187,7 +187,7 @@ class NodesMachine(RuleBasedStateMachine):
         """These nodes stop cleanly, one after the other."""
         self._inject(node_faults.Stop(tuple(nodes)), then=then)
 
-    @precondition(lambda self: self._is_up and _not_running(self.cluster))
+    @precondition(lambda self: self._is_up and bool(_not_running(self.cluster)))
     @rule(nodes=st.lists(_DOWN, min_size=1, unique=True), then=_THEN)
     def start(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes start, unless they are running."""
