@@ -1,8 +1,8 @@
 """A pytest plugin that divides the suite: plain `pytest` runs the main tests, and `pytest --rest` all others.
 
-The main tests take about five minutes on two cores. They are all tests without a marker, the slow simulations of the
-runtime, and a sample of everything else that reaches each package and each use of vsync. Nothing is left out of a run
-that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
+The main tests take about five minutes on two cores. They are all tests without a marker, most slow simulations of
+the runtime, and a sample of everything else that reaches each package and each use of vsync. Nothing is left out of a
+run that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
 """
 
 from __future__ import annotations
@@ -15,15 +15,32 @@ NEEDS = frozenset({"java", "browser", "pyodide", "sockets"})
 RUNTIME = tuple(f"tests/models/{name}/" for name in ("protocols", "site", "node", "tools", "testing", "sim"))
 """The folders whose slow tests are main tests, unless they need more than Python."""
 
+SWEEPS = (
+    "tests/models/node/test_many_restarts.py",
+    "tests/models/node/test_quorum_loss.py",
+    "tests/models/node/test_simulated_applications.py",
+    "tests/models/protocols/test_large_views.py",
+    "tests/models/site/test_indexed_multicast.py",
+    "tests/models/site/test_monitors.py",
+    "tests/models/site/test_site.py::test_every_action_is_reached",
+    "tests/models/testing/test_cluster.py::test_a_seed_gives_one_run_with_task_groups_and_any_hash_seed",
+    "tests/models/testing/test_nodes_machine.py",
+    "tests/models/tools/test_log_writer.py",
+    "tests/models/tools/test_lost_logs.py",
+    "tests/models/tools/test_recovery.py",
+    "tests/models/tools/test_scaling.py",
+)
+"""The exceptions in those folders: their slow tests go through many seeds, sizes or points of failure."""
+
 SAMPLE = (
     # Model checking, and the proofs
-    "tests/properties/cli/test_models.py::test_models_are_checked_listed_and_named",
     "tests/properties/docs/test_examples.py::test_a_page_runs[docs/start/model-checking.md]",
     "tests/properties/modelcheck/test_models.py::test_models_of_ci_are_as_expected[MCFlush",
     "tests/properties/modelcheck/test_real_steps.py",
     "tests/properties/modelcheck/proofs/test_prove.py",
     # Conformance tests
-    "tests/models/conform/test_reference.py",
+    "tests/models/conform/test_reference.py::test_a_mutant_is_found_and_shrunk[forwards_nothing",
+    "tests/models/conform/test_reference.py::test_the_site_passes[views]",
     "tests/properties/conform/test_command.py::test_a_failure_is_explained_drawn_and_repeated",
     "tests/properties/docs/test_examples.py::test_a_page_runs[docs/start/conform.md]",
     "tests/properties/testing/campaign/test_node_campaign.py::test_a_planted_bug_violates_its_guarantee",
@@ -35,9 +52,11 @@ SAMPLE = (
     "tests/properties/docs/test_examples.py::test_a_page_runs[docs/start/check-a-log.md]",
     "tests/properties/traces/test_format.py",
     # Teaching
+    "tests/properties/cli/test_demo.py::test_fab_explains_itself_and_counts_the_coats",
     "tests/properties/learn/course/test_assignments.py::test_a_wrong_solution_fails_its_stage",
     "tests/properties/learn/test_exported_pages.py::test_no_solution_is_exported",
-    "tests/properties/learn/test_labs.py",
+    "tests/properties/learn/test_labs.py::test_a_search_beats_the_mutant_and_not_the_right_protocol[08-flush]",
+    "tests/properties/learn/test_labs.py::test_both_checkers_agree_on_each_lab",
     "tests/properties/learn/test_server.py",
     # Real nodes
     "tests/models/node/test_daemons.py",
@@ -66,7 +85,8 @@ def is_main(test_id: str, markers: set[str]) -> bool:
     """Return whether plain `pytest` runs a test."""
     if test_id.startswith(SAMPLE):
         return True
-    return not markers & NEEDS and ("slow" not in markers or test_id.startswith(RUNTIME))
+    is_simulation = test_id.startswith(RUNTIME) and not test_id.startswith(SWEEPS)
+    return not markers & NEEDS and ("slow" not in markers or is_simulation)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

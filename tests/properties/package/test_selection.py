@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.paths import ROOT
-from support.selection import SAMPLE
+from support.selection import SAMPLE, SWEEPS
 
 SETTINGS = """
 [pytest]
@@ -28,22 +28,23 @@ def test_java(): pass
 FILES = {
     "runtime": "tests/models/node/test_runtime.py",
     "other": "tests/properties/cli/test_other.py",
+    "scaling": "tests/models/tools/test_scaling.py",  # one of the sweeps
     "demo": "tests/properties/node/test_demo.py",  # this one is in the sample
 }
 ALL = {f"{file} {test}" for file in FILES for test in ("quick", "slow", "java")}
-REST = {"runtime java", "other slow", "other java"}
+REST = {"runtime java", "scaling slow", "scaling java", "other slow", "other java"}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected", "left_out"),
     [
-        ("", ALL - REST, 3),
-        ("-n 1", ALL - REST, 3),
+        ("", ALL - REST, 5),
+        ("-n 1", ALL - REST, 5),
         ("--rest", REST, None),
         ("--all", ALL, None),
         ("tests", ALL, None),
-        ("-m java", {"runtime java", "other java", "demo java"}, None),
+        ("-m java", {"runtime java", "other java", "scaling java", "demo java"}, None),
         ("-k other", {"other quick", "other slow", "other java"}, None),
     ],
 )
@@ -62,9 +63,9 @@ def test_what_runs_and_what_is_said_of_the_rest(arguments, expected, left_out, t
     assert (said and int(said[1])) == left_out
 
 
-@pytest.mark.parametrize("entry", SAMPLE)
-def test_the_sample_names_tests_that_exist(entry: str) -> None:
-    """A renamed test would otherwise drop out of the main tests unnoticed."""
+@pytest.mark.parametrize("entry", SAMPLE + SWEEPS)
+def test_the_lists_name_tests_that_exist(entry: str) -> None:
+    """A renamed test would otherwise change sides unnoticed."""
     file, function, parameter = re.fullmatch(r"([^:]+)(?:::(\w+)(?:\[(.*\.md)?.*)?)?", entry).groups()
     assert (ROOT / file).exists()
     assert not function or f"def {function}" in (ROOT / file).read_text(encoding="utf-8")
