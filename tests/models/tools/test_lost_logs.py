@@ -9,7 +9,7 @@ from vsync.errors import InputError
 from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
-from vsync.tools.logs.log import Mark
+from vsync.tools.logs.marks import Mark
 from vsync.tools.logs.restart import is_ahead
 
 LOG = "till.log.*"

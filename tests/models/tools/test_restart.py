@@ -13,7 +13,8 @@ from support.node_clusters import until
 from vsync import tools
 from vsync.node.net.peers import Peers
 from vsync.testing import simulate
-from vsync.tools.logs.log import CHANGES, LogFile, Mark
+from vsync.tools.logs.log import CHANGES, LogFile
+from vsync.tools.logs.marks import Mark
 from vsync.tools.logs.restart import is_unacknowledged
 
 RESTART_SECONDS = 9

@@ -10,9 +10,9 @@ from attrs import frozen
 from vsync.errors import InputError
 from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
-from vsync.node.site.watermarks import STARTS, forced_start
 from vsync.node.values.events import LOBBY
 from vsync.node.values.frames import Evict, RaiseWatermark
+from vsync.node.values.watermark_names import STARTS, forced_start
 from vsync.types import Address, Kind
 
 RESTART_SECONDS: Final = 10

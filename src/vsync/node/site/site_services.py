@@ -20,10 +20,11 @@ from vsync.node.site.holders import Holders
 from vsync.node.site.leases import Leases
 from vsync.node.site.notices import Notices
 from vsync.node.site.transfers import Key, Pipe, Upload
-from vsync.node.site.watermarks import MIXED, VIEW, Watermarks
+from vsync.node.site.watermarks import Watermarks
 from vsync.node.values import calls
 from vsync.node.values.frames import Fetch, Frame, Hello
 from vsync.node.values.settings import Settings, unread_ticks_max
+from vsync.node.values.watermark_names import MIXED, VIEW
 from vsync.types import Address, SiteView
 
 

@@ -22,6 +22,7 @@ from vsync.node.lifecycle.roster import Roster
 from vsync.node.storage.database import DAMAGED, Database, StorageError
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.frames import Record
+from vsync.node.values.watermark_names import RESTORED
 from vsync.protocols.site_views import Votes
 from vsync.types import Address, NodeList
 from vsync.wire.codec import trimmed
@@ -29,8 +30,6 @@ from vsync.wire.codec import trimmed
 FILE: Final = "memory.sqlite"
 FORMAT: Final = "memory of a vsync node"  # stored in the file
 VERSION: Final = 1
-RESTORED: Final = "restored at"
-"""The watermark with the time, in microseconds, of the last ``vsync restore`` in the past of a cluster."""
 
 
 class StoredState(msgspec.Struct, frozen=True):

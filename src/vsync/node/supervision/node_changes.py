@@ -25,9 +25,9 @@ from vsync.node.net.peers import Peers
 from vsync.node.net.requests import answer_of
 from vsync.node.site.driver import Driver
 from vsync.node.site.site_services import SiteServices
-from vsync.node.site.watermarks import VIEW, logged_services
 from vsync.node.values.frames import NODES_VERSION, Nodes, NodesAnswer
 from vsync.node.values.settings import is_loopback, split
+from vsync.node.values.watermark_names import VIEW, logged_services
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128

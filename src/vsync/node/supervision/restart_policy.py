@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from vsync.node.lifecycle import majority_restart
 from vsync.node.site.driver import Driver
-from vsync.node.site.watermarks import logged_services
 from vsync.node.values.frames import Record
 from vsync.node.values.settings import Settings
+from vsync.node.values.watermark_names import logged_services
 from vsync.protocols.lease import promise_ms
 
 if TYPE_CHECKING:

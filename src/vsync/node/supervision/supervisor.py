@@ -31,7 +31,7 @@ from vsync.node.site.driver import Client, Driver
 from vsync.node.site.quorum_recovery import QuorumRecovery, remembered
 from vsync.node.site.recorder import SiteRecorder
 from vsync.node.site.site_services import SiteServices
-from vsync.node.site.watermarks import VIEW, Watermarks
+from vsync.node.site.watermarks import Watermarks
 from vsync.node.site.witnesses import Witnesses
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.persistent_state import PersistentState
@@ -51,6 +51,7 @@ from vsync.node.values.frames import (
     Tunnel,
 )
 from vsync.node.values.settings import Settings, normalized
+from vsync.node.values.watermark_names import VIEW
 from vsync.site import Site
 from vsync.types import NUMBER_MAX, Address
 

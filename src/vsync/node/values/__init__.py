@@ -14,6 +14,8 @@ A node has three boundaries, and one module says what crosses each::
   describes itself to all others, again after every change.
 - ``bodies``: the MessagePack encoding of an application's messages, and of batches of them.
 - ``settings``: ``Settings``, and how they and addresses are validated. ``vsync.node.host.environment`` reads them.
+- ``watermark_names``: the watermarks that vsync itself uses.
+- ``eras``: the numbers from which a history continues after a forced quorum, a forced recovery or a restore.
 
 Nodes are upgraded one at a time, and a daemon apart from its applications, so both sides of a boundary may run
 different releases. Unknown keys of a frame are therefore skipped. Those of a call are rejected, but a call omits the

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Generic, NamedTuple, Self
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.process import Process
-from vsync.node.site.watermarks import TOKENS
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.events import T
+from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.data.hosted import checked_value, decoded
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.presence import while_present

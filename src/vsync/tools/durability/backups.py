@@ -25,12 +25,12 @@ from vsync.node.host.environment import key_files, settings_of
 from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
 from vsync.node.server.tunnel import TunnelNetwork
-from vsync.node.site.watermarks import TOKENS, VIEW, logged_services
 from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.file_locks import private
 from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.events import T
+from vsync.node.values.watermark_names import TOKENS, VIEW, logged_services
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
 from vsync.tools.logs.file_thread import off_loop

@@ -24,7 +24,8 @@ from msgspec.structs import replace
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.tools.data.replicated import LOGGED
-from vsync.tools.logs.log import CHANGES, LogFile, Mark, Record, Staging, extend, parts_of
+from vsync.tools.logs.log import CHANGES, LogFile, Record, Staging, extend, parts_of
+from vsync.tools.logs.marks import Mark
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.service import Service
 from vsync.tools.members.states import AttributeState

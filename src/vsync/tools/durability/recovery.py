@@ -23,16 +23,17 @@ from msgspec.structs import replace
 
 from vsync.node import Node, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
-from vsync.node.site.watermarks import MIXED, STARTS, VIEW, forced_start
 from vsync.node.storage.database import StorageError
 from vsync.node.values.events import LOBBY, NoGroup, StateLost
+from vsync.node.values.watermark_names import MIXED, STARTS, VIEW, forced_start
 from vsync.tools.data.replicated import LOGGED
 from vsync.tools.durability.backup_source import BackupSource
 from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.durability.retained import RetainedItems, load_item
 from vsync.tools.logs import restart
-from vsync.tools.logs.log import Batch, LogFile, Mark
+from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import log_path, write_log
+from vsync.tools.logs.marks import Mark
 from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.client import checked_client

@@ -20,19 +20,19 @@ from typing import Final
 from msgspec.structs import replace
 
 from vsync.node import Refused
-from vsync.node.site.watermarks import STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
 from vsync.node.storage import persistent_state
 from vsync.node.storage.atomic import new_directory
 from vsync.node.storage.database import StorageError, check_restore_finished
 from vsync.node.storage.file_locks import LOCK_SUFFIX
-from vsync.node.storage.persistent_state import RESTORED
 from vsync.node.storage.scratch_copy import reading, scratch_copy
+from vsync.node.values.watermark_names import RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
 from vsync.tools.durability.backups import Contents
 from vsync.tools.logs import restart
 from vsync.tools.logs.backup_format import BackupReader
 from vsync.tools.logs.file_thread import FileThread, off_loop
-from vsync.tools.logs.log import Batch, LogFile, Mark
+from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import log_path, logs_in, write_log
+from vsync.tools.logs.marks import Mark
 
 UNTIMED_TOKENS: Final = 1 << 40
 """How many fencing tokens are skipped if this host's clock is behind the source, and cannot tell how old that is."""

@@ -21,7 +21,7 @@ from weakref import WeakKeyDictionary
 from vsync.errors import VsyncError
 from vsync.node import Excluded, Refused
 from vsync.node.host.log import Log
-from vsync.node.site.watermarks import TOKENS
+from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
 from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
 from vsync.tools.locking.wait_graph import tasks_awaiting

@@ -6,8 +6,9 @@ its diagnostic log belong to ``vsync.node``.
 
 Each member has one log: a checkpoint of its items, the updates since, and a ``Mark``. The mark is the log's position:
 the number of the service's start, the last view with its nodes, and the count of updates. After all members have
-failed, they compare their marks. Begin with ``Mark`` in ``log``, and then read ``restart``.
+failed, they compare their marks. Begin with ``marks``, and then read ``restart``.
 
+- ``marks``: the ``Mark``.
 - ``log``: the SQLite file: its records and checksums, appending, and how a new checkpoint is staged and then replaces
   the old log in one transaction.
 - ``restart``: pure functions of marks. They decide whose log restarts a service, whom it has to wait for, whether the

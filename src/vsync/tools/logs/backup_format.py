@@ -23,7 +23,8 @@ from msgspec import Struct
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
-from vsync.tools.logs.log import Batch, Mark
+from vsync.tools.logs.log import Batch
+from vsync.tools.logs.marks import Mark
 from vsync.tools.logs.streams import PIECE_BYTES, open_descriptor
 
 FORMAT: Final = "vsync backup"

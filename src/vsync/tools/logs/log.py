@@ -29,6 +29,7 @@ from msgspec import Struct, field
 from vsync.node.storage.database import Database, StorageError
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.file_thread import FileThread
+from vsync.tools.logs.marks import Mark
 
 FORMAT: Final = "log of a vsync service"
 VERSION: Final = 2
@@ -57,29 +58,6 @@ use. Fewer would be needed again by the next checkpoint."""
 Record = tuple[str, str, list[bytes]]
 """Whether it has ``CHUNKS`` or ``CHANGES``, of which item, and these."""
 CHUNKS, CHANGES = "chunk", "change"
-
-
-class Mark(Struct, frozen=True, omit_defaults=True):
-    """A log's position: the starts of the group, its view, its updates; and the nodes of that view, oldest first.
-
-    ``starter`` names the process that has made this start. ``restarts`` has the marks of the logs from which the group
-    was last restarted, oldest first. An empty log says whether its member ``has_joined``; if not, it may replace one
-    that was lost. One of the ``restarts`` has ``sufficed`` if the watermark showed it to have all acknowledged updates.
-    """
-
-    starts: int = 0
-    view: int = 0
-    updates: int = 0
-    nodes: tuple[str, ...] = ()
-    has_joined: bool = False
-    starter: str = ""
-    restarts: tuple[Mark, ...] = ()
-    sufficed: bool = False
-
-    @property
-    def reach(self) -> tuple[int, int, int]:
-        """What is compared to tell which of two logs goes farther."""
-        return self.starts, self.view, self.updates
 
 
 class Batch(Struct):

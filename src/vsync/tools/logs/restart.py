@@ -17,7 +17,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from vsync.tools.logs.log import Mark
+from vsync.tools.logs.marks import Mark
 
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""

@@ -96,6 +96,11 @@ class Replica(Transferable):
         """Answer an encoded query."""
         return self.data.read(self._decode_query(query))
 
+    def begin_era(self, era: int) -> None:
+        """Tell the data that a part of its history may be lost, if it has a ``begin_era`` to hear of that."""
+        if begin := getattr(self.data, "begin_era", None):
+            begin(era)
+
     def update(self, request: Request) -> None:
         """The entry that applies a change. With a log, the reply waits until the change is written."""
         for check in self.checks:

@@ -1,0 +1,35 @@
+"""Eras: the one way in which a history starts over.
+
+A forced quorum, a forced recovery and a restore each give up a part of the past, which may live on somewhere: in the
+logs of evicted nodes, or in the revisions and ids that clients hold. So each begins a new *era*, and all that is
+counted continues from a number that the earlier era has not reached, and will not reach if it goes on by itself.
+
+An era is the time at which it begins, in seconds, so that two attempts to start over from the same past differ, and the
+later one wins. If the clock is behind, the era is still well ahead of all that is known.
+
+Spec: Recovery (Force), Lifecycle.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+EPOCH_SECONDS: Final = 1_767_225_600
+"""Eras are counted from the beginning of 2026."""
+SECONDS_MAX: Final = (1 << 30) - (1 << 24)
+"""An era is also a number of starts, which a watermark holds in 30 bits. A clock beyond this is ignored."""
+GAP: Final = 1 << 12
+"""How many times a service of the earlier era can restart without overtaking the new one, whatever the clock says."""
+COUNT_BITS: Final = 23
+"""An era leaves room for this many bits of revisions or ids for each of its seconds. All stay below 2 ** 53."""
+
+
+def next_era(known: int, microseconds: int) -> int:
+    """Return the era that begins at this time of the wall clock, after the greatest era or start that is ``known``."""
+    seconds = microseconds // 1_000_000 - EPOCH_SECONDS
+    return max(known + GAP, seconds if seconds <= SECONDS_MAX else 0)
+
+
+def first_count(era: int) -> int:
+    """Return the number from which the revisions and ids of an era are counted."""
+    return era << COUNT_BITS
