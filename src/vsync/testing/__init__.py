@@ -18,7 +18,7 @@ of them.) Begin reading with ``simulation``, which puts these parts together:
   jumps to the next timer. It knows to which simulated process each callback belongs, and can pause or kill one.
 - ``virtual_network`` simulates TCP connections and local sockets, with buffers and seeded delays.
 - ``cluster`` starts, crashes and pauses nodes, changes the node list, and loses or restores their files. ``hosts`` is
-  its other half, with partitions, bandwidth limits and clock skew.
+  its other half, with partitions, bandwidth limits and clock skew. ``disks`` flips bits and restores backups for it.
 - ``node_faults`` has those faults as values, for whoever draws them at random.
 - ``stepping`` keeps the loop open between the steps of a ``SteppedCluster``.
 

@@ -10,13 +10,14 @@ Spec: the environment of SiteViews, SiteViewsNodes and Recovery.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections.abc import Awaitable
 from typing import Final, assert_never
 
 from attrs import frozen
 
 from vsync.errors import InputError
+from vsync.node import Refused
+from vsync.node.storage.database import StorageError
 from vsync.testing.cluster import Cluster, Part
 
 OPERATOR_SECONDS: Final = 20
@@ -116,8 +117,22 @@ class ForceQuorum:
     node: int
 
 
+@frozen
+class BackUp:
+    """An operator takes a backup of the cluster through this node."""
+
+    node: int
+
+
+@frozen
+class Restore:
+    """An operator kills all nodes, restores the last backup at one node or ``everywhere``, and starts them."""
+
+    everywhere: bool = False
+
+
 DiskFault = LoseDisk | DamageDisk | HangDisk
-Command = AddNode | RemoveNode | ReplaceNode | ForceQuorum
+Command = AddNode | RemoveNode | ReplaceNode | ForceQuorum | BackUp | Restore
 Fault = Crash | Stop | Start | Partition | Heal | Wait | DiskFault | Command
 
 
@@ -158,21 +173,24 @@ async def inject(cluster: Cluster, *faults: Fault) -> None:
             case LoseDisk() | DamageDisk() | HangDisk():
                 if fault.node in cluster.numbers:
                     await _break_disk(cluster, fault)
-            case AddNode() | RemoveNode() | ReplaceNode() | ForceQuorum():
+            case AddNode() | RemoveNode() | ReplaceNode() | ForceQuorum() | BackUp() | Restore():
                 await give(cluster, fault)
             case _:
                 assert_never(fault)
 
 
 async def give(cluster: Cluster, command: Command) -> bool:
-    """Give an operator's command, and return False if it was refused. One that times out may still take effect."""
-    if not isinstance(command, AddNode) and command.node not in cluster.numbers:
+    """Give an operator's command, and return False if it has no effect. A change that times out may still have one."""
+    if not isinstance(command, AddNode | Restore) and command.node not in cluster.numbers:
         return False
     try:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(OPERATOR_SECONDS):
-                await _call(cluster, command)
-    except InputError:
+        async with asyncio.timeout(OPERATOR_SECONDS):
+            await _call(cluster, command)
+    except TimeoutError:
+        return not isinstance(command, BackUp)
+    except StorageError:  # the simulated operator has done something wrong
+        raise
+    except (InputError, Refused):
         return False
     return True
 
@@ -187,6 +205,10 @@ def _call(cluster: Cluster, command: Command) -> Awaitable[object]:
             return cluster.replace(node)
         case ForceQuorum(node):
             return cluster.force_quorum(node)
+        case BackUp(node):
+            return cluster.back_up_cluster(node)
+        case Restore(everywhere):
+            return cluster.restore_cluster(everywhere=everywhere)
         case _:
             assert_never(command)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from functools import partial
 from typing import Any, ClassVar, Final, Self, TypeVar
 
 import hypothesis
@@ -28,7 +29,7 @@ Rule = TypeVar("Rule", bound=Callable[..., None])
 FAULTS: Final = (
     *("crash", "stop", "restart", "fail_all", "partition"),
     *("lose_disk", "damage_disk", "hang_disk"),
-    *("add_node", "remove_node", "replace_node", "force_quorum"),
+    *("add_node", "remove_node", "replace_node", "force_quorum", "back_up", "restore"),
 )
 NODES_MAX: Final = 7
 START_SECONDS: Final = 1
@@ -41,6 +42,9 @@ _NODES: Final = _NODE.map(lambda node: [node]) | st.lists(_NODE, min_size=1, uni
 """Mostly one node: a cluster that has lost its majority does little."""
 _DOWN: Final = st.runner().flatmap(lambda machine: st.sampled_from(_not_running(machine.cluster)))
 _THEN: Final = st.sampled_from([SETTLE_SECONDS, 0, 0.02])
+_FILES: Final = st.sampled_from(["*.log.*", "*.log.*-wal", "memory.*", "*"])
+_PLACES: Final = st.sampled_from([0.9, 0.95, 0.99, 0.75, 0.5, 0.01])
+"""Mostly near the end, where a write-ahead log has the updates. Its first half or so creates the tables."""
 
 
 def _not_running(cluster: Cluster) -> list[int]:
@@ -65,6 +69,7 @@ class NodesMachine(RuleBasedStateMachine):
         node_settings: The settings of the nodes, as for ``Node``.
         faults: The names of the faults that may occur; by default all. ``start``, ``heal`` and ``wait`` always may.
         cluster: The ``Cluster``, to look at. Change it only through the rules.
+        backups: How many backups have succeeded.
     """
 
     nodes: ClassVar[int] = 3
@@ -80,6 +85,8 @@ class NodesMachine(RuleBasedStateMachine):
             self.main, nodes=self.nodes, directories=True, daemons=self.daemons, **self.node_settings
         )
         self.cluster: Cluster = self._stepped.cluster
+        self.backups = 0
+        self._saved: Any = None  # what ``before_backup`` returned for the last of them
         self._is_up = False
         self._earlier_error = sys.exception()
 
@@ -89,6 +96,16 @@ class NodesMachine(RuleBasedStateMachine):
 
     def at_end(self) -> None:
         """Override this to assert something at the end of each run, for which it may call rules such as ``heal``."""
+
+    def before_backup(self) -> Any:
+        """Override this to return what a backup that begins now must contain, such as a copy of your model."""
+
+    def after_restore(self, saved: Any) -> None:
+        """Override this to roll your model back. The old nodes are dead, and the new ones have not run yet.
+
+        Args:
+            saved: What ``before_backup`` returned for the backup that was restored.
+        """
 
     @classmethod
     def search(cls, settings: hypothesis.settings | None = None) -> None:
@@ -228,7 +245,7 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(node_faults.LoseDisk(node), then=then)
 
     @_fault
-    @rule(node=_NODE, files=st.sampled_from(["*.log.*", "*"]), at=st.sampled_from([0.9, 0.5, 0.01, 0.99]), then=_THEN)
+    @rule(node=_NODE, files=_FILES, at=_PLACES, then=_THEN)
     def damage_disk(self, node: int, files: str = "*.log.*", at: float = 0.9, then: float = SETTLE_SECONDS) -> None:
         """The node loses power, and a bit flips in these of its files, at this fraction of their length."""
         self._inject(node_faults.DamageDisk(node, files, at), then=then)
@@ -263,6 +280,27 @@ class NodesMachine(RuleBasedStateMachine):
     def force_quorum(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """An operator tells a node that has lost its majority to continue. That may lose acknowledged updates."""
         self._inject(node_faults.ForceQuorum(node), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def back_up(self, node: int = 1, then: float = SETTLE_SECONDS) -> None:
+        """An operator takes a backup through a node, if the logged services run there."""
+        self._inject(then=0)
+        saved = self.before_backup()
+        if self._step(partial(node_faults.give, command=node_faults.BackUp(node)), 0):
+            self.backups, self._saved = self.backups + 1, saved
+        self._inject(then=then)
+
+    @_fault
+    @precondition(lambda self: self.backups)
+    @rule(everywhere=st.booleans(), then=_THEN)
+    def restore(self, everywhere: bool = False, then: float = SETTLE_SECONDS) -> None:
+        """An operator ends all partitions, replaces the cluster by one from the last backup, and sees it start."""
+        self._inject(node_faults.Heal(), then=0)
+        if self._step(partial(node_faults.give, command=node_faults.Restore(everywhere)), 0):
+            self.after_restore(self._saved)
+            self._step(Cluster.ready, 0)
+        self._inject(then=START_SECONDS + then)
 
     # -- Helpers --------------------------------------------------------------------------------
 

@@ -7,6 +7,7 @@
 
 The oracle knows only which faults it has injected and what the calls returned. It does not ask the nodes what they
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones.
+One who restores a backup gives up those that were promised after the backup began.
 
 Spec: Recovery, Lease.
 """
@@ -89,6 +90,17 @@ class DurabilitySearch(NodesMachine):
         self._expect_service()
         self.start(self.cluster.numbers, then=0)
         self._expect_service()
+
+    def before_backup(self) -> frozenset[str]:
+        """A backup has all that was promised before it began."""
+        return frozenset(self._promised)
+
+    def after_restore(self, saved: frozenset[str]) -> None:
+        """The new cluster has intact disks, and all its nodes vote."""
+        self._promised = set(saved)
+        self._lost.clear()
+        self._maps.clear()
+        self._list_version, self._voters = 0, list(self.cluster.numbers)
 
     async def _put(self, table: tools.Map[int] | None) -> bool:
         with contextlib.suppress(*UNKNOWN_OUTCOME):

@@ -149,3 +149,38 @@ def test_mistakes_in_the_subclass_are_explained() -> None:
         Misspelt.search(RUNS)
     with pytest.raises(InputError, match="Empty has no application"):
         Empty.search(RUNS)
+
+
+class RestoredTill(Till):
+    nodes, is_logged = 3, True
+
+    def before_backup(self) -> int:
+        return self.acknowledged
+
+    def after_restore(self, saved: int) -> None:
+        self.acknowledged = saved
+
+
+@pytest.mark.parametrize(("daemons", "everywhere"), [(False, False), (True, True)])
+def test_a_restore_goes_back_to_the_last_backup_that_succeeded(daemons: bool, everywhere: bool) -> None:
+    with type("Machine", (RestoredTill,), {"daemons": daemons})() as state:
+        state.sell()
+        state.back_up(2, then=0)
+        state.sell()
+        state.add_node(voting=False, then=0)
+        state.remove_node(2, then=0)
+        state.crash([3], then=0)
+        state.back_up(3, then=0)
+        state.restore(everywhere, then=0)
+        assert (state.backups, state.acknowledged, state.cluster.numbers) == (1, 1, [1, 2, 3])
+    assert state.acknowledged == 2
+
+
+def test_a_run_with_a_restore_does_not_depend_on_the_wall_clock() -> None:
+    def watermarks() -> dict[str, int]:
+        with RestoredTill() as state:
+            state.back_up(then=0)
+            state.restore(then=0)
+            return state.cluster.nodes[1].status()["watermarks"]
+
+    assert watermarks() == watermarks()

@@ -1,0 +1,40 @@
+"""What happens to the files of a simulated node while it is down: a bit flips, or an operator restores a backup."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+from unittest import mock
+
+from vsync.tools.durability.restoring import restore
+
+WAL_HEADER_BYTES: Final = 32
+FRAME_HEADER_BYTES: Final = 24
+
+
+def with_flipped_bit(files: Mapping[str, bytes], at: float) -> dict[str, bytes]:
+    """Return the one file that is changed. Unused space is skipped: zeros, and the stale end of a write-ahead log."""
+    used = {name: _current_frames(data) if name.endswith("-wal") else data for name, data in files.items()}
+    place = int(at * sum(map(len, used.values())))
+    for name, data in used.items():
+        if rest := data[place:].lstrip(b"\0"):
+            changed = bytearray(files[name])
+            changed[len(data) - len(rest)] ^= 1
+            return {name: bytes(changed)}
+        place = max(0, place - len(data))
+    return {}
+
+
+async def restore_by_clock(backup: Path, directory: Path, microseconds: int) -> None:
+    """Restore with a simulated wall clock. No other task sees it, because in virtual time a restore never waits."""
+    with mock.patch("time.time_ns", return_value=1000 * microseconds):
+        await restore(backup, directory)
+
+
+def _current_frames(wal: bytes) -> bytes:
+    """SQLite overwrites its log from the start, and the frames of each pass have a new salt (file format, section 4)."""
+    page_bytes, salt, end = int.from_bytes(wal[8:12]), wal[16:24], WAL_HEADER_BYTES
+    while end < len(wal) and wal[end + 8 : end + 16] == salt:
+        end += FRAME_HEADER_BYTES + page_bytes
+    return wal[:end]
