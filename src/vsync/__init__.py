@@ -91,6 +91,7 @@ __all__ = [
     "View",
     "VsyncError",
     "WrongCredentials",
+    "create_cluster",
     "run",
 ]
 
@@ -134,6 +135,7 @@ if TYPE_CHECKING:
         View,
         VsyncError,
         WrongCredentials,
+        create_cluster,
         run,
     )
     from vsync.traces.recorder import Recorder

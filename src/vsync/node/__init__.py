@@ -21,6 +21,7 @@ The entry points are here. Begin with ``node``, or follow a multicast in ``docs/
 - ``node``: the class ``Node``. It starts a new process when the last one has failed.
 - ``running``: ``run``, which handles SIGTERM, and restarts the application after an exclusion.
 - ``daemon``: ``Daemon``, one node that serves all processes of its host on a Unix socket.
+- ``creation``: ``create_cluster``, which writes the data directory of the first node of a cluster that is to grow.
 
 Each subpackage imports only those above it:
 
@@ -53,6 +54,7 @@ from vsync.effects import (
 )
 from vsync.errors import InputError, VsyncError
 from vsync.node.client.group import Group
+from vsync.node.creation import create_cluster
 from vsync.node.host.environment import SettingsArguments
 from vsync.node.node import Destinations, Node
 from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
@@ -111,5 +113,6 @@ __all__ = [
     "View",
     "VsyncError",
     "WrongCredentials",
+    "create_cluster",
     "run",
 ]

@@ -33,7 +33,7 @@ async def restore_by_clock(backup: Path, directory: Path, microseconds: int) -> 
 
 
 def _current_frames(wal: bytes) -> bytes:
-    """SQLite overwrites its log from the start, and the frames of each pass have a new salt (file format, section 4)."""
+    """SQLite overwrites its log from the start, with a new salt in the frames (its file format, section 4)."""
     page_bytes, salt, end = int.from_bytes(wal[8:12]), wal[16:24], WAL_HEADER_BYTES
     while end < len(wal) and wal[end + 8 : end + 16] == salt:
         end += FRAME_HEADER_BYTES + page_bytes

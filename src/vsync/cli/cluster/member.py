@@ -1,4 +1,4 @@
-"""`vsync member list | add | remove | replace`: shows or changes the list of nodes of a running cluster.
+"""`vsync member init | list | add | remove | replace`: creates, shows or changes the list of nodes of a cluster.
 
 JSON: `nodes`, each with `number`, `address`, `machine`, `role` and `running`.
 
@@ -16,25 +16,29 @@ from vsync.cli.cluster import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.node.creation import create_cluster
 from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
+from vsync.node.values.settings import normalized, split
 
 DESCRIPTION = (
     "List, add, remove or replace the nodes of a running cluster. ADDRESS can be any node. 'add' takes the address of "
     "the new node, 'remove' the address or number of a node, and 'replace' the old node and the new address. A change "
-    "that would cost the majority is refused. A new node gets its vote once it has its states."
+    "that would cost the majority is refused. A new node gets its vote once it has its states. 'init' creates a "
+    "cluster of one node that is to grow: it writes the data directory of the node at ADDRESS, which then needs 'join'."
 )
 EXIT_CODES = {
-    0: "the nodes are listed, or all running nodes have stored the change",
+    0: "the cluster is created, the nodes are listed, or all running nodes have stored the change",
     1: "the change was not confirmed in time, and may still take effect",
     2: "the change is refused, or no node answers",
 }
 EXAMPLES = (
+    "vsync member init 127.0.0.1:7001 --directory data1",
     "vsync member list 127.0.0.1:7001",
     "vsync member add 127.0.0.1:7001 127.0.0.1:7004",
     "vsync member replace 127.0.0.1:7001 127.0.0.1:7003 127.0.0.1:7005",
     "vsync member remove 127.0.0.1:7001 4",
 )
-_OPERANDS: Final = {"list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
+_OPERANDS: Final = {"init": (), "list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
 _STATES: Final = {True: "running", False: "down", None: "unknown"}
 _KEEP_DIRECTORY: Final = (
     "Keep the data directory of a removed node until all services work without it. "
@@ -49,6 +53,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "nodes", nargs="*", metavar="NODE", help="the node to add or remove, or the old and the new one"
     )
+    parser.add_argument("--directory", metavar="DIR", help="with init: the new data directory of the node")
     parser.add_argument("--machine", default="", metavar="NAME", help="a name for the host of the new node")
     parser.add_argument("--non-voting", action="store_true", help="with add: the node never votes")
     parser.add_argument(
@@ -59,6 +64,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     _check(arguments)
+    if arguments.action == "init":
+        return _init(arguments, terminal)
     with status.network_of(arguments) as network:
         try:
             admin = Admin(arguments.address, timeout_seconds=arguments.timeout, network=network)
@@ -76,6 +83,17 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node) for node in nodes]})
 
 
+def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    asyncio.run(create_cluster(arguments.address, arguments.directory, machine=arguments.machine))
+    address = normalized(arguments.address)
+    terminal.show(
+        Text(f"Created a cluster with the node {address} in {arguments.directory}."),
+        Text(f"Start it with that directory and the setting join={address}, and without the setting cluster."),
+    )
+    node = NodeInfo(1, address, arguments.machine or split(address)[0], "voter", running=False)
+    return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node)]})
+
+
 def _warn_after(action: str, terminal: Terminal) -> None:
     if action in ("remove", "replace"):  # also for a running node, which may have failed in the meantime
         terminal.say(_KEEP_DIRECTORY, style="yellow")
@@ -87,8 +105,12 @@ def _check(arguments: argparse.Namespace) -> None:
         raise InputError(f"wrong number of arguments: write {' '.join(['vsync member', action, 'ADDRESS', *operands])}")
     if arguments.non_voting and action != "add":
         raise InputError("--non-voting applies only to add")
-    if arguments.machine and "NEW" not in operands:
-        raise InputError("--machine applies only to add and replace")
+    if arguments.machine and action in ("list", "remove"):
+        raise InputError("--machine applies only to add and replace, and to init")
+    if action == "init" and not arguments.directory:
+        raise InputError("no data directory for the first node: pass --directory DIR")
+    if action != "init" and arguments.directory:
+        raise InputError("--directory applies only to init")
     if not arguments.timeout > 0:
         raise InputError(f"a timeout of {arguments.timeout} s is not positive")
 

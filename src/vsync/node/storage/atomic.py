@@ -58,7 +58,7 @@ def new_directory(path: Path) -> Iterator[Path]:
             with directory_lock(real), _filling(real) as partial:
                 yield partial
         else:
-            raise StorageError(f"{path} exists and is not an empty directory: restore into a new one")
+            raise StorageError(f"{path} exists and is not an empty directory: name a new one")
 
 
 @contextlib.contextmanager
@@ -99,9 +99,7 @@ def _check_empty(directory: Path, *, was_killed: bool) -> None:
             f"{directory} has the files of a restore that was killed: delete these, and restore again: "
             + ", ".join(names)
         )
-    raise StorageError(
-        f"{directory} is not an empty directory (it has {names[0]}): empty it, or restore into a new one"
-    )
+    raise StorageError(f"{directory} is not an empty directory (it has {names[0]}): empty it, or name a new one")
 
 
 @contextlib.contextmanager

@@ -1,0 +1,86 @@
+"""A cluster that is created once, and whose nodes have only `join`, never bootstraps again."""
+
+import asyncio
+import json
+from pathlib import Path
+
+import pytest
+
+import vsync
+from vsync.cli import main
+from vsync.node.host.environment import overridden
+from vsync.testing import SteppedCluster
+from vsync.testing.hosts import address_of
+
+FIRST = address_of(1)
+
+
+async def idle(node: vsync.Node) -> None:
+    pass
+
+
+def voters_seen_by_all(stepped: SteppedCluster) -> list[int]:
+    stepped.step(lambda cluster: cluster.ready(), seconds=20)
+    return [node.number for node in stepped.step(lambda cluster: cluster._admin().nodes()) if node.role == "voter"]
+
+
+@pytest.mark.parametrize("join", [FIRST, "nodes.example:7000"])
+def test_the_first_node_restarts_alone_grows_and_rejoins_with_a_new_disk(join: str, monkeypatch) -> None:
+    with SteppedCluster(idle, nodes=1, directories=True, insecure=True) as stepped:
+        cluster = stepped.cluster
+        cluster._wires.names["nodes.example:7000"] = [*map(address_of, (1, 2, 3))]
+        usual = cluster._settings_of
+        monkeypatch.setattr(cluster, "_settings_of", lambda n: overridden(usual(n), {"cluster": (), "join": join}))
+        asyncio.run(vsync.create_cluster(FIRST, cluster.directory(1)))
+        assert voters_seen_by_all(stepped) == [1]
+        stepped.step(lambda cluster: (cluster.crash(1), cluster.start(1)))
+        assert voters_seen_by_all(stepped) == [1]
+
+        stepped.step(lambda cluster: cluster.add())
+        stepped.step(lambda cluster: cluster.add())
+        stepped.wait(4)
+        stepped.step(lambda cluster: (cluster.crash(1, 2, 3), cluster.start(1, 2, 3)))
+        assert voters_seen_by_all(stepped) == [1, 2, 3]
+
+        stepped.step(lambda cluster: (cluster.crash(1), cluster.cut(1)))
+        stepped.step(lambda cluster: cluster.lose_files(1))
+        stepped.step(lambda cluster: cluster.start(1))
+        stepped.wait(3)
+        assert not cluster.sites[1].status()["sites"], "an empty directory has bootstrapped a cluster"
+        stepped.step(lambda cluster: cluster.heal())
+        assert voters_seen_by_all(stepped) == [1, 2, 3]
+
+
+def test_a_simulated_cluster_that_grows_from_one_node_has_only_join() -> None:
+    with SteppedCluster(idle, nodes=1, directories=True) as stepped:
+        stepped.step(lambda cluster: cluster.add())
+        stepped.step(lambda cluster: (cluster.crash(1), cluster.start(1)))
+        assert stepped.cluster.sites[1].settings.cluster == ()
+
+
+def test_init_needs_no_key_or_port_and_works_only_once(tmp_path: Path, capsys) -> None:
+    command = ["member", "init", "node1.example:7001", "--directory", str(tmp_path), "--machine", "rack1"]
+    assert main([*command, "--json"]) == 0
+    (node,) = json.loads(capsys.readouterr().out)["nodes"]
+    assert (node["number"], node["machine"], node["role"]) == (1, "rack1", "voter")
+    files = {path.name: path.read_bytes() for path in tmp_path.iterdir()}
+    assert main(command) == 2
+    assert "is the data directory of a node already" in " ".join(capsys.readouterr().err.split())
+    assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == files
+
+
+@pytest.mark.parametrize(
+    ("arguments", "problem"),
+    [
+        (["init", FIRST], "no data directory"),
+        (["init", "nonsense", "--directory", "new"], "invalid address"),
+        (["list", FIRST, "--directory", "new"], "--directory applies only to init"),
+    ],
+)
+def test_bad_input_leaves_nothing_behind(
+    arguments: list[str], problem: str, tmp_path: Path, monkeypatch, capsys
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert main(["member", *arguments]) == 2
+    assert problem in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
