@@ -33,6 +33,11 @@ def hooked(hook):
     class Connection:
         execute, executemany, close = map(translated, ("execute", "executemany", "close"))
 
+        total_changes = property(lambda self: self.real.total_changes())
+
+        def __new__(cls, path, *, uri=False, **_):
+            return sqlite3.Connection(path, uri=True) if uri else super().__new__(cls)  # that one only reads
+
         def executescript(self, script: str) -> None:
             self.execute(script).fetchall()
 

@@ -4,17 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final
 from unittest import mock
 
+from vsync.node.storage.wal import FRAME_HEADER, HEADER
 from vsync.tools.durability.restoring import restore
-
-WAL_HEADER_BYTES: Final = 32
-FRAME_HEADER_BYTES: Final = 24
 
 
 def with_flipped_bit(files: Mapping[str, bytes], at: float) -> dict[str, bytes]:
-    """Return the one file that is changed. Unused space is skipped: zeros, and the stale end of a write-ahead log."""
+    """Return the one file that is changed. Zeros, a write-ahead log's stale end and files set aside are skipped."""
+    files = {name: data for name, data in files.items() if ".sqlite.damaged" not in name}
     used = {name: _current_frames(data) if name.endswith("-wal") else data for name, data in files.items()}
     place = int(at * sum(map(len, used.values())))
     for name, data in used.items():
@@ -34,7 +32,7 @@ async def restore_by_clock(backup: Path, directory: Path, microseconds: int) -> 
 
 def _current_frames(wal: bytes) -> bytes:
     """SQLite overwrites its log from the start, with a new salt in the frames (its file format, section 4)."""
-    page_bytes, salt, end = int.from_bytes(wal[8:12]), wal[16:24], WAL_HEADER_BYTES
+    page_bytes, salt, end = int.from_bytes(wal[8:12]), wal[16:24], HEADER.size
     while end < len(wal) and wal[end + 8 : end + 16] == salt:
-        end += FRAME_HEADER_BYTES + page_bytes
+        end += FRAME_HEADER.size + page_bytes
     return wal[:end]

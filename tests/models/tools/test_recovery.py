@@ -192,7 +192,7 @@ def test_a_damaged_log_is_refused(damage: str, tmp_path) -> None:
     update_alone(tmp_path, 1, [])
     with contextlib.closing(sqlite3.connect(tmp_path / "s.log.sqlite", isolation_level=None)) as sql:
         sql.execute(damage)
-    with pytest.raises(tools.StorageError, match="keep the file under another name"):
+    with pytest.raises(tools.StorageError, match=r"is damaged.* keep the file"):
         update_alone(tmp_path, 3, [])
 
 

@@ -28,7 +28,7 @@ from vsync.tools.logs import streams
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not hasattr(os, "fork"), reason="needs the files of Unix")]
 
 NOBODY = 65534
-RESTORED = ["memory.sqlite", "numbers.log.sqlite"]
+RESTORED = ["memory.sqlite", "memory.sqlite-progress", "numbers.log.sqlite", "numbers.log.sqlite-progress"]
 
 
 @contextlib.asynccontextmanager

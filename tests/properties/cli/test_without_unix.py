@@ -88,7 +88,9 @@ testing.simulate(main, nodes=1, directories=True)
     commands = [("restore", "backup", "new"), ("restore", "new", "volume")]
     done = run_without_unix(tmp_path, "-c", backup + RUN_ALL, json.dumps(commands))
     assert done.returncode == 0, done.stderr
-    assert sorted(os.listdir(tmp_path / "volume")) == ["memory.sqlite", "s.log.sqlite"]
+    assert sorted(os.listdir(tmp_path / "volume")) == [
+        f"{name}.sqlite{suffix}" for name in ("memory", "s.log") for suffix in ("", "-progress")
+    ]
 
 
 @pytest.mark.parametrize(

@@ -173,7 +173,7 @@ async def test_files_with_state_are_private_to_their_owner(live: Live) -> None:
     finally:
         os.umask(before)
     modes = {file.name: stat.S_IMODE(file.stat().st_mode) for file in (live.folder / "1").iterdir()}
-    assert modes == {"memory.sqlite": 0o600, "memory.sqlite-wal": 0o600, "memory.sqlite-lock": 0o600}
+    assert modes == {f"memory.sqlite{suffix}": 0o600 for suffix in ("", "-wal", "-lock", "-progress")}
     live.crash(1)
     (file := live.folder / "1" / "memory.sqlite").chmod(0o644)
     await live.start()

@@ -5,6 +5,9 @@
   become a site. Begin here.
 - ``database``: a SQLite file with one owner, a format version, and a sync at each commit. It turns every failure into
   ``StorageError``. The logs of services are such files too.
+- ``integrity``: the checks that such a file passes before it is opened, or else it is damaged.
+- ``wal``: finds damage in the middle of SQLite's write-ahead log.
+- ``progress``: a count of the commits, kept beside the file, which shows that the last ones are missing.
 - ``file_locks``: the locks that give such a file its one owner, whatever else the process does with the directory.
 - ``scratch_copy``: reads such a file of a stopped node without changing it, for restores.
 - ``atomic``: makes a file or a directory appear whole or not at all, for backups and restores.

@@ -12,13 +12,12 @@ import errno
 import glob
 import os
 import shutil
-import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from vsync.node.storage.database import RESTORING, StorageError
+from vsync.node.storage.database import RESTORING, StorageError, sync_directory
 from vsync.node.storage.file_locks import InUseError, directory_lock
 
 OF_THE_VOLUME: Final = ("lost+found", "System Volume Information", "$RECYCLE.BIN")
@@ -36,9 +35,9 @@ def replacing(path: Path) -> Iterator[Path]:
         with _workspace(path.parent, f".{path.name}.partial-") as folder:
             yield (partial := folder / path.name)
             if partial.is_dir():
-                _sync(partial)
+                sync_directory(partial)
             partial.replace(path)
-        _sync(path.parent)
+        sync_directory(path.parent)
 
 
 @contextlib.contextmanager
@@ -67,23 +66,23 @@ def _filling(directory: Path) -> Iterator[Path]:
     _check_empty(directory, was_killed=marker.exists())
     marker.mkdir(mode=0o700, exist_ok=True)
     try:
-        _sync(directory)
+        sync_directory(directory)
         with _workspace(marker, "partial-") as folder:
             yield folder
             _check_empty(directory, was_killed=False)  # a node may have started just before the marker was made
             for file in sorted(folder.iterdir()):
                 moved.append(directory / file.name)
                 file.rename(moved[-1])
-        _sync(directory)
+        sync_directory(directory)
     except BaseException:
         with contextlib.suppress(OSError):  # the marker stays unless the files are gone
             for file in moved:
                 file.unlink(missing_ok=True)
-            _sync(directory)
+            sync_directory(directory)
             marker.rmdir()
         raise
     shutil.rmtree(marker)
-    _sync(directory)
+    sync_directory(directory)
 
 
 def _check_empty(directory: Path, *, was_killed: bool) -> None:
@@ -111,7 +110,7 @@ def _workspace(parent: Path, prefix: str) -> Iterator[Path]:
         try:
             yield Path(folder)
         except StorageError as error:  # it would name a file that is gone
-            raise StorageError(str(error).replace(folder, str(parent))) from None
+            raise type(error)(str(error).replace(folder, str(parent))) from None
 
 
 @contextlib.contextmanager
@@ -125,20 +124,3 @@ def _failures(path: Path) -> Iterator[None]:
         if error.errno == errno.EBUSY:
             advice = "a file that is a mount point cannot be replaced; mount its directory instead"
         raise StorageError(f"cannot write {path} ({error.strerror or error}): {advice}") from None
-
-
-def _sync(directory: Path) -> None:
-    """Windows cannot open a directory, nor can a user who may only write to it. Some file systems cannot sync one."""
-    if sys.platform == "win32":
-        return
-    try:
-        descriptor = os.open(directory, os.O_RDONLY)
-    except PermissionError:
-        return
-    try:
-        os.fsync(descriptor)
-    except OSError as error:
-        if error.errno != errno.EINVAL:
-            raise
-    finally:
-        os.close(descriptor)

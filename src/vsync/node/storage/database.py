@@ -1,22 +1,32 @@
-"""Stable storage: a SQLite file that one process owns, that records its format, and that survives a power loss."""
+"""Stable storage: a SQLite file that one process owns, that records its format, and that survives a power loss.
+
+The disk is not trusted. A file opens with all that was committed, or raises ``DamagedError`` (see ``integrity``).
+"""
 
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import sqlite3
 import stat
-from collections.abc import Iterator
+import sys
+from collections.abc import Iterator, Sequence
+from itertools import count
 from pathlib import Path
 from typing import Final
 
 from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
-from vsync.node.storage.file_locks import InUseError, write_lock
+from vsync.node.storage import integrity, progress
+from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
+from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress
 
 DAMAGED: Final = 'keep the file, and see "Damaged files" in docs/operations/backups.md'
 RESTORING: Final = ".restoring"
 """A data directory has this entry while a restore fills it, and after one was killed."""
+COMPANIONS: Final = (PROGRESS_SUFFIX, "-wal", "-journal")
+"""The suffixes of the files that are copied, moved and deleted with a database."""
 PRAGMAS: Final = (
     "locking_mode = EXCLUSIVE",
     "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps
@@ -32,53 +42,68 @@ class StorageError(InputError):
     """A data directory or a log could not be read or written. What was stored before is intact."""
 
 
+class DamagedError(StorageError):
+    """A file has lost a part of what was committed to it, or cannot be trusted to have all."""
+
+
 class Database:
     """A file with this format and version. A new one gets the given tables. One of an ``older`` version opens, too.
 
-    Raises ``StorageError`` if the file is in use, is damaged, has another format, or is of an unfinished restore.
+    ``appended`` names the table for ``append``. Raises ``DamagedError`` if the file is damaged, and another
+    ``StorageError`` if it is in use, cannot be accessed, has another format, or is of an unfinished restore.
     """
 
-    def __init__(self, path: Path, format: str, version: int, *tables: str, older: tuple[int, ...] = ()) -> None:
+    def __init__(
+        self, path: Path, format: str, version: int, *tables: str, older: tuple[int, ...] = (), appended: str = ""
+    ) -> None:
         self.path = path
+        self._schema = integrity.Schema(format, (version, *older), tables, appended)
         self._owner = os.getpid()
+        self._progress = Progress(b"", 0, 0, 0)
         leak_on_fork(self)
-        with self._failures(), contextlib.ExitStack() as opened:
+        with _failures(path), contextlib.ExitStack() as opened:
             check_restore_finished(path.parent)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            with contextlib.suppress(FileExistsError):  # SQLite gives its other files the mode of this one
-                os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
+            _create(path)
             _make_private(path)
             opened.enter_context(write_lock(path))
-            self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
-            opened.callback(self._connection.close)
-            for pragma in PRAGMAS:
-                self._connection.execute(f"PRAGMA {pragma}")
-            with self.transaction() as sql:
-                if not sql.execute("SELECT 1 FROM sqlite_master").fetchone():
-                    for table in ("CREATE TABLE format (name, version)", *tables):
-                        sql.execute(table)
-                    sql.execute("INSERT INTO format VALUES (?, ?)", (format, version))
-                found = sql.execute("SELECT * FROM format").fetchone()
-                if found not in [(format, each) for each in (version, *older)]:
-                    raise StorageError(
-                        f"{path} has the format {found}, but this release reads {(format, version)}: upgrade vsync"
-                    )
+            try:
+                integrity.check_files(path, self._schema)
+                self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
+                opened.callback(self._connection.close)
+                self._prepare(self._connection)
+            except integrity.OtherFormatError as found:
+                raise StorageError(
+                    f"{path} has the format {found}, but this release reads {(format, version)}: upgrade vsync"
+                ) from None
+            create_like(beside := companion(path, PROGRESS_SUFFIX), path)
+            self._progress_file = opened.enter_context(beside.open("r+b", buffering=0))
+            self._record(progress_of(self._connection, appended))
             self._opened = opened.pop_all()
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
         """Commit the block's changes durably and atomically, or raise ``StorageError``."""
-        with self.statement(), self._connection:
-            self._connection.execute("BEGIN IMMEDIATE")
-            yield self._connection
+        with self.statement() as sql, sql:
+            sql.execute("BEGIN IMMEDIATE")
+            before = sql.total_changes
+            yield sql
+            if sql.total_changes != before:
+                sql.execute(progress.COUNT)
 
     @contextlib.contextmanager
     def statement(self) -> Iterator[sqlite3.Connection]:
-        """Like ``transaction``, but each statement of the block is committed by itself."""
-        if os.getpid() != self._owner:
-            raise StorageError(f"{self.path} belongs to the parent process: open a node of its own in a forked child")
-        with self._failures():
+        """Like ``transaction``, for statements that change no row, such as ``VACUUM``. Each is committed by itself."""
+        self._check_owner()
+        with _failures(self.path):
             yield self._connection
+            self._record(progress_of(self._connection, self._schema.appended))
+
+    def append(self, statement: str, values: Sequence[object], last_row: int) -> None:
+        """Commit one statement that extends the table ``appended`` to this row. It is faster than a ``transaction``."""
+        self._check_owner()
+        with _failures(self.path):
+            self._connection.execute(statement, values)
+            self._record(Progress(*self._progress[:3], last_row))
 
     def close(self) -> None:
         """Release the file. Errors are ignored, since everything is committed."""
@@ -86,20 +111,56 @@ class Database:
             with contextlib.suppress(sqlite3.Error, OSError):
                 self._opened.close()
 
-    @contextlib.contextmanager
-    def _failures(self) -> Iterator[None]:
-        try:
-            yield
-        except (sqlite3.Error, OSError, OverflowError) as error:
-            if isinstance(error, InUseError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
-                advice = "another process has it open; give each process its own data directory"
-            elif isinstance(error, OverflowError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_TOOBIG:
-                advice = "the file is intact, but one record may have at most 1 GB; save the state in smaller chunks"
-            elif isinstance(error, sqlite3.OperationalError | OSError):
-                advice = "check the path, its permissions, and the free space"
-            else:
-                advice = f"it is damaged; {DAMAGED}"
-            raise StorageError(f"cannot use {self.path} ({error}): {advice}") from None
+    def _prepare(self, sql: sqlite3.Connection) -> None:
+        """Make the tables that a new file lacks, or one of an older release."""
+        for pragma in PRAGMAS:
+            sql.execute(f"PRAGMA {pragma}")
+        with sql:
+            sql.execute("BEGIN IMMEDIATE")
+            if not (tables := integrity.tables_of(sql)):
+                for table in (integrity.FORMAT_TABLE, *self._schema.tables):
+                    sql.execute(table)
+                sql.execute("INSERT INTO format VALUES (?, ?)", (self._schema.format, self._schema.versions[0]))
+            integrity.check_format(sql, self._schema)
+            if "progress" not in tables:
+                sql.execute(progress.TABLE)
+                sql.execute(progress.FIRST_ROW)
+        if tables and not progress_of(sql, "").transactions:  # its identity must survive the write-ahead log
+            sql.executescript("PRAGMA wal_checkpoint(TRUNCATE)")
+
+    def _record(self, reached: Progress) -> None:
+        if reached != self._progress:
+            self._progress = reached
+            record_progress(self._progress_file, reached)
+
+    def _check_owner(self) -> None:
+        if os.getpid() != self._owner:
+            raise StorageError(f"{self.path} belongs to the parent process: open a node of its own in a forked child")
+
+
+def set_aside(path: Path) -> Path:
+    """Rename a closed, damaged database to ``NAME.damaged``, or ``NAME.damaged-2`` and so on, and return that path.
+
+    The main file goes first. What a crash leaves behind is therefore damaged, too, and the next call moves it to the
+    same name. Nothing is overwritten. Raises ``StorageError``.
+    """
+    with _failures(path), write_lock(path) if path.exists() else contextlib.nullcontext():
+        left = _suffixes_at(path)
+        number = next(each for each in count(1) if not _suffixes_at(_aside(path, each)))
+        if number > 1 and not {"", *_suffixes_at(_aside(path, number - 1))}.intersection(left):
+            number -= 1
+        target = _aside(path, number)
+        for suffix in left:
+            companion(path, suffix).rename(companion(target, suffix))
+            sync_directory(target.parent)
+        return target
+
+
+def was_set_aside(path: Path) -> bool:
+    """Whether a database of this name has been set aside, and is still kept. Raises ``StorageError``."""
+    first = _aside(path, 1)
+    with _failures(path):
+        return first.parent.is_dir() and any(each.name.startswith(first.name) for each in first.parent.iterdir())
 
 
 def check_restore_finished(directory: Path) -> None:
@@ -108,6 +169,64 @@ def check_restore_finished(directory: Path) -> None:
         raise StorageError(
             f"the restore into {directory} has not finished: wait for it, or run `vsync restore` again if it was killed"
         )
+
+
+def sync_directory(directory: Path) -> None:
+    """Make the entries of a directory durable, where that is possible.
+
+    Windows cannot open a directory, nor can a user who may only write to it. Some file systems cannot sync one.
+    """
+    if sys.platform == "win32":
+        return
+    try:
+        descriptor = os.open(directory, os.O_RDONLY)
+    except PermissionError:
+        return
+    try:
+        os.fsync(descriptor)
+    except OSError as error:
+        if error.errno != errno.EINVAL:
+            raise
+    finally:
+        os.close(descriptor)
+
+
+@contextlib.contextmanager
+def _failures(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except (sqlite3.Error, OSError, OverflowError) as error:
+        if str(error).startswith("Could not decode to UTF-8"):  # the rest of that message is the application's data
+            raise DamagedError(f"cannot use {path} (a value has the wrong type): it is damaged; {DAMAGED}") from None
+        if type(error) is sqlite3.DatabaseError:  # the subclasses are for other failures
+            raise DamagedError(f"cannot use {path} ({error}): it is damaged; {DAMAGED}") from None
+        if isinstance(error, InUseError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
+            advice = "another process has it open; give each process its own data directory"
+        elif isinstance(error, OverflowError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_TOOBIG:
+            advice = "the file is intact, but one record may have at most 1 GB; save the state in smaller chunks"
+        else:
+            advice = "check the path, its permissions, and the free space"
+        raise StorageError(f"cannot use {path} ({error}): {advice}") from None
+
+
+def _aside(path: Path, number: int) -> Path:
+    return companion(path, ".damaged" if number == 1 else f".damaged-{number}")
+
+
+def _suffixes_at(path: Path) -> list[str]:
+    return [suffix for suffix in ("", *COMPANIONS) if companion(path, suffix).exists()]
+
+
+def _create(path: Path) -> None:
+    """Make an empty file if there is none. SQLite gives its other files the mode of this one."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    if integrity.has_remains(path) and not path.exists():
+        remains = " and ".join(path.name + suffix for suffix in _suffixes_at(path))
+        raise DamagedError(f"{path} is missing: put it back, or if it was removed on purpose, remove {remains} too")
+    if path.is_symlink() and was_set_aside(path):  # any other dangling link may lead to a volume that is not mounted
+        path = companion(path, "")
+    with contextlib.suppress(FileExistsError):
+        os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
 
 
 def _make_private(path: Path) -> None:

@@ -35,6 +35,8 @@ SQLITE_LOCK_START: Final = 1 << 30
 SQLITE_LOCK_BYTES: Final = 512
 """The bytes that SQLite locks: the "lock-byte page" of its file format."""
 UNSUPPORTED: Final = (errno.ENOLCK, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.EBADF)
+_WRITERS: Final[dict[tuple[int, Path, int], object]] = {}
+"""Without ``flock``, only this keeps a process from examining a file that it has open, and so losing SQLite's locks."""
 
 
 class InUseError(OSError):
@@ -52,10 +54,15 @@ def write_lock(database: Path) -> Iterator[None]:
     """Be the only user of an existing SQLite file during the block. Raise ``InUseError`` or another ``OSError``."""
     path = companion(database, LOCK_SUFFIX)
     if HAS_FLOCK:
-        with contextlib.suppress(FileExistsError):
-            _create_like(path, database.stat())
+        create_like(path, database)
     with _flock(path, os.O_RDWR, shared=False):
-        yield
+        status, holder = database.stat(), object()
+        if _WRITERS.setdefault(key := (os.getpid(), path, status.st_ino), holder) is not holder:
+            raise InUseError
+        try:
+            yield
+        finally:
+            del _WRITERS[key]
 
 
 @contextlib.contextmanager
@@ -67,7 +74,13 @@ def read_lock(database: Path) -> Iterator[IO[bytes]]:
     with contextlib.ExitStack() as held:
         with contextlib.suppress(FileNotFoundError):  # first: closing the database would unlock it for this process
             held.enter_context(_flock(companion(database, LOCK_SUFFIX), os.O_RDONLY, shared=True))
-        file = held.enter_context(database.open("rb", buffering=0))
+        yield held.enter_context(sqlite_read_lock(database))
+
+
+@contextlib.contextmanager
+def sqlite_read_lock(database: Path) -> Iterator[IO[bytes]]:
+    """Like ``read_lock``, for the holder of the ``write_lock``: this keeps older releases out."""
+    with database.open("rb", buffering=0) as file:
         with _conflicts():
             if sys.platform == "win32":
                 import msvcrt
@@ -95,11 +108,13 @@ def private(path: str, flags: int) -> int:
     return os.open(path, flags, 0o600)
 
 
-def _create_like(path: Path, database: os.stat_result) -> None:
-    """Whoever may use the database may lock it, also after a run as root."""
-    with open(path, "xb", opener=private) as new, contextlib.suppress(OSError):
-        os.fchmod(new.fileno(), stat.S_IMODE(database.st_mode))
-        os.fchown(new.fileno(), database.st_uid, database.st_gid)
+def create_like(path: Path, database: Path) -> None:
+    """Create a file unless it exists. Whoever may use the database may use it, also after a run as root."""
+    status = database.stat()
+    with contextlib.suppress(FileExistsError), open(path, "xb", opener=private) as new, contextlib.suppress(OSError):
+        if hasattr(os, "fchown"):
+            os.fchmod(new.fileno(), stat.S_IMODE(status.st_mode))
+            os.fchown(new.fileno(), status.st_uid, status.st_gid)
 
 
 @contextlib.contextmanager

@@ -12,10 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Final
 
-from vsync.node.storage.database import StorageError
+from vsync.node.storage.database import COMPANIONS, StorageError
 from vsync.node.storage.file_locks import InUseError, companion, read_lock
 
-JOURNALS: Final = ("-wal", "-journal")
 PIECE_BYTES: Final = 1 << 20
 
 
@@ -29,7 +28,7 @@ def scratch_copy(database: Path, scratch: Path) -> Iterator[Path]:
     with contextlib.ExitStack() as held:
         with reading(database):
             files = {"": held.enter_context(read_lock(database))}
-            for suffix in JOURNALS:
+            for suffix in COMPANIONS:
                 with contextlib.suppress(FileNotFoundError):
                     files[suffix] = held.enter_context(companion(database, suffix).open("rb"))
         copy = Path(held.enter_context(tempfile.TemporaryDirectory(dir=scratch)), database.name)
@@ -39,7 +38,7 @@ def scratch_copy(database: Path, scratch: Path) -> Iterator[Path]:
         try:
             yield copy
         except StorageError as error:
-            raise StorageError(str(error).replace(str(copy), str(database))) from None
+            raise type(error)(str(error).replace(str(copy), str(database))) from None
 
 
 @contextlib.contextmanager

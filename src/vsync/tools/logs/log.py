@@ -26,7 +26,7 @@ from typing import Final
 
 from msgspec import Struct, field
 
-from vsync.node.storage.database import Database, StorageError
+from vsync.node.storage.database import DAMAGED, DamagedError, Database, StorageError
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.file_thread import FileThread
 from vsync.tools.logs.marks import Mark
@@ -35,7 +35,7 @@ FORMAT: Final = "log of a vsync service"
 VERSION: Final = 2
 COLUMNS: Final = "(number INTEGER PRIMARY KEY, data BLOB, checksum INTEGER)"
 TABLES: Final = (f"CREATE TABLE records {COLUMNS}",)
-ALL_RECORDS: Final = "SELECT data, checksum FROM records ORDER BY number"
+ALL_RECORDS: Final = "SELECT number, data, checksum FROM records ORDER BY number"
 PART_BYTES: Final = 1 << 19
 """About how much of a checkpoint is written at a time."""
 PIECE_BYTES: Final = 16
@@ -78,7 +78,7 @@ class LogFile:
     thread: FileThread
 
     def __init__(self, path: Path) -> None:
-        self._database = Database(path, FORMAT, VERSION, *TABLES, older=(1,))
+        self._database = Database(path, FORMAT, VERSION, *TABLES, older=(1,), appended="records")
         self._records = 0
         self._mark = Mark()
         self._has_retired = False
@@ -121,8 +121,11 @@ class LogFile:
         """Add changes, and set the mark: all of it, or nothing. A log of version 1 takes only a mark."""
         count = self._records + len(changes)
         values = _head(mark, count) + _rows(self._records, changes)
-        with self._database.statement() if len(changes) < ROWS_MAX else self._database.transaction() as sql:
-            _put(sql, "records", values)
+        if 0 < len(changes) < ROWS_MAX:
+            self._database.append(_replace_into("records", len(changes) + 1), values, count)
+        else:
+            with self._database.transaction() as sql:
+                _put(sql, "records", values)
         self._records = count
 
     def replace(self, content: Batch) -> None:
@@ -184,8 +187,8 @@ class LogFile:
         self._mark, self._records, place = Mark(), 0, 0
         try:
             with self._database.transaction() as sql:
-                for place, (data, checksum) in enumerate(sql.execute(ALL_RECORDS)):
-                    if zlib.crc32(data, place) != checksum:
+                for place, (number, data, checksum) in enumerate(sql.execute(ALL_RECORDS)):
+                    if number != place or zlib.crc32(data, place) != checksum:
                         raise ValueError("a checksum is wrong")
                     if place:
                         what, item, pieces = decoder_of(tuple[str, str, list[bytes] | bytes])(data)
@@ -197,8 +200,7 @@ class LogFile:
         except StorageError:
             raise
         except UNREADABLE as error:
-            advice = "keep the file under another name; this node then gets the state of the others"
-            raise StorageError(f"{self._database.path}: the log is damaged ({error}): {advice}") from None
+            raise DamagedError(f"{self._database.path}: the log is damaged ({error}): {DAMAGED}") from None
 
 
 class Staging:
@@ -280,7 +282,11 @@ def _head(mark: Mark, count: int) -> list[object]:
 def _put(sql: sqlite3.Connection, table: str, values: list[object]) -> None:
     for start in range(0, len(values), 3 * ROWS_MAX):
         some = values[start : start + 3 * ROWS_MAX]
-        sql.execute(f"REPLACE INTO {table} VALUES {', '.join(['(?, ?, ?)'] * (len(some) // 3))}", some)
+        sql.execute(_replace_into(table, len(some) // 3), some)
+
+
+def _replace_into(table: str, rows: int) -> str:
+    return f"REPLACE INTO {table} VALUES {', '.join(['(?, ?, ?)'] * rows)}"
 
 
 def _count(sql: sqlite3.Connection, pragma: str) -> int:

@@ -12,6 +12,8 @@ from typing import Final
 from urllib.parse import quote, unquote
 
 from vsync.node.storage.atomic import replacing
+from vsync.node.storage.database import COMPANIONS, DamagedError
+from vsync.node.storage.file_locks import companion
 from vsync.tools.logs.log import Batch, LogFile
 
 SUFFIX: Final = ".log.sqlite"
@@ -35,3 +37,8 @@ def write_log(path: Path, content: Batch) -> None:
             file.replace(content)
         if partial.with_name(partial.name + "-wal").exists():  # closing has failed to merge it into the file
             raise OSError("the log is incomplete")
+        if companion(path, "-wal").exists():  # SQLite would apply it to the new file
+            with contextlib.suppress(DamagedError):
+                LogFile(path).close()
+        for suffix in COMPANIONS:
+            companion(path, suffix).unlink(missing_ok=True)

@@ -261,6 +261,16 @@ class Member:
         """Load the states of all tools from the result of ``save``."""
         run_synchronously(ServiceState(self).load_whole(data))
 
+    def begin_era(self, era: int) -> None:
+        """Tell the tools that a part of the history may be lost, so that nothing they hand out repeats.
+
+        Call it before the group is created, or at all members at the same point of the delivery order. It is not
+        logged as a change, so a checkpoint has to follow before anything is acknowledged.
+        """
+        for replica in self.replicas.values():
+            replica.begin_era(era)
+        self.waiters.wake_all()
+
     # -- Events ---------------------------------------------------------------------------------
 
     async def _read(self) -> None:

@@ -1,0 +1,73 @@
+"""How far a database has come, and the file ``FILE-progress`` that repeats it, so that lost commits are noticed.
+
+A database that has lost the end of its write-ahead log is a valid, earlier database. Only a record outside it can tell.
+That record is written after each commit, and is never synced. So it is a lower bound: exact after a kill or a clean
+stop, and possibly behind after a power loss, or after an older release has used the database. One that is torn, missing
+or of another database says nothing.
+"""
+
+from __future__ import annotations
+
+import os
+import sqlite3
+import struct
+import zlib
+from pathlib import Path
+from typing import IO, Final, NamedTuple
+
+from vsync.node.storage.file_locks import companion
+
+PROGRESS_SUFFIX: Final = "-progress"
+TABLE: Final = "CREATE TABLE progress (identity, transactions, name, version)"
+"""One row. It repeats the row of the table ``format``, to tell a later format from a flipped bit."""
+FIRST_ROW: Final = "INSERT INTO progress SELECT CAST(hex(randomblob(8)) AS BLOB), 0, * FROM format"
+COUNT: Final = "UPDATE progress SET transactions = transactions + 1, (name, version) = (SELECT * FROM format)"
+RECORD: Final = struct.Struct(">16sqqq")
+
+
+class Progress(NamedTuple):
+    """Each commit makes this tuple greater, and no commit of an older release makes it smaller.
+
+    An append counts by the number of its ``last_row``, which saves it a statement and a page. An older release counts
+    no ``transactions``, but it removes rows only by replacing their table, which SQLite counts in ``schema_version``.
+    """
+
+    identity: bytes
+    transactions: int
+    schema_version: int
+    last_row: int
+
+    def is_behind(self, other: Progress) -> bool:
+        """Whether this is an earlier state of the same database."""
+        return self.identity == other.identity and self < other
+
+
+def progress_of(sql: sqlite3.Connection, appended: str) -> Progress:
+    """Read the progress of a database. ``appended`` names the table that is appended to, if any."""
+    last_row = f"(SELECT coalesce(max(rowid), 0) FROM {appended})" if appended else "0"
+    query = f"SELECT identity, transactions, schema_version, {last_row} FROM progress, pragma_schema_version"
+    match sql.execute(query).fetchall():
+        case [(bytes(), int(), int(), int()) as row]:
+            return Progress(*row)
+    raise sqlite3.DatabaseError("its count of transactions is invalid")
+
+
+def recorded_progress(database: Path) -> Progress | None:
+    """Return what the file beside a database says, if anything."""
+    try:
+        with companion(database, PROGRESS_SUFFIX).open("rb") as file:
+            data, checksum = file.read(RECORD.size), file.read(4)
+    except FileNotFoundError:
+        return None
+    return Progress(*RECORD.unpack(data)) if checksum == zlib.crc32(data).to_bytes(4) else None
+
+
+def record_progress(file: IO[bytes], progress: Progress) -> None:
+    """Overwrite the unbuffered file. The commits that it counts must be synced."""
+    data = RECORD.pack(*progress)
+    data += zlib.crc32(data).to_bytes(4)
+    if hasattr(os, "pwrite"):
+        os.pwrite(file.fileno(), data, 0)
+    else:
+        file.seek(0)
+        file.write(data)
