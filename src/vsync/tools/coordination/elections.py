@@ -23,6 +23,7 @@ from vsync.tools.data.hosted import checked_value, decoded
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.presence import while_present
 from vsync.tools.members.service import Service
+from vsync.tools.members.tokens import last_token
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client
@@ -186,7 +187,7 @@ class _Candidacy:
                 process.raise_if_ended()
                 async with service:
                     await service.until(lambda: service.rank == 0)
-                    self.token = await _next_token(process)
+                    self.token = await _next_token(service.node, process)
                     service._member.waiters.wake()
                     self.is_decided.set()
                     await service.serve()
@@ -224,11 +225,10 @@ class _Leaders(Generic[T]):
         return leader
 
 
-async def _next_token(process: Process) -> int:
+async def _next_token(node: Node, process: Process) -> int:
     """Return a token that is greater than all so far, once no later one can be smaller."""
     if process.line.version < 2:
         raise Refused("this daemon is too old to give fencing tokens to a leader: upgrade it")
-    watermark = await process.raise_watermark(TOKENS, 0)
-    token = max(watermark.value, watermark.clock) + 1
+    token = await last_token(node, process) + 1
     await process.raise_watermark(TOKENS, token)
     return token

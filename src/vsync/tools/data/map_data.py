@@ -16,6 +16,7 @@ from msgspec import Raw, Struct
 from sortedcontainers import SortedDict
 
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.eras import first_count
 from vsync.tools.data.hosted import ROW_BYTES, Signals, chunks_of, page_of
 from vsync.tools.data.map_history import HISTORY_BYTES_MAX, History
 from vsync.tools.members.replica import Snapshot
@@ -141,6 +142,12 @@ class MapData:
             case _:
                 assert_never(change)
         return self.revision
+
+    def begin_era(self, era: int) -> None:
+        """Skip the revisions that lost changes may have had. No watch continues across that gap."""
+        self._signals.wake_all(self.revision)
+        self.revision = max(self.revision + 1, first_count(era))
+        self.history = History(self.history.length_max)
 
     def read(self, query: Get | Scan | Since) -> Page:
         rows: list[Row] = []

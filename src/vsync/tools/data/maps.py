@@ -237,7 +237,8 @@ class Map(Generic[T]):
             An async iterator of records, with the value None for a key that was deleted or has ended.
 
         Raises:
-            Compacted: On reading, if the map no longer has the next change, or its state was lost.
+            Compacted: On reading, if the map no longer has the next change, its state was lost, or it has been
+                restored or forced to continue since.
             Excluded: On reading, if this process has failed. Watch again after the last revision that you got.
         """
         if after is not None and (type(after) is not int or not 0 <= after < 1 << 63):
@@ -276,7 +277,7 @@ class Map(Generic[T]):
         if page.rows is None:
             raise Compacted(
                 f"the map {self.name!r} is at revision {page.revision}, and does not have the changes that were asked "
-                "for: scan it again, or give its members a larger history="
+                "for: scan it again. Unless it was restored or forced to continue, give its members a larger history="
             )
         return page
 

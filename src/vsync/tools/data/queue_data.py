@@ -17,9 +17,10 @@ from itertools import chain
 from typing import Final, Literal, assert_never
 
 from msgspec import Raw, Struct
-from msgspec.structs import replace
+from msgspec.structs import astuple, replace
 
 from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.eras import COUNT_BITS, first_count
 from vsync.tools.data.hosted import Signals, chunks_of, page_of
 from vsync.tools.members.replica import Snapshot
 
@@ -38,6 +39,12 @@ class Stored(Struct, frozen=True, array_like=True, gc=False):
     key: str
     place: int
     attempts: int = 0
+
+
+class Taken(Stored, frozen=True):
+    """A job as its worker gets it. The fencing ``token`` is 0 if a member of an older release has answered."""
+
+    token: int = 0
 
 
 class Claim(Struct, array_like=True, gc=False):
@@ -123,6 +130,10 @@ class QueueData:
         self._offer()
         return result
 
+    def begin_era(self, era: int) -> None:
+        """Skip the ids that lost jobs may have had, and with them the tokens of lost attempts."""
+        self._last = max(self._last, first_count(era))
+
     def read(self, query: int | None) -> tuple[int, int, int] | tuple[list[Stored], bool]:
         """Count the jobs; or return a page of the failed ones after an id."""
         if query is None:
@@ -151,7 +162,7 @@ class QueueData:
                 else:
                     (self._add_claim if kind == "claims" else self._make_ready)(row)
 
-    def _take(self, ticket: str, owner: str) -> Stored | None:
+    def _take(self, ticket: str, owner: str) -> Taken | None:
         if ticket not in self.claims:
             self._add_claim(Claim(ticket, owner))
             self._offer()
@@ -159,7 +170,9 @@ class QueueData:
         if claim.job and not claim.is_started:
             claim.is_started = True
             claim.job = replace(claim.job, attempts=claim.job.attempts + 1)
-        return claim.job
+        if not claim.job:
+            return None
+        return replace(Taken(*astuple(claim.job)), token=first_count(self._last >> COUNT_BITS) + claim.job.attempts)
 
     def _settle(self, ticket: str, outcome: Outcome | None) -> None:
         """A job keeps its place, unless its worker has reported a failure: it might fail again, and block the rest."""

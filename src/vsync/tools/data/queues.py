@@ -16,7 +16,7 @@ from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import Hosted, check_encoded, checked_value, decoded
-from vsync.tools.data.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take
+from vsync.tools.data.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take, Taken
 from vsync.tools.data.replicated import Item
 from vsync.tools.members.presence import presence_of, while_present
 from vsync.tools.rpc.background import RETRY_SECONDS
@@ -30,18 +30,26 @@ if TYPE_CHECKING:
 KEY_CHARACTERS_MAX: Final = 1024
 
 
-class Job(NamedTuple, Generic[T]):
-    """A job of a ``Queue``.
+class _JobFields(NamedTuple, Generic[T]):
+    body: T
+    id: int
+    attempt: int
+
+
+class Job(_JobFields[T]):
+    """A job of a ``Queue``: a named tuple of ``body``, ``id`` and ``attempt``.
 
     Attributes:
         body: What was put.
         id: The number that ``put`` returned. It is the same in each attempt, so it serves as an idempotency key.
-        attempt: The number of this attempt, from 1. It only grows, so it serves as the fencing token of the job.
+        attempt: The number of this attempt, from 1. It only grows, unless a restore or a forced start undoes attempts.
+        token: The fencing token of this attempt, which grows even then. It is 0 in the result of ``failed``.
     """
 
     body: T
     id: int
     attempt: int
+    token: int = 0
 
 
 class JobCounts(NamedTuple):
@@ -128,7 +136,9 @@ class Queue(Generic[T]):
             stored = await self._claim(caller, claim)
             async with while_present(caller.process, f"work on the job {stored.id} of {self.name!r}"):
                 outcome = "failed"
-                yield self._job(stored)
+                job = self._job(stored)
+                job.token = stored.token or stored.attempts
+                yield job
             outcome = "done"
         finally:
             settling = self._settle(caller, Settle(claim.ticket, outcome))
@@ -185,13 +195,13 @@ class Queue(Generic[T]):
     def _returns(self, caller: Caller) -> _Returns:
         return caller.share(_ReturnsOfProcess).by_queue[self._hosted.client.name, self.name]
 
-    async def _claim(self, caller: Caller, claim: Take) -> Stored:
+    async def _claim(self, caller: Caller, claim: Take) -> Taken:
         """Spec: Ownership!Begin. The answer to an update comes when all members have logged it."""
         hosted = self._hosted
         while True:
             caller.process.raise_if_ended()
             try:
-                job: Stored | None = await hosted.item.update(claim, returns=Stored | None)
+                job: Taken | None = await hosted.item.update(claim, returns=Taken | None)
                 if job:
                     return job
                 while not (await hosted.wait(claim.ticket))[0]:

@@ -47,6 +47,9 @@ class Data(Protocol[A_contra, R_co]):
     It may also have ``read`` (see ``ReadableData``), and ``checkpoint()``, which returns chunks of bytes, together with
     ``restore(chunks)``. Without a checkpoint, all updates are kept forever. For large data, let ``checkpoint``
     return a ``Snapshot`` or be a generator, and ``restore`` be ``async``: it then gets an async iterator.
+
+    Data that hands out ids may have ``begin_era(era: int)``. It is called like an update when acknowledged updates may
+    have been given up: by a restore, a forced recovery or a forced quorum. Eras grow, and are below ``2 ** 30``.
     """
 
     def update(self, change: A_contra, /) -> R_co:

@@ -5,6 +5,8 @@ believes in a claim that the survivors do not know.
 
 Tokens are fencing tokens. One is handed out only when a watermark covers it, and a service that begins without a state
 continues from that watermark, or from the wall clock if that is later. So tokens increase across restarts.
+A running service learns of a forced quorum from the first process that is granted a token of an earlier era. That one
+has the members skip those tokens, gives the permit back unused, and asks again.
 
 Spec: Semaphores, Watermarks.
 Paper: Birman and Joseph 1987, sections 2.2, 3.5 and 3.8.
@@ -29,11 +31,12 @@ from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import Start
 from vsync.tools.members.service import Service
+from vsync.tools.members.tokens import era_of, last_token, last_token_before
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client, checked_client
 from vsync.tools.rpc.envelopes import OWN
-from vsync.tools.rpc.replies import ALL, Unanswered
+from vsync.tools.rpc.replies import ALL, CallFailed, Unanswered
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -41,6 +44,7 @@ TOKENS_AT_ONCE: Final = 1 << 16
 FIRST_LOOK_SECONDS: Final = 0.05
 """After this long, a P looks for holders that await its task; and again whenever it has waited twice as long."""
 P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED = (OWN + each for each in ("P", "V", "revoke", "block", "bequeath", "succeed"))
+SKIP: Final = OWN + "skip tokens"
 
 
 class Deadlock(Refused):
@@ -149,18 +153,18 @@ class _Replica:
         attachments.add_entry(P, self._p, "uniform")
         for name, handler in ((V, self._v), (REVOKE, self._revoke), (BLOCK, self._block), (BEQUEATH, self._bequeath)):
             attachments.add_entry(name, handler)
+        attachments.add_entry(SKIP, self._skip)
         member.add_member_entry(SUCCEED.removeprefix(OWN), self._succeed, "cbcast")
         attachments.on_departures.append(lambda remaining: self._tell(self.machine.fail(remaining)))
         member.warm_ups.append(self._inherit)
         member.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
-        member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED)
+        member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED, SKIP)
         member.rollout.starts["semaphores"] = Start(self.last_token, lambda last: setattr(self.machine, "tokens", last))
 
     async def last_token(self) -> int:
         """Return a number that covers the fencing tokens of all earlier starts."""
-        watermark = await self._member.process.raise_watermark(TOKENS, 0)
-        return max(watermark.value, watermark.clock)
+        return await last_token(self._member.service.node, self._member.process)
 
     def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
         name, task, permits, frees = request.body
@@ -176,6 +180,13 @@ class _Replica:
         self._tell(outcomes := self.machine.v_by_token(*request.body))
         request.rank = 0  # a successor that has no rank yet knows that, too
         return bool(outcomes)
+
+    def _skip(self, request: Request[int]) -> bool:
+        if request.body.bit_length() > 30:
+            raise Refused(f"{request.body} is not an era")
+        self.machine.tokens = max(self.machine.tokens, last_token_before(request.body))
+        request.rank = 0  # a successor that has no rank yet counts tokens, too
+        return True
 
     def _block(self, request: Request[tuple[int, tuple[int, ...]]]) -> None:
         self._tell(self.machine.block(request.sender, *request.body))
@@ -427,6 +438,9 @@ class Semaphores:
             if permit.refusal:
                 raise permit.refusal
             await self._cover(permit.token)
+            if is_outdated := permit.token <= last_token_before(era := era_of(self.service.node)):
+                is_outdated = await _skip_tokens(session, era)
+                await session.caller.process.confirm()
             session.check()
         except BaseException:
             holder.remove(permit)
@@ -434,8 +448,14 @@ class Semaphores:
                 if not permit.refusal:
                     holder.release(permit)
             raise
-        if not permit.is_revoked:
-            permit.changed.clear()
+        if permit.is_revoked:
+            return
+        permit.changed.clear()
+        if is_outdated:
+            holder.release(permit)
+            permit.token = 0
+            await self._take(holder, permit, permits, frees)
+        else:
             holder.add(permit)
 
     async def _resume_from_watermark(self) -> None:
@@ -452,3 +472,15 @@ class Semaphores:
             await process.raise_watermark(TOKENS, covered)
             self._covered = max(self._covered, covered)
         await process.confirm()
+
+
+async def _skip_tokens(session: Session, era: int) -> bool:
+    """Have all members skip the tokens before an era. Return False if one cannot, since it is of an older release."""
+    try:
+        for each in (0, era):  # the first changes nothing, so that no member skips unless all can
+            replies = await session.caller.ask(session.watch, SKIP, each, "abcast", ALL, bool)
+            if replies.skipped:
+                return False
+    except CallFailed:
+        return False
+    return True

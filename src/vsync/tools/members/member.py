@@ -81,6 +81,7 @@ class Member:
         self.runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = {}  # serve many requests to an entry
         self.on_close: list[Callable[[], object]] = []  # runs when it is no longer a member
         self.on_views: list[Callable[[View], object]] = []
+        self.on_era: list[Callable[[int], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
         self.enter: Callable[[], AbstractAsyncContextManager[object]] = self.serving
         self.get_admitted: Callable[[bool], AbstractAsyncContextManager[Group]] = self.join
@@ -267,8 +268,11 @@ class Member:
         Call it before the group is created, or at all members at the same point of the delivery order. It is not
         logged as a change, so a checkpoint has to follow before anything is acknowledged.
         """
-        for replica in self.replicas.values():
-            replica.begin_era(era)
+        for name, state in (self.service.states | self.logged).items():
+            if isinstance(state, Replica) and name not in self.rollout.pending:  # later joiners make those afresh
+                state.begin_era(era)
+        for notify in self.on_era:
+            notify(era)
         self.waiters.wake_all()
 
     # -- Events ---------------------------------------------------------------------------------

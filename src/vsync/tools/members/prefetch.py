@@ -93,6 +93,7 @@ class Prefetch:
         self._joiners: dict[Address, _Joiner] = {}
         member.add_entry(PREFETCH, Entry(handler=self._asked, body=Fetch), None)
         member.on_close.append(self._forget_all)
+        member.on_era.append(lambda era: self._forget_all())  # their copies would miss it
 
     # -- The joiner -----------------------------------------------------------------------------
 

@@ -42,6 +42,9 @@ ITEM = "item "
 """The prefix of an item's name among the states of its service."""
 APPLIED, RAISED = b"+", b"!"
 """The first byte of a stored change, which says how it ended."""
+ERA = RAISED + b"\xc1"
+"""Among stored changes, this and a number stand for the beginning of that era, where no checkpoint can show it. No
+encoded value begins like that, so an older release skips it as a change that raises again."""
 
 
 class Snapshot:
@@ -98,8 +101,13 @@ class Replica(Transferable):
 
     def begin_era(self, era: int) -> None:
         """Tell the data that a part of its history may be lost, if it has a ``begin_era`` to hear of that."""
+        if self._tell_of_era(era) and self._changes is not None:
+            self._changes.append(ERA + encoded(era))
+
+    def _tell_of_era(self, era: int) -> bool:
         if begin := getattr(self.data, "begin_era", None):
             begin(era)
+        return begin is not None
 
     def update(self, request: Request) -> None:
         """The entry that applies a change. With a log, the reply waits until the change is written."""
@@ -231,6 +239,9 @@ class Replica(Transferable):
         if checkpoint:
             await feed_chunks(self.data.restore, checkpoint)
         async for index, change in paced(enumerate(changes)):
+            if change.startswith(ERA):
+                self._tell_of_era(decoder_of(int)(change.removeprefix(ERA)))
+                continue
             has_raised = change.startswith(RAISED)
             with contextlib.suppress(*FAILURES) if has_raised or succeeded else contextlib.nullcontext():
                 self.data.update(decoder_of(self.change_type)(change[1:]))

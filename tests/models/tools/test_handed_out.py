@@ -1,0 +1,136 @@
+"""Revisions, ids and tokens neither repeat nor mislead when an era begins."""
+
+import asyncio
+
+import pytest
+
+from support.node_clusters import Live, cluster_test, until
+from support.services import services, serving
+from vsync import tools
+from vsync.node.values.eras import EPOCH_SECONDS, SECONDS_MAX
+from vsync.tools.locking import semaphores
+from vsync.tools.members import prefetch, tokens
+
+ONE_WORLD = ("virtual",)
+ERA = SECONDS_MAX
+
+
+class Events(list):
+    """Data without a checkpoint."""
+
+    def update(self, change: str) -> None:
+        self.append(change)
+
+    def begin_era(self, era: int) -> None:
+        self.append(era)
+
+
+async def joined(node, build) -> tools.Service:
+    service = serving(await node.spawn().__aenter__(), build)
+    await until(lambda: service.members)
+    return service
+
+
+async def go_back(service: tools.Service, state: bytes) -> None:
+    await service._member.transferable.load_whole(state)
+    service._member.begin_era(ERA)
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_map_ends_all_watches_and_no_lost_record_matches(live: Live) -> None:
+    (a,), client = await services(live, lambda s: tools.Map(s, "m", int), 1)
+    table = tools.Map(client, "m", int)
+    kept = await table.put("kept", 1)
+    state = await a._member.transferable.save_whole()
+    await table.put("key", 1)
+    lost = await table.record("key")
+    running = [asyncio.ensure_future(anext(each.watch("quiet"))) for each in (table, a.tool)]
+    await asyncio.sleep(1)
+    await go_back(a, state)
+    await asyncio.sleep(1)
+    assert [type(each.exception()) for each in running] == [tools.Compacted] * 2
+    scan = await table.scan()
+    assert lost.revision < (revision := await table.put("key", 1)) < 2**53
+    assert not await table.compare_and_set("key", lost, 2)
+    assert await anext(table.watch(after=scan.revision)) == ("key", 1, revision)
+    for after in (0, kept, lost.revision, scan.revision - 1):
+        with pytest.raises(tools.Compacted):
+            await anext(tools.Map(client, "m").watch(after=after))
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_queue_repeats_no_id_and_no_token(live: Live) -> None:
+    (a,), _ = await services(live, lambda s: tools.Queue(s, "q", str), 1)
+    await a.tool.put("kept", attempts=1)
+    state = await a._member.transferable.save_whole()
+    lost = await a.tool.put("lost")
+    async with a.tool.take() as before:
+        assert before.token == before.attempt
+    await go_back(a, state)
+    assert await a.tool.put("new") > lost
+    async with a.tool.take() as after:
+        assert after == before
+        assert after.token > before.token
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_joiner_replays_the_era_of_data_without_checkpoints_but_not_of_pending_data(live: Live) -> None:
+    def build(*names: str):
+        return lambda service: [tools.Replicated(service, name, Events) for name in names]
+
+    (a,), client = await services(live, build("old"), 1)
+    b = await joined(client.node, build("old", "pending"))
+    await a.tool[0].update("before")
+    for each in (a, b):
+        each._member.begin_era(ERA)
+    await a.tool[0].update("after")
+    for each in (b, await joined(client.node, build("old", "pending"))):
+        assert [item.data for item in each.tool] == [["before", ERA, "after"], []]
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_joiner_does_not_adopt_a_copy_from_before_the_era(live: Live) -> None:
+    live.patch.setattr(prefetch, "RECORD_BYTES", 100)
+    (a,), client = await services(live, lambda s: tools.Map(s, "m", bytes), 1)
+    await a.tool.put("large", bytes(1000))
+    run = prefetch.Prefetch.run
+
+    async def run_before_era(self) -> None:
+        await run(self)
+        assert self.fetched
+        a._member.begin_era(ERA)
+
+    live.patch.setattr(prefetch.Prefetch, "run", run_before_era)
+    b = await joined(client.node, lambda s: tools.Map(s, "m", bytes))
+    assert (await b.tool.scan(linearizable=False)).revision == (await a.tool.scan(linearizable=False)).revision
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_tokens_skip_to_the_era_also_for_those_who_wait(live: Live) -> None:
+    await check_tokens(live, has_older_member=False)
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_no_member_skips_tokens_unless_all_can(live: Live) -> None:
+    await check_tokens(live, has_older_member=True)
+
+
+async def check_tokens(live: Live, *, has_older_member: bool) -> None:
+    (a, b), client = await services(live, tools.Semaphores, 2)
+    if has_older_member:
+        del b._member.entries.required[semaphores.SKIP]
+
+    async def token_of(locks: tools.Semaphores) -> int:
+        async with locks.hold("x") as token:
+            await asyncio.sleep(0.1)
+            return token
+
+    async with a.tool.hold("x"):
+        waiting = asyncio.gather(*map(token_of, (a.tool, b.tool, tools.Semaphores(client))))
+        await asyncio.sleep(1)
+        for module in (semaphores, tokens):
+            live.patch.setattr(module, "era_of", lambda node: ERA)
+        async with tools.Election(client.node, "e").lead() as token:
+            assert token > (begun := (EPOCH_SECONDS + ERA) * 10**6)
+    assert [token > begun for token in set(await waiting)] == [not has_older_member] * 3
+    assert a.tool._replica.machine.tokens == b.tool._replica.machine.tokens
