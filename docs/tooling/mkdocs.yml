@@ -135,8 +135,7 @@ nav:
       - operations/upgrade.md
       - operations/change-nodes.md
       - operations/backups.md
-      - operations/lost-quorum.md
-      - operations/lost-logs.md
+      - operations/recovery.md
       - operations/evict.md
       - operations/debugging.md
       - operations/troubleshooting.md

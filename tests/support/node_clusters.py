@@ -64,6 +64,19 @@ def node_list(size: int) -> NodeList:
     return NodeList(version=0, nodes=tuple(nodes))
 
 
+def seek(attempt, heard) -> None:
+    """Let a ``DiscoveryMachine`` take all steps towards a site that it can, as if no lease had to be waited for."""
+    if not attempt.system:
+        if granter := attempt.granter(heard):
+            attempt.join(granter)
+        elif invitation := attempt.invitation(heard):
+            attempt.pledge(invitation)
+        elif (others := attempt.founders(heard)) is not None:
+            attempt.invite(others)
+    if attempt.system and not attempt.site and attempt.all_pledged(heard):
+        attempt.found()
+
+
 async def until(is_so, seconds: float = 30) -> None:
     async with asyncio.timeout(seconds):
         while not is_so():

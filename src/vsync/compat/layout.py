@@ -13,7 +13,7 @@ _SUBPACKAGES = {
             "driver recorder site_services leases flow holders transfers bulk watermarks notices quorum_recovery "
             "witnesses resignation"
         ),
-        "supervision": "supervisor dispatch restart_policy roster_keeper enrolment node_changes readiness status",
+        "supervision": "supervisor dispatch enrolment node_changes readiness status",
         "server": "embedded client_connection tunnel process_proxy memberships",
         "operations": "admin force_quorum operator_commands",
     },
@@ -73,6 +73,8 @@ MODULES: dict[str, str] = {
     "engines.exercised": "vsync_dev.exercised",
     "examples": "learn.examples",
     "learn.mutants": "sim.mutants",
+    "node.restart_policy": "node.lifecycle.state",
+    "node.roster_keeper": "node.lifecycle.machine",
     "node.local": "testing.local",
     "prove": "modelcheck.proofs",
     "show": "check.show",

@@ -37,12 +37,14 @@ class LeaseMachine:
 
     Attributes:
         lease_ms: The length of this site's leases.
+        voters_min: How many voters must grant a lease, even if fewer are a majority of the view.
         ends_ms: When the lease that it holds expires.
     """
 
     def __init__(self, lease_ms: int) -> None:
         self.lease_ms = lease_ms
         self.view: SiteView | None = None
+        self.voters_min = 0
         self.ends_ms = 0
         self.grants: dict[Address, int] = {}  # for each grantor in this view, when the granted request was made
         self.promises: dict[Address, int] = {}  # until when each site must stay; none for a site that has ended
@@ -79,9 +81,9 @@ class LeaseMachine:
         if self.view is None or self.view.id != view or site not in (voters := self.view.voters):
             return
         self.grants[site] = max(self.grants.get(site, asked_ms), asked_ms)
-        latest, majority = sorted(self.grants.values(), reverse=True), len(voters) // 2 + 1
-        if len(latest) >= majority:
-            self.ends_ms = max(self.ends_ms, latest[majority - 1] + self.lease_ms)
+        latest, quorum = sorted(self.grants.values(), reverse=True), max(len(voters) // 2 + 1, self.voters_min)
+        if len(latest) >= quorum:
+            self.ends_ms = max(self.ends_ms, latest[quorum - 1] + self.lease_ms)
 
     def release(self, site: Address) -> None:
         """End the promise to a site that has ended.  Spec: Lease!Release."""

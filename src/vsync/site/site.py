@@ -109,6 +109,10 @@ class Site(SiteQueries):
         """Say which sites this one may vote out of its view, and which it must not propose for exclusion."""
         return self._layers.run(self.views.restrict(excludable, spared))
 
+    def require_voters(self, voters_min: int) -> list[SiteEffect]:
+        """Say how many voters must accept a change of the list of nodes."""
+        return self._layers.run(self.views.require_voters(voters_min))
+
     def count_on(self, witnesses: Iterable[Address], evicted: Iterable[Address] = ()) -> list[SiteEffect]:
         """Continue without a running majority: with the votes of these witnesses, or without these lost sites."""
         return self._layers.run(self.views.count_on(witnesses, evicted))

@@ -69,11 +69,11 @@ class VirtualProcess:
     def kill(self) -> None:
         """Cancel all tasks of this process."""
         self.is_killed, self.is_paused, self.blocked_until = True, False, 0.0
-        for task in list(self.tasks):
-            task.cancel()
         for work in self.disk_backlog or ():  # a cancelled task waits for the work that it has begun
             self._loop.call_soon(work, context=self._context)
         self.disk_backlog = None
+        for task in list(self.tasks):
+            task.cancel()
         self._update()
 
     def block_until(self, when: float) -> None:

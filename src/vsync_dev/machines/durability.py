@@ -6,7 +6,8 @@
 3. There are never two leaders.
 
 The oracle knows only which faults it has injected and what the calls returned. It does not ask the nodes what they
-would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones.
+would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
+and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
 One who restores a backup gives up those that were promised after the backup began.
 
 Spec: Recovery, Lease.
@@ -144,12 +145,24 @@ class DurabilitySearch(NodesMachine):
                 case node_faults.HangDisk(node) if node in self.cluster.nodes:
                     self._hung[node] = self.cluster.nodes[node]
                 case node_faults.ForceQuorum():
-                    if self._step(partial(node_faults.give, command=fault), 0):
-                        self._promised = set()
-                        self._voters = [node for node in self._voters if node in self.cluster.sites]
+                    self._force(fault)
                     continue
             super()._inject(fault, then=0)
         super()._inject(then=then)
+
+    def _force(self, command: node_faults.ForceQuorum) -> None:
+        promised, self._promised = self._promised, set()
+        if not self._step(partial(node_faults.give, command=command), 0):
+            promised |= self._promised
+            self._promised = promised
+            return
+        self._promised = set()
+        left = self.cluster.sites[command.node].status()["sites"].values()
+        evicted = tuple(node for node in self.cluster.numbers if self.cluster._address(node) not in left)
+        if command.node % 2:
+            self._inject(*map(node_faults.LoseDisk, evicted), then=1)
+        else:
+            self._inject(node_faults.Heal(), node_faults.Start(evicted), then=10)
 
     def _expect_service(self) -> None:
         voters = self._voters

@@ -12,7 +12,7 @@ from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 
-from support.node_clusters import node_list
+from support.node_clusters import node_list, seek
 from vsync.node.lifecycle.discovery import DiscoveryMachine
 from vsync.types import SiteView
 
@@ -39,11 +39,11 @@ class RestartingNodes(RuleBasedStateMachine):
     def step(self, number: int, heard: dict) -> None:
         node = self.nodes[number]
         heard.pop(number, None)
-        node.seek(heard)
+        seek(node, heard)
         if node.bootstrap_view:
             self.views.setdefault(node.system, node.bootstrap_view)
-        if node.site:
-            node.grant(heard, self.views[node.system])
+        if node.site and (grantees := node.grantees(heard, self.views[node.system])):
+            node.grant(grantees, self.views[node.system])
         if node.hello() != self.hellos[number][-1]:
             self.hellos[number].append(node.hello())
 

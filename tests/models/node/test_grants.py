@@ -16,10 +16,10 @@ def test_no_view_has_a_site_that_was_granted_but_never_started(monkeypatch: pyte
         granted = asyncio.Event()
 
         def pause_the_grantee(machine: DiscoveryMachine, *arguments):
-            if (sites := grant(machine, *arguments)) and not granted.is_set():
+            grant(machine, *arguments)
+            if not granted.is_set():
                 cluster.pause(3)
                 granted.set()
-            return sites
 
         await cluster.ready()
         cluster.crash(3)

@@ -12,12 +12,11 @@ import pytest
 from msgspec.structs import replace
 
 import vsync
-from support.node_clusters import VIRTUAL, Live, Member, cluster_test, node_list, until
+from support.node_clusters import VIRTUAL, Live, Member, cluster_test, node_list, seek, until
 from vsync.node.lifecycle import majority_restart
 from vsync.node.lifecycle.discovery import DiscoveryMachine
-from vsync.node.lifecycle.roster import Roster
+from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.storage.persistent_state import PersistentState
-from vsync.node.supervision import restart_policy
 from vsync.node.values.frames import Record
 from vsync.types import Address, SiteView
 
@@ -113,11 +112,8 @@ async def test_a_partitioned_site_has_lost_its_lease_before_the_restart_and_ends
 async def test_a_site_that_knows_no_generations_is_dismissed(live: Live) -> None:
     """It ends as a site of release a663a14 does: when it is shown a later view without it."""
     await running(live)
-    old, reason_to_end, is_stranded = live.supervisor(3), restart_policy.reason_to_end, restart_policy.is_stranded
-    live.patch.setattr(
-        restart_policy, "reason_to_end", lambda node, site: "" if node is old else reason_to_end(node, site)
-    )
-    live.patch.setattr(restart_policy, "is_stranded", lambda node: node is not old and is_stranded(node))
+    old = live.supervisor(3).machine
+    old.reason_to_end, old.is_stranded = lambda: old.seen.site.ended, lambda: False
     live.cut(3)
     live.crash(1, 2)
     await live.start(1, 2)
@@ -211,10 +207,10 @@ def test_a_vote_between_the_proposal_and_the_pledge_stops_the_restart() -> None:
     """Spec: the planted bug TrustsInvitation."""
     one, two = (DiscoveryMachine("c", node_list(3), number, f"attempt {number}", new=False) for number in (1, 2))
     one.record, two.record = record(1, ALL), record(2, ALL)
-    one.seek({2: two.hello()})
+    seek(one, {2: two.hello()})
     two.record = record(2, ALL, view(2, 3))
-    two.seek({1: one.hello()})
-    one.seek({2: two.hello()})
+    seek(two, {1: one.hello()})
+    seek(one, {2: two.hello()})
     assert one.system == two.system != ""
     assert one.site is two.site is None
 
@@ -225,9 +221,10 @@ async def test_votes_that_an_older_release_has_stored_do_not_count(live: Live) -
     """That release keeps no watermarks. So the cluster waits for all nodes."""
     await running(live)
     await black_out(live)
-    storage = PersistentState(Roster(live.settings_of(2, {})))
+    storage = PersistentState(machine := LifecycleMachine(live.settings_of(2, {}), "name"))
     storage.open()
-    storage._store(replace(storage.stored, counts=False))
+    machine.stored = replace(machine.stored, counts=False)
+    storage.write()
     storage.close()
     await live.start(1, 2)
     await asyncio.sleep(15)

@@ -266,7 +266,7 @@ async def test_a_service_restarts_without_what_a_removed_node_has_logged_last(li
     await until(lambda: serving.issuperset(nodes))
 
 
-@cluster_test(worlds=VIRTUAL, remember=True)
+@cluster_test(worlds=VIRTUAL, remember=True, prefer_availability=True)
 async def test_the_only_latest_log_is_not_removed_while_its_service_is_stopped(live: Live):
     """Not even after the node has restarted. Nodes that do not vote, and are down, do not hold up the first start."""
     nodes = await live.start()

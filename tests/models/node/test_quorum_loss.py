@@ -12,7 +12,7 @@ from support.node_clusters import VIRTUAL, Live, Member, cluster_test, counting,
 from vsync.errors import InputError
 from vsync.modelcheck.validation.agreement import _check_protocol
 from vsync.node.host.environment import settings_of
-from vsync.node.lifecycle.roster import Roster
+from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.net.network import Network
 from vsync.node.operations.force_quorum import find_quorum_loss
 from vsync.node.storage.persistent_state import PersistentState
@@ -202,17 +202,18 @@ def test_an_unusable_data_directory_is_refused(tmp_path) -> None:
     cluster = ["127.0.0.1:1", "127.0.0.1:2"]
 
     def storage(address: str) -> PersistentState:
-        return PersistentState(Roster(settings_of({"address": address, "cluster": cluster, "directory": tmp_path}, {})))
+        settings = settings_of({"address": address, "cluster": cluster, "directory": tmp_path}, {})
+        return PersistentState(LifecycleMachine(settings, "name"))
 
     def is_refused(message: str) -> None:
-        other = storage(cluster[1])
+        other = storage(cluster[-1])
         with pytest.raises(InputError, match=message):
             other.open()
         other.close()
 
     first = storage(cluster[0])
     first.open()
-    first.store_attempt("x")
+    first.write()
     is_refused("each process its own")
     first.close()
     is_refused("another address")
@@ -221,6 +222,7 @@ def test_an_unusable_data_directory_is_refused(tmp_path) -> None:
     sql.close()
     is_refused("upgrade")
     (tmp_path / "memory.sqlite").write_bytes(b"x" * 5000)
+    del cluster[0]  # nobody could repair it
     is_refused("is damaged; keep the file")
 
 

@@ -11,11 +11,6 @@ from vsync_dev.machines.durability import DurabilitySearch
 pytestmark = pytest.mark.slow
 
 
-def not_kept_yet(reason: str):
-    """Mark a run in which vsync breaks the promise. Once that is fixed, the test fails until the mark is removed."""
-    return pytest.mark.xfail(reason=reason, strict=True, raises=AssertionError)
-
-
 def test_the_promise_holds_under_crashes_and_partitions() -> None:
     class Search(DurabilitySearch):
         faults = ("crash", "partition")
@@ -53,7 +48,6 @@ def test_two_leaders_are_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
         state.partition([1])
 
 
-@not_kept_yet("a write waits only for the members of the current view, however few")
 def test_a_write_after_clean_stops_survives_the_loss_of_one_disk() -> None:
     with DurabilitySearch() as state:
         state.stop([1, 2])
@@ -61,13 +55,11 @@ def test_a_write_after_clean_stops_survives_the_loss_of_one_disk() -> None:
         state.lose_disk(3)
 
 
-@not_kept_yet("nodes that stop cleanly give up their votes, and wait for the one that stopped last")
 def test_a_majority_serves_after_an_orderly_shutdown() -> None:
     with DurabilitySearch() as state:
         state.fail_all(missing=[3], cleanly=True)
 
 
-@not_kept_yet("a write to a log has no deadline")
 def test_a_majority_serves_while_one_disk_hangs() -> None:
     with DurabilitySearch() as state:
         state.hang_disk(2)

@@ -57,7 +57,7 @@ ORDERS = [*orders(frozenset(range(1, 5)))][:: int(os.environ.get("VSYNC_KILL_STR
 @pytest.mark.slow
 @pytest.mark.parametrize("order", ORDERS, ids=str)
 def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
-    """Who failed first is back first, and has to wait. If a member is left, nobody restarts."""
+    """Who failed first is back first, and has to wait. If a member is left, nobody restarts. Views shrink freely."""
 
     async def faults(cluster) -> None:
         await cluster.ready()
@@ -76,7 +76,7 @@ def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
         assert [number in order[-1] for number in failed if members[number].recovery.has_restarted] == [True] * is_total
         assert all(each.tool.data == list(range(len(order))) for each in members.values())
 
-    simulate(lambda node: node.ready(), nodes=4, faults=faults, directories=True)
+    simulate(lambda node: node.ready(), nodes=4, faults=faults, directories=True, prefer_availability=True)
 
 
 @pytest.mark.slow

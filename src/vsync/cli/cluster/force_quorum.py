@@ -55,7 +55,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     with status.network_of(arguments) as network:
         loss = asyncio.run(find_quorum_loss(arguments.address, network))
-        print(WARNING.format(left=", ".join(loss.left), lost=", ".join(loss.lost.values())), file=sys.stderr)
+        evicted = [*loss.lost.values(), *loss.absent]
+        print(WARNING.format(left=", ".join(loss.left), lost=", ".join(evicted)), file=sys.stderr)
         if not arguments.yes:
             confirm("Type yes to continue: ")
         has_quorum = asyncio.run(loss.force_quorum(network))
@@ -63,5 +64,5 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         f"They are still waiting. See `vsync status {arguments.address}`, and try again.", arguments
     )
     terminal.show(Text("They have a quorum again." if has_quorum else waiting))
-    fields = {"left": loss.left, "written_off": list(loss.lost.values()), "goes_on": has_quorum}
+    fields = {"left": loss.left, "written_off": evicted, "goes_on": has_quorum}
     return Outcome(exit=Exit.HOLDS if has_quorum else Exit.VIOLATED, fields=fields)

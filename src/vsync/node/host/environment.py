@@ -48,6 +48,8 @@ class SettingsArguments(TypedDict, total=False):
     join: Sequence[str] | None
     voting: bool | None
     services: Sequence[str] | None
+    prefer_availability: bool | None
+    disk_seconds_max: float | None
 
 
 def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:

@@ -14,7 +14,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from vsync.node.lifecycle.majority_restart import founding_list, is_superseded, may_restart, records_in, system_name
+from vsync.node.lifecycle.majority_restart import (
+    founding_list,
+    is_superseded,
+    may_have_forgotten,
+    may_restart,
+    records_in,
+    system_name,
+)
 from vsync.node.lifecycle.roster import numbers_of
 from vsync.node.values import frames
 from vsync.node.values.frames import Hello, Record
@@ -30,7 +37,7 @@ class DiscoveryMachine:
 
     Args:
         cluster: The name of the cluster.
-        listed: The list of nodes. From the pledge on, it is that of the new system.
+        listed: The latest list of nodes that the node knows, until it pledges itself.
         number: The number of this node.
         attempt: The random name of this attempt.
         new: Whether the node knows that it has never been a site.
@@ -39,13 +46,17 @@ class DiscoveryMachine:
     def __init__(self, cluster: str, listed: NodeList, number: int, attempt: str, *, new: bool) -> None:
         self.cluster = cluster
         self.listed = listed
+        self.founding: NodeList | None = None  # that of the new system, unless it is the first list
         self.number = number
         self.attempt = attempt
         self.new = new
         self.system = ""
         self.incarnation = 0
         self.generation = 0  # that of the last system that the node has been in
-        self.record: Record | None = None  # what the node has stored, while it is willing to restart the cluster
+        self.promised = 0  # the latest generation to which the node has pledged itself since
+        self.stored: Record | None = None  # what the node has stored
+        self.record: Record | None = None  # the same, while it is willing to restart the cluster
+        self.doubts = False  # whether the founders of its system may have forgotten watermarks
         self.grants: dict[int, tuple[str, int]] = {}  # those of the bootstrap, and those that it has made since
         self.sites: tuple[Address, ...] = ()  # the view in which it received its grant, or made its last one
 
@@ -58,7 +69,7 @@ class DiscoveryMachine:
     def first_view(self) -> SiteView:
         """The view with which a system of this list begins. It has all ``members``; absent ones count as failed."""
         sites = tuple(map(Address.of_site, sorted(self.members)))
-        return SiteView(id=1, sites=sites, nodes=self.listed if self.listed.version else None)
+        return SiteView(id=1, sites=sites, nodes=self.founding or (self.listed if self.listed.version else None))
 
     @property
     def bootstrap_view(self) -> SiteView | None:
@@ -68,7 +79,7 @@ class DiscoveryMachine:
     @property
     def members(self) -> frozenset[int]:
         """The nodes that vote, or may have been promoted since this list. Non-voters take no part in a bootstrap."""
-        return numbers_of(self.listed, "voter", "learner")
+        return numbers_of(self.founding or self.listed, "voter", "learner")
 
     def hello(self) -> Hello:
         """Return what this node announces to the others."""
@@ -83,8 +94,11 @@ class DiscoveryMachine:
             grants=dict(self.grants),
             sites=tuple((site.site, site.incarnation) for site in self.sites),
             generation=self.generation,
+            promised=self.promised,
+            stored=self.stored,
             record=self.record,
-            founding=self.listed if self.system and self.incarnation <= 1 and self.listed.version else None,
+            doubts=self.doubts,
+            founding=self.founding,
         )
 
     # -- Decisions ------------------------------------------------------------------------------
@@ -142,40 +156,27 @@ class DiscoveryMachine:
         again = [n for n, hello in heard.items() if not hello.system and granted.get(n, hello.attempt) != hello.attempt]
         return [Address.of_site(number, view.id + 1) for number in again]
 
-    # -- Actions --------------------------------------------------------------------------------
+    def granter(self, heard: Heard) -> Hello | None:
+        """Return a site that has granted this attempt an incarnation."""
+        return next((hello for hello in heard.values() if self._offered_by(hello) > 1), None)
 
-    def seek(self, heard: Heard) -> None:
-        """Take the steps towards a site that are possible now.  Spec: Discovery!Pledge, Found, Join."""
-        for hello in heard.values():
-            attempt, incarnation = hello.grants.get(self.number, ("", 0))
-            is_outdated = incarnation == 1 and (hello.founding.version if hello.founding else 0) < self.listed.version
-            if not self.system and attempt == self.attempt and not is_outdated:
-                self.system = hello.system
-                if incarnation == 1:
-                    self.listed = hello.founding or self.listed
-                    self.grants = dict(hello.grants)
-                else:
-                    self.incarnation = incarnation
-                    self.sites = tuple(Address.of_site(*site) for site in hello.sites)
-        if not self.system and (others := self.founders(heard)) is not None:
-            generation = max([self.generation, *(hello.generation for hello in others.values())])
-            self.listed = founding_list(records_in([self.hello(), *others.values()]), self.listed)
-            self.system = system_name(generation + 1, self.attempt)
-            self.grants = {self.number: (self.attempt, 1)} | {
-                number: (hello.attempt, 1) for number, hello in others.items()
-            }
-        if self.system and not self.incarnation and self.all_pledged(heard):
-            self.incarnation = 1
+    def invitation(self, heard: Heard) -> Hello | None:
+        """Return a node that proposes a system with this attempt, unless its list is outdated."""
+        invitations = [hello for hello in heard.values() if self._offered_by(hello) == 1]
+        return next(filter(self.is_current, invitations), None)
 
-    def grant(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Address]:
-        """As the oldest site of the view, grant incarnations to the seeking nodes, and return the new sites.
+    def is_current(self, invitation: Hello) -> bool:
+        """Whether a proposal supersedes all that this node has stored. Its witness may have voted since."""
+        founding, lists = invitation.founding, (self.listed, *(self.stored.proposed if self.stored else ()))
+        version = founding.version if founding else 0
+        return all(each == founding or each.version < version or not each.version for each in lists)
 
-        The new sites request their own joins, so no view counts on a site that never started and left no witness.
+    def grantees(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Hello]:
+        """Return the seeking nodes to which this site, if it is the oldest of the view, can grant incarnations.
+
         Nothing is granted without a majority to admit the site, because it would time out long before it is in a view.
         Nor is it granted to a node that lacks a connection with a member, because that would block all until it is
         excluded again. Older releases cannot read an incarnation above 65,535.
-
-        Spec: Discovery!Grant.
         """
         seeking = [hello for hello in heard.values() if view.sites[0] == self.site and self.may_grant(hello, view)]
         numbers = {hello.number for hello in seeking}
@@ -183,8 +184,41 @@ class DiscoveryMachine:
         has_old_nodes = any(hello.versions[1] < frames.NODES_VERSION for hello in heard.values())
         if not majority(staying, view.voters) or (has_old_nodes and view.id >= SITE_MAX):
             return []
-        seeking = [hello for hello in seeking if not any(site.site in hello.unreached for site in staying)]
-        for hello in seeking:
-            self.grants[hello.number] = hello.attempt, view.id + 1
-            self.sites = view.sites
-        return [Address.of_site(hello.number, view.id + 1) for hello in seeking]
+        return [hello for hello in seeking if not any(site.site in hello.unreached for site in staying)]
+
+    def _offered_by(self, hello: Hello) -> int:
+        attempt, incarnation = hello.grants.get(self.number, ("", 0))
+        return incarnation if attempt == self.attempt else 0
+
+    # -- Steps ----------------------------------------------------------------------------------
+
+    def invite(self, others: Heard) -> None:
+        """Propose a system of this attempt and those of the ``founders``.  Spec: Discovery!Pledge."""
+        hellos = [self.hello(), *others.values()]
+        records = {hello.number: record for hello in hellos if (record := hello.stored or hello.record)}
+        self.doubts = may_have_forgotten(records, self.listed)
+        self.founding = founding if (founding := founding_list(records, self.listed)).version else None
+        self.system = system_name(max(max(hello.generation, hello.promised) for hello in hellos) + 1, self.attempt)
+        self.grants = {hello.number: (hello.attempt, 1) for hello in hellos}
+
+    def pledge(self, invitation: Hello) -> None:
+        """Accept an ``invitation``.  Spec: Discovery!Pledge."""
+        self.system, self.grants, self.doubts = invitation.system, dict(invitation.grants), invitation.doubts
+        self.founding = invitation.founding
+
+    def found(self) -> None:
+        """Become a site of the first view, once ``all_pledged``.  Spec: Discovery!Found."""
+        self.incarnation = 1
+
+    def join(self, granter: Hello) -> None:
+        """Become the site that the ``granter`` has named.  Spec: Discovery!Join."""
+        self.system, self.incarnation = granter.system, self._offered_by(granter)
+        self.sites = tuple(Address.of_site(*site) for site in granter.sites)
+
+    def grant(self, grantees: Collection[Hello], view: SiteView) -> None:
+        """Grant incarnations.  Spec: Discovery!Grant.
+
+        The new sites request their own joins, so no view counts on a site that never started and left no witness.
+        """
+        self.grants |= {hello.number: (hello.attempt, view.id + 1) for hello in grantees}
+        self.sites = view.sites

@@ -11,18 +11,10 @@ Spec: MajorityRestart.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from typing import Final
 
 from vsync.node.lifecycle.roster import numbers_of
-from vsync.node.values.events import LOBBY
 from vsync.node.values.frames import Hello, Record, Remembered
-from vsync.types import INCARNATION_MAX, Address, Group, NodeList, SiteView
-
-PATIENCE_SECONDS: Final = 4
-"""How long a node looks for a running site after its leases have ended, in units of ``failure_seconds``.
-
-A restart loses the state that is only in memory, so a site that can be reached has to be found first.
-"""
+from vsync.types import INCARNATION_MAX, Address, NodeList, SiteView
 
 Records = Mapping[int, Record]
 """The records of the nodes that count, by node number."""
@@ -80,12 +72,33 @@ def have_ended(records: Records) -> bool:
     )
 
 
+def is_guarded(records: Records) -> bool:
+    """Whether the latest of these nodes knows that no site acts without half of the listed voters."""
+    progress = [
+        (generation_of(each.system), each.position or (each.view.id if each.view else 0), each.guarded)
+        for each in records.values()
+    ]
+    return bool(progress) and max(progress)[-1]
+
+
+def later_lists(records: Records, listed: NodeList) -> list[NodeList]:
+    """Return the lists after this one that a missing node may have installed."""
+    accepted = [view.nodes for record in records.values() for view in record.accepted if view.nodes]
+    proposed = [each for record in records.values() for each in record.proposed]
+    return [each for each in (*accepted, *proposed) if each.version > listed.version]
+
+
 def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
     """Return the voters of this list, and of each list that may be the last one.  Spec: NodeListRestart!Lists."""
     first = frozenset(range(1, max((record.founders for record in records.values()), default=0) + 1))
     views = [view for system in newest(records) for view in last_views(records, system)]
-    stored = [numbers_of(view.nodes, "voter") if view.nodes else first for view in views]
-    return [voters for voters in (numbers_of(listed, "voter"), *stored) if voters]
+    lists = [view.nodes for view in views]
+    if is_guarded(records):  # a list that they have only heard of need not meet any that they have voted in
+        installed = [record.view.nodes if record.view else record.last_list for record in records.values()]
+        lists = [max(filter(None, installed), default=None)]
+    stored = [numbers_of(each, "voter") if each else first for each in lists]
+    later = [numbers_of(each, "voter") for each in (listed, *later_lists(records, listed))]
+    return [voters for voters in (*later, *stored) if voters]
 
 
 def are_majority(records: Records, listed: NodeList) -> bool:
@@ -95,21 +108,28 @@ def are_majority(records: Records, listed: NodeList) -> bool:
 
 def may_restart(records: Records, listed: NodeList) -> bool:
     """Whether the nodes with these records may restart the cluster.  Spec: MajorityRestart!MayRestart."""
-    return bool(records) and are_majority(records, listed) and have_ended(records)
+    return bool(records) and are_majority(records, listed) and (is_guarded(records) or have_ended(records))
+
+
+def may_have_forgotten(records: Records, listed: NodeList) -> bool:
+    """Whether only nodes without a record may have known the latest watermarks. A new cluster has no records at all."""
+    if not records:
+        return bool(listed.version)
+    are_half = all(2 * len(voters.intersection(records)) >= len(voters) for voters in electorates(records, listed))
+    return not (may_restart(records, listed) or (are_half and have_ended(records)))
 
 
 def founding_list(records: Records, listed: NodeList) -> NodeList:
     """Return the list for a new system. It supersedes one that was only proposed, which a missing node may have."""
-    proposed = [view.nodes.version for record in records.values() for view in record.accepted if view.nodes]
-    latest = max(proposed, default=0)
-    return NodeList(version=latest + 1, nodes=listed.nodes) if latest > listed.version else listed
+    later = later_lists(records, listed)
+    return NodeList(version=max(later).version + 1, nodes=listed.nodes) if later else listed
 
 
 def awaited(records: Records) -> set[int]:
     """Return the other nodes of the views that these records do not block. Those may have continued."""
     views = [
         view for system in newest(records) for view in last_views(records, system)
-        if not blocks(ended(records, system), view)
+        if not is_guarded(records) and not blocks(ended(records, system), view)
     ]  # fmt: skip
     return {site.site for view in views for site in view.voters}.difference(records)
 
@@ -125,9 +145,3 @@ def dismissal(own: Hello, hellos: Iterable[Hello]) -> Remembered | None:
         if own.incarnation and hello.incarnation and is_superseded(hello.system, [own]):
             return Remembered(hello.system, (), SiteView(id=INCARNATION_MAX, sites=(Address.of_site(own.number),)))
     return None
-
-
-def unlogged(groups: Iterable[Group], logged: Collection[str]) -> list[str]:
-    """Return the names of the groups whose state would not survive a restart, given those of the logged services."""
-    stateful = [group.name for group in groups if group.sharing or group.configuration]
-    return sorted(name for name in stateful if name not in logged and not name.startswith(LOBBY))

@@ -15,7 +15,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from vsync.node.values.calls import VERSION, About, Former
+from vsync.node.values.eras import first_count
 from vsync.node.values.settings import Settings, is_loopback, split
 from vsync.types import ListedNode, NodeList
 
@@ -44,12 +47,19 @@ def numbers_of(listed: NodeList, *roles: str) -> frozenset[int]:
     return frozenset(node.number for node in listed.nodes if node.role in roles)
 
 
+def forced_list(listed: NodeList, present: Collection[int], era: int) -> NodeList:
+    """Return the first list of an era. The absent voters are learners in it, and vote again once they have joined."""
+    evicted = numbers_of(listed, "voter").difference(present)
+    nodes = [replace(node, role="learner") if node.number in evicted else node for node in listed.nodes]
+    return NodeList(version=first_count(era) + listed.changes + 1, nodes=tuple(nodes))
+
+
 class Roster:
     """One node's knowledge of its cluster.
 
     ``number`` is 0 until the node has been in a list. ``known`` has the last entry of each number, including removed
     nodes, and ``former`` the entries that others have replaced while the current site ran. ``founders`` is the length
-    of the first list, if the node has had that. A node that ``is_bound`` has been a site, and never takes another
+    of the first list, if the node has had that. A node that ``has_run`` has been a site, and never takes another
     cluster for its own.
     """
 
@@ -61,7 +71,7 @@ class Roster:
         self.me: ListedNode | None = None  # its entry, if it is listed at its address
         self.known: dict[int, ListedNode] = {}
         self.former: dict[int, Former] = {}
-        self.is_bound = False
+        self.has_run = False
         self._restored_at = 0  # when its own data directory was restored
         self.trusts_refusals = bool(settings.trust_refusals)
         if not settings.contacts:
@@ -113,7 +123,7 @@ class Roster:
 
     def may_enter(self, cluster: str) -> bool:
         """Whether the node is in this cluster, or has never run and knows of no later restore."""
-        return cluster == self.cluster or (not self.is_bound and restored_at(cluster) >= self.last_restore)
+        return cluster == self.cluster or (not self.has_run and restored_at(cluster) >= self.last_restore)
 
     def note_restore(self, time: int) -> None:
         """Take into account when the data directory was restored; 0 if it never was."""

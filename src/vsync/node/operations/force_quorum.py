@@ -15,15 +15,20 @@ from vsync.node.net.network import Network
 from vsync.node.net.requests import answer_of, status_of
 from vsync.node.site.quorum_recovery import FORCE_SECONDS, RETRY_SECONDS
 from vsync.node.values.frames import ForceQuorum
+from vsync.node.values.watermark_names import has_logs
 from vsync.types import Address
 
 
 @frozen
 class QuorumLoss:
-    """``left`` has the addresses of the surviving nodes; ``lost`` maps each lost site to its node's address."""
+    """``left`` has the addresses of the surviving nodes; ``lost`` maps each lost site to its node's address.
+
+    ``absent`` has the other voters that lose their votes: in a cluster with a logged service, those outside the view.
+    """
 
     left: list[str]
     lost: dict[str, str]
+    absent: tuple[str, ...] = ()
 
     async def force_quorum(self, network: Network) -> bool:
         """Evict the lost sites, and return whether all survivors continue. Raise ``InputError`` if one refuses."""
@@ -48,12 +53,14 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
     """
     status = await status_of(address, network)
     lost = {site: at for site, at in status["sites"].items() if at in status["suspected"]}
-    if not lost or status.get("has_majority", status["ready"]):
+    voters = {node["address"] for node in status.get("nodes", ()) if node["role"] == "voter"}
+    counts_listed = status["sites"] and "era" in status and has_logs(status["watermarks"])
+    absent = tuple(sorted(voters.difference(status["sites"].values()))) if counts_listed else ()
+    if not (lost or 2 * len(absent) > len(voters)) or status.get("has_majority", status["ready"]):
         if status["ready"]:
             raise InputError(f"{address} is ready, so there is no quorum to force")
         raise InputError(f"{address} is not a node that has lost its majority. It waits for {status['waits_for']}")
     left = [at for site, at in status["sites"].items() if site not in lost]
-    voters = {node["address"] for node in status.get("nodes", ()) if node["role"] == "voter"}
     if voters and voters.isdisjoint(left):
         raise InputError(
             "no voter is left, and nodes without a vote cannot continue alone: start a voter, or see `vsync restore`"
@@ -65,4 +72,4 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
             f"forcing quorum could cause split brain, because a site is still running at {', '.join(running)}: "
             "repair the network between the nodes, or stop that node first"
         )
-    return QuorumLoss(left, lost)
+    return QuorumLoss(left, lost, absent)

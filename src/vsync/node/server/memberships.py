@@ -103,6 +103,10 @@ class Memberships:
         waiting |= {name: None for name, record in self._records.items() if record.join.state and not record.has_state}
         return [*(waiting | self._retrying)]
 
+    def held_states(self) -> list[str]:
+        """Return the groups whose state the process has."""
+        return [name for name, record in self._records.items() if record.join.state and record.has_state]
+
     def is_serving(self, name: str) -> bool:
         """Return whether the process is a member of this group, has its state, and is not leaving."""
         record = self._records.get(name)

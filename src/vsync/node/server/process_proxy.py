@@ -172,6 +172,10 @@ class ProcessProxy:
         """Return the names of the groups whose state the process is waiting for."""
         return self.memberships.awaited()
 
+    def held_states(self) -> Collection[str]:
+        """Return the names of the groups whose state the process has."""
+        return self.memberships.held_states()
+
     def is_serving(self, name: str) -> bool:
         """Return whether the process is a member of this group, and has its state."""
         return self.memberships.is_serving(name)

@@ -83,6 +83,8 @@ class Client(Protocol):
 
     def awaited(self) -> Collection[str]: ...
 
+    def held_states(self) -> Collection[str]: ...
+
     def is_serving(self, name: str) -> bool: ...
 
     def fail(self, reason: str) -> None: ...
@@ -131,6 +133,8 @@ class Driver:
         self.processes_started = 0
         self.tickets = count(1)  # for monitors
         self.lease_ends_ms: float = 0
+        self.voters_min = 0  # half of the listed voters, if the site needs those besides a majority of its view
+        self.is_forced = False  # whether an operator has ordered a list of nodes without them
         self.is_active = self.was_active = False  # as last reported to the clients; at any time so far
         self.needs_review = False  # whether the host must review the site after this step
         self.waiters = Waiters()
@@ -149,6 +153,12 @@ class Driver:
     def has_majority(self) -> bool:
         """Whether the site is in a view, and suspects less than half of it."""
         return self.site.has_majority()
+
+    @property
+    def has_quorum(self) -> bool:
+        """Whether it has a majority, which is also at least ``voters_min``."""
+        view = self.site.agreed_view()
+        return bool(view and self.has_majority and len({*view.voters} - {*self.site.suspects()}) >= self.voters_min)
 
     def has_to_send(self) -> bool:
         """Whether a request is queued, or an unsuspected site has not acknowledged all that was sent to it."""

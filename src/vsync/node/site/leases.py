@@ -58,6 +58,7 @@ class Leases:
         self._waiting: dict[Address, LeaseRequest] = {}  # the latest request of each site, until it is granted
         self._attempts: dict[Address, str] = {}  # which start of its node each site is
         self._granted: dict[Address, int] = {}  # as the grants of the machine, but also of sites without a vote
+        self._required = 0  # what the site was last told by ``require_voters``
         self._loop = asyncio.get_running_loop()
         driver.do(driver.site.restrict(()))
         self._renew()
@@ -78,6 +79,9 @@ class Leases:
         has_changed = (excludable, frozenset(spared)) != (self._site.excludable(), self._site.spared())
         if has_changed or self._site.may_resume_agreement():
             driver.do(driver.site.restrict(excludable, spared))
+        if self._required != (required := 0 if driver.is_forced else driver.voters_min):
+            self._required = required
+            driver.do(driver.site.require_voters(required))
 
     def received(self, frame: LeaseFrame) -> None:
         """Handle a frame from another node."""
@@ -121,6 +125,7 @@ class Leases:
         view = self._site.agreed_view()
         if view is None or self._driver.ended:
             return False
+        self.machine.voters_min = self._driver.voters_min
         if self.machine.view is None or self.machine.view.id != view.id:
             lengths = {site: lease_ms_of(site, self._peers, self._settings) for site in view.sites}
             self.machine.install(view, lengths, self._driver.now_ms())
@@ -173,7 +178,7 @@ class Leases:
 
     def _update_activity(self) -> None:
         sites = self._view.sites
-        needs_no_lease = len(sites) == 1 or self._peers.any_is_old(sites)
+        needs_no_lease = (len(sites) == 1 and self._driver.voters_min <= 1) or self._peers.any_is_old(sites)
         self._driver.lease_ends_ms = math.inf if needs_no_lease else self.machine.ends_ms
         self._driver.check_activity()
 

@@ -25,7 +25,8 @@ The code names these steps after the actions of the specification::
 
 If the votes are lost for good, an operator can force quorum (``force_quorum``). There is no exchange then: the sites
 that the operator names are *evicted*, and count as if they had replied. Nothing proves that they have ended, so this
-can cause split brain if they are only partitioned.
+can cause split brain if they are only partitioned. In a cluster with a logged service, the survivors then begin an era
+(``vsync.node.values.eras``), with a list of nodes in which the absent voters are learners.
 
 Spec: SiteViews (Summon, Testify, Overrule).
 """
@@ -41,11 +42,13 @@ from vsync.actions import ActionTaken
 from vsync.effects import SendToSite
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Refusal, ViewsMessage
+from vsync.node.lifecycle.roster import forced_list
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import EXCLUDED, Driver
-from vsync.node.storage.persistent_state import PersistentState
-from vsync.node.values.frames import Remembered, Summons, Testimony
-from vsync.protocols.site_views import EVICTED, WITNESSES, WitnessMachine
+from vsync.node.values.eras import next_era
+from vsync.node.values.frames import NODES_VERSION, Remembered, Summons, Testimony
+from vsync.node.values.watermark_names import TOKENS, starts_in
+from vsync.protocols.site_views import EVICTED, WITNESSES, Votes, WitnessMachine
 from vsync.types import Address, SiteView
 from vsync.wire.codec import decode, encode
 
@@ -56,49 +59,45 @@ FORCE_SECONDS: Final = 10
 """How long an operator's order to force quorum stays in effect."""
 
 
-def remembered(storage: PersistentState, running: Address | None) -> Remembered | None:
-    """Return what a node announces about its ended sites. Sealed votes are no witnesses."""
-    ended = {k: votes for k, votes in storage.stored.votes.items() if not running or k != running.incarnation}
-    last = max((votes.known[-1] for votes in ended.values() if votes.known), default=None)
-    sites = tuple(Address.of_site(storage.stored.number, k) for k in ended if not storage.stored.sealed)
-    return Remembered(storage.stored.system, sites, last) if ended else None
-
-
-def testify(storage: PersistentState, summons: Summons, record: Callable[[ActionTaken], None]) -> Testimony:
-    """Let a witness answer. Raise ``RemoteProtocolError``, or ``StorageError`` if its vote cannot be stored."""
-    witness = WitnessMachine(summons.witness, storage.stored.votes[summons.witness.incarnation])
+def testify(votes: Votes, summons: Summons, record: Callable[[ActionTaken], None]) -> tuple[Votes, Testimony]:
+    """Return the new votes of a witness, and the answer to send once they are stored; or ``RemoteProtocolError``."""
+    witness = WitnessMachine(summons.witness, votes)
     step, answer = witness.summoned(summons.site, decode(summons.data))
     assert isinstance(step, ActionTaken)
     assert isinstance(answer, SendToSite)
     record(step)
-    storage.store_witness(summons.witness.incarnation, witness.votes)
-    return Testimony(summons.system, summons.site, summons.witness, encode(answer.payload))
+    return witness.votes, Testimony(summons.system, summons.site, summons.witness, encode(answer.payload))
 
 
 class QuorumRecovery:
     """The quorum recovery of one site."""
 
-    def __init__(self, driver: Driver, system: str, peers: Peers) -> None:
+    def __init__(self, driver: Driver, system: str, peers: Peers, raise_watermark: Callable[[str, int], None]) -> None:
         self.driver = driver
         self.site = driver.site
         self.system = system
         self.peers = peers
+        self._raise_watermark = raise_watermark
+        self._era_to_end: int | None = None  # from an order until the list of the next era is installed
         self._evicted: frozenset[Address] = frozenset()
-        self._forced_until = self._backoff_ends = 0.0
+        self._forced_until = self._backoff_ends = self._ask_again_at = 0.0
         self._loop = asyncio.get_running_loop()
         self._retry: asyncio.TimerHandle | None = None
 
     def force_quorum(self, sites: Collection[Address]) -> str:
         """Continue without these sites. Return the reason for refusing, if the operator's information is outdated."""
         view = self.site.agreed_view()
-        if view is None or not set(sites).intersection(view.sites):
+        if view is None or (set(sites).isdisjoint(view.sites) if sites else self.driver.has_quorum):
             return ""  # another surviving node has done it already
-        if self.driver.has_majority or set(self.site.suspects()) != set(sites):
+        if self.driver.has_quorum or set(self.site.suspects()) != set(sites):
             return "the set of nodes that it cannot reach has changed"
         left = {site.site for site in view.sites if site not in sites}
         joining = self.site.joining_sites()
         lost = {*sites, *(site for site in joining if site.site not in left)}  # the next view may still have them
         self._evicted, self._forced_until = frozenset(lost), self._loop.time() + FORCE_SECONDS
+        hellos = [self.peers.hello, *(hello for number, hello in self.peers.last.items() if number in left)]
+        if starts_in(self.peers.hello.watermarks) and all(hello.versions[1] >= NODES_VERSION for hello in hellos):
+            self._era_to_end = self.peers.roster.listed.era
         self.advance()
         return ""
 
@@ -120,14 +119,30 @@ class QuorumRecovery:
         if self._retry:
             self._retry.cancel()
         if self._loop.time() > self._forced_until:
-            self._evicted = frozenset()
+            self._evicted, self._era_to_end = frozenset(), None
+        if self._era_to_end != self.peers.roster.listed.era:
+            self._era_to_end = None
+        self.driver.is_forced = self._era_to_end is not None
         announced = [hello.remembered for hello in self.peers.heard.values()]
         remembering = [each for each in announced if each and each.system == self.system]
         view = self.site.agreed_view()
-        if view and not self.driver.ended and (remembering or self._evicted or self.site.evicted()):
+        is_ordered = self._evicted or self.site.evicted() or self.driver.is_forced
+        if view and not self.driver.ended and (remembering or is_ordered):
             self._retry = self._loop.call_later(RETRY_SECONDS, self.advance)
             self.driver.step(partial(self._count_on, view, remembering))
             self._summon()
+            if self.driver.is_forced and self.driver.has_majority and self._loop.time() >= self._ask_again_at:
+                self._ask_again_at = self._loop.time() + BACKOFF_SECONDS
+                self._ask_for_era()
+
+    def _ask_for_era(self) -> None:
+        """Ask for the list of a new era. The evicted nodes may have issued fencing tokens, up to their clocks."""
+        site, listed, clock = self.site, self.peers.roster.listed, self.peers.network.microseconds()
+        self._raise_watermark(TOKENS, clock)
+        if (view := site.agreed_view()) and listed.era == self._era_to_end:
+            era = next_era(max([listed.era, *starts_in(self.peers.hello.watermarks).values()]), clock)
+            present = [each.site for each in view.sites if each not in site.suspects()]
+            self.driver.step(lambda: self.driver.do(site.change_nodes(forced_list(listed, present, era))))
 
     def _count_on(self, view: SiteView, remembering: list[Remembered]) -> None:
         driver, site = self.driver, self.site

@@ -12,6 +12,7 @@ from typing import Any, Protocol
 from msgspec.structs import replace
 
 from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.node.lifecycle.interface import SiteState
 from vsync.node.net.network import Connection
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
@@ -22,9 +23,10 @@ from vsync.node.site.notices import Notices
 from vsync.node.site.transfers import Key, Pipe, Upload
 from vsync.node.site.watermarks import Watermarks
 from vsync.node.values import calls
+from vsync.node.values.events import LOBBY
 from vsync.node.values.frames import Fetch, Frame, Hello
 from vsync.node.values.settings import Settings, unread_ticks_max
-from vsync.node.values.watermark_names import MIXED, VIEW
+from vsync.node.values.watermark_names import MIXED, VIEW, logged_services
 from vsync.types import Address, SiteView
 
 
@@ -71,6 +73,17 @@ class SiteServices:
             awaiting=self.holders.awaiting(),
             has_majority=bool(view and view.nodes) and self.driver.has_majority,
             has_old_processes=bool(self.driver.old_clients),
+        )
+
+    def state(self) -> SiteState:
+        """Return what the lifecycle has to know of the site."""
+        driver = self.driver
+        return SiteState(
+            suspects=self._site.suspects(),
+            is_active=driver.is_active and driver.now_ms() < driver.lease_ends_ms,
+            was_active=driver.was_active,
+            ended=driver.ended,
+            unlogged=() if driver.has_quorum else self._unlogged(),
         )
 
     def review(self) -> None:
@@ -155,9 +168,18 @@ class SiteServices:
             raise RemoteProtocolError(f"there is no state of {frame.group!r} for {frame.joiner} any more")
         upload.attach(connection, frame)
 
+    def _unlogged(self) -> tuple[str, ...]:
+        """The groups of which a restart would lose something that this site has."""
+        held = {name for client in self.driver.clients_with_state.values() for name in client.held_states()}
+        held |= {group.name for group in self._site.all_groups() if group.configuration}
+        held.difference_update(logged_services(self._owner.watermarks.values))
+        return tuple(sorted(name for name in held if not name.startswith(LOBBY)))
+
     def _is_being_removed(self) -> bool:
         return self._owner.is_removed or self._site.is_being_removed()
 
     def _is_complete(self, call: calls.Advance, view: SiteView) -> bool:
         watermarks = self._owner.watermarks
+        if call.value and len(view.voters) < self.driver.voters_min:  # a restart may go without all of them
+            return False
         return not call.value or watermarks.is_complete(call.name, call.value, self.system, view, self._site.who)

@@ -1,7 +1,7 @@
 """The witnesses of a node: the stored votes of its ended sites reply to the requests of a coordinator.
 
-``vsync.node.site.quorum_recovery`` explains the exchange. A node does not store the leases that it has granted, so a
-witness votes another site out only when any such lease must have expired, or that site is known to have ended.
+``vsync.node.site.quorum_recovery`` explains the exchange. A node stores only the length of the leases that it has
+granted, so a witness votes another site out only when any such lease must have expired, or that site has ended.
 
 Spec: SiteViewsWitnesses (Testify), Lease.
 """
@@ -13,34 +13,40 @@ from collections.abc import Callable
 
 from vsync.actions import ActionTaken
 from vsync.messages import ViewProposal
+from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.net.peers import Peers
 from vsync.node.site.leases import has_ended, lease_ms_of
 from vsync.node.site.quorum_recovery import testify
 from vsync.node.site.recorder import SiteRecorder
-from vsync.node.storage.persistent_state import PersistentState
-from vsync.node.values.frames import Remembered, Summons
+from vsync.node.values.frames import Summons
 from vsync.protocols.lease import promise_ms
+from vsync.protocols.site_views import Votes
 from vsync.types import Address
 from vsync.wire.codec import decode
 
 
 class Witnesses:
-    """``idle_since`` is the time since which the node has had no site that could grant a lease.
+    """The witnesses in the stored state of a machine.
 
-    ``recorder_for`` opens the trace of a system and a site, if there is one.
+    ``recorder_for`` opens the trace of a system and a site, if there is one. ``store`` takes the votes of an
+    incarnation, and returns whether they are on disk.
     """
 
     def __init__(
-        self, storage: PersistentState, peers: Peers, recorder_for: Callable[[str, Address], SiteRecorder | None]
+        self,
+        machine: LifecycleMachine,
+        peers: Peers,
+        recorder_for: Callable[[str, Address], SiteRecorder | None],
+        store: Callable[[int, Votes], bool],
     ) -> None:
-        self.idle_since = 0.0
-        self._storage = storage
+        self._machine = machine
+        self._store = store
         self._peers = peers
         self._recorder_for = recorder_for
         self._recorder: SiteRecorder | None = None
 
-    def summoned(self, summons: Summons, ended: Remembered | None) -> None:
-        """Let one of the ``ended`` sites answer. Raise ``StorageError`` if its vote cannot be stored."""
+    def summoned(self, summons: Summons) -> None:
+        """Let one of the ended sites answer."""
 
         def record(step: ActionTaken) -> None:
             if self._peers.roster.settings.steps:
@@ -49,8 +55,11 @@ class Witnesses:
                 self._recorder.record_step(step)
                 self._recorder.write()
 
+        ended, incarnation = self._machine.ended_sites(), summons.witness.incarnation
         if ended and ended.system == summons.system and summons.witness in ended.sites and self._may_testify(summons):
-            self._peers.send(summons.site.site, testify(self._storage, summons, record))
+            votes, testimony = testify(self._machine.stored.votes[incarnation], summons, record)
+            if self._store(incarnation, votes):
+                self._peers.send(summons.site.site, testimony)
 
     def close(self) -> None:
         """Close the trace, if one is open."""
@@ -63,10 +72,10 @@ class Witnesses:
         if not isinstance(message := decode(summons.data), ViewProposal):
             return True
         peers, roster = self._peers, self._peers.roster
-        idle_ms = (asyncio.get_running_loop().time() - self.idle_since) * 1000
+        idle_ms = asyncio.get_running_loop().time() * 1000 - self._machine.idle_since_ms
         return all(
             site.site == roster.number
-            or idle_ms >= promise_ms(lease_ms_of(site, peers, roster.settings))
+            or idle_ms >= promise_ms(max(lease_ms_of(site, peers, roster.settings), self._machine.stored.lease_ms))
             or (roster.trusts_refusals and has_ended(site, summons.system, peers))
             for site in set(message.views[-1].sites).difference(message.proposal.view.sites)
         )

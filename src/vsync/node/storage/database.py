@@ -22,7 +22,7 @@ from vsync.node.storage import integrity, progress
 from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
 from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress
 
-DAMAGED: Final = 'keep the file, and see "Damaged files" in docs/operations/backups.md'
+DAMAGED: Final = 'keep the file, and see "Repair a disk" in docs/operations/recovery.md'
 RESTORING: Final = ".restoring"
 """A data directory has this entry while a restore fills it, and after one was killed."""
 COMPANIONS: Final = (PROGRESS_SUFFIX, "-wal", "-journal")

@@ -38,8 +38,7 @@ def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None
         if node.recovery:
             node.recovery.testified(frame)
     elif isinstance(frame, Summons):
-        with node.storing():
-            node.witnesses.summoned(frame, node.ended_sites())
+        node.witnesses.summoned(frame)
     elif isinstance(frame, Bulk) and node.driver and frame.system == node.discovery.system:
         bulk.receive_blocks(connection, frame, node.driver)
     elif isinstance(frame, Fetch) and node.services:

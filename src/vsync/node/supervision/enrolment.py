@@ -17,12 +17,13 @@ from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.node.host.log import Log
-from vsync.node.lifecycle.roster import Roster, first_list, node_at
+from vsync.node.lifecycle.interface import Effect
+from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.lifecycle.roster import first_list, node_at
 from vsync.node.net.network import Network, describe_error
 from vsync.node.net.requests import answer_of
 from vsync.node.values.frames import Nodes, NodesAnswer
 from vsync.node.values.settings import normalized, split
-from vsync.types import NodeList
 
 RETRY_SECONDS: Final = 0.25
 
@@ -30,25 +31,18 @@ RETRY_SECONDS: Final = 0.25
 class Enrolment:
     """The enrolment of one node. ``problem`` says why its last try has failed.
 
-    ``learn`` gets each list that a contact has, with the name of its cluster, and ``found`` each possible first list.
-    ``stop`` gets the reason if the node must not start.
+    ``handle`` gives the machine an input: a contact's list, a possible first list, or a refusal.
     """
 
     def __init__(
-        self,
-        roster: Roster,
-        network: Network,
-        learn: Callable[[str, NodeList], None],
-        found: Callable[[str, NodeList], None],
-        stop: Callable[[str], None],
+        self, machine: LifecycleMachine, network: Network, handle: Callable[[Callable[[], list[Effect]]], None]
     ) -> None:
         self.problem = ""
-        self._roster = roster
+        self._machine = machine
+        self._roster = roster = machine.roster
         self._settings = roster.settings
         self._network = network
-        self._learn = learn
-        self._found = found
-        self._stop = stop
+        self._handle = handle
         self._foreign: set[str] = set()  # the contacts that were reported
         self._log = Log(roster.settings.address)
 
@@ -74,7 +68,8 @@ class Enrolment:
                 task.cancel()
         if self._settings.names_nodes and others and others != addresses:
             settings = replace(self._settings, cluster=(self._settings.address, *others), machines=())
-            self._found(self._roster.name_for(settings.digest), first_list(settings))
+            cluster = self._roster.name_for(settings.digest)
+            self._handle(lambda: self._machine.first_list_found(cluster, first_list(settings)))
         elif not others and addresses:
             self.problem = f"{', '.join(self._settings.contacts)} has no address but that of this node"
 
@@ -95,7 +90,8 @@ class Enrolment:
         elif was_listed:
             _, moved = await self._ask(address, Nodes("move", own, roster.number, settings.machine, settings.voting))
             if moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
-                self._stop(f"cannot become the address of node {roster.number}, because {moved.refusal}")
+                why = f"cannot become the address of node {roster.number}, because {moved.refusal}"
+                self._handle(lambda: self._machine.refused(why))
         else:
             await self._ask(address, Nodes("add", own, 0, settings.machine, settings.voting))
 
@@ -105,7 +101,7 @@ class Enrolment:
         except InputError as error:
             self.problem = str(error).replace("pass the key of its cluster with --key or VSYNC_KEYS", _OTHER_KEY)
             return address, None
-        if answer is None or ((self._roster.is_bound or answer.running) and not self._roster.may_enter(answer.cluster)):
+        if answer is None or ((self._roster.has_run or answer.running) and not self._roster.may_enter(answer.cluster)):
             self.problem = f"{address} is in another cluster than this node's data directory: correct the address"
             if address not in self._foreign:
                 self._foreign.add(address)
@@ -113,7 +109,7 @@ class Enrolment:
                 self._log.warning("the setting join names another cluster", contact=address, remedy=remedy)
             return address, None
         if answer.running or answer.nodes.version or (answer.nodes.nodes and not self._settings.names_nodes):
-            self._learn(answer.cluster, answer.nodes)
+            self._handle(lambda: self._machine.list_learned(answer.cluster, answer.nodes))
         if answer.refusal:
             self.problem = f"{address} refuses, because {answer.refusal}"
         elif not answer.running:

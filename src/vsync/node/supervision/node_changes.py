@@ -146,7 +146,7 @@ class NodeChanges:
         self._ready_seconds = self._ready_seconds + 1 if is_ready else 0
         if not (driver and me and me.role == "learner" and self._ready_seconds >= PROMOTION_SECONDS):
             return
-        if settings.directory or not settings.voting:
+        if settings.directory or not settings.voting or not me.added:  # a founder has voted before
             promoted = replace(me, role="voter" if settings.voting else "non-voter")
             _ask_for(with_changed(self._roster.listed, promoted), driver)
         elif self._ready_seconds == PROMOTION_SECONDS:
@@ -246,7 +246,10 @@ class NodeChanges:
                     f"only {node.address} has the state of {name!r}: "
                     "start a member at another node, and wait until `vsync status` shows that node as ready"
                 )
-            if VIEW + name not in watermarks or node.number not in holders | latest or latest & staying:
+            if VIEW + name not in watermarks or node.number not in holders | latest:
+                continue
+            if latest & staying:
+                self._check_copies(name, node, latest)
                 continue
             if holders:
                 raise _NotYet(f"no other node has logged the state of {name!r} yet")
@@ -254,6 +257,15 @@ class NodeChanges:
                 f"only {node.address} has the latest log of {name!r}: run its members at this node and another one "
                 "until both are ready. If the service is retired, stop the node first"
             )
+
+    def _check_copies(self, name: str, node: ListedNode, latest: Collection[int]) -> None:
+        """Wait until half of the other voters with a log have the latest one. One that was never heard may have any."""
+        hellos = {**self._peers.last, self._roster.number: self._peers.hello}
+        voters = numbers_of(self._roster.listed, "voter") - {node.number}
+        holders = {number for number in voters if number not in hellos or name in hellos[number].logs}
+        if self._peers.hello.strict and 2 * len(behind := holders.difference(latest)) > len(holders):
+            names = ", ".join(map(self._roster.address_of, sorted(behind)))
+            raise _NotYet(f"too few other nodes have the latest log of {name!r}: start its members at {names}")
 
     def _check_directories(self, running: Collection[int]) -> None:
         """Refuse to change who may vote unless the voters will remember it.  Spec: NodeListRestart!MayRelist."""

@@ -10,23 +10,29 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from vsync.node.lifecycle import majority_restart
-from vsync.node.lifecycle.discovery import DiscoveryMachine
-from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.lifecycle.roster import Roster, numbers_of
+from vsync.node.lifecycle.stored import StoredState
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
-from vsync.node.storage.persistent_state import StoredState
 from vsync.node.values.frames import NODES_VERSION
 from vsync.node.values.settings import Settings
 from vsync.types import SITE_MAX, Address
 
 
-def waits_for(
-    settings: Settings, peers: Peers, discovery: DiscoveryMachine, driver: Driver | None, stored: StoredState
-) -> str:
+def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, enrolment_problem: str) -> str:
     """Return what the node waits for; empty if it can serve its processes."""
+    settings, discovery = machine.settings, machine.discovery
+    if machine.is_stopping:
+        return "nothing: it is stopping"
+    if not machine.roster.me:
+        return f"an entry in the list of nodes: {enrolment_problem or _unlisted(machine.roster)}"
     if driver and driver.site.has_directory():
         if driver.check_activity():
             return ""
+        if driver.has_majority and machine.view and not machine.has_quorum():
+            present = [site.site for site in machine.view.sites if site not in driver.site.suspects()]
+            return f"half of the listed voters: {_too_few(present, settings.address, machine.roster)}"
         if driver.has_majority:
             return "a lease from more than half of its view: if round trips are that slow, raise lease_seconds"
         if spared := [peers.roster.address_of(site.site) for site in driver.site.spared()]:
@@ -45,8 +51,21 @@ def waits_for(
     if absent := [address for number, address in peers.others.items() if number in discovery.members - {*peers.heard}]:
         if number := min(discovery.members.intersection(peers.incompatible), default=0):
             return f"{_listed(absent)}, but cannot work with {peers.others[number]}: {peers.incompatible[number]}"
-        return _no_restart(absent, settings, peers, stored)
+        return _no_restart(absent, settings, peers, machine.stored)
     return "the other nodes to bootstrap the cluster"
+
+
+def _unlisted(roster: Roster) -> str:
+    if (other := roster.moved_from) and not roster.settings.contacts:
+        return f"{other} has taken its place, with a copy of its data directory. Use a new one here, and set join"
+    return "it was removed, and asks whether it is back" if roster.is_removed else "it has asked for one"
+
+
+def _too_few(present: Collection[int], survivor: str, roster: Roster) -> str:
+    """Return how to continue when a view has shrunk below what a cluster with a logged service needs."""
+    absent = _listed([roster.address_of(number) for number in numbers_of(roster.listed, "voter").difference(present)])
+    force = f"run `vsync force-quorum {survivor}`"
+    return f"start {absent} with their data directories; if those are lost for good, {force}"
 
 
 def _no_restart(absent: Collection[str], settings: Settings, peers: Peers, stored: StoredState) -> str:
@@ -92,6 +111,9 @@ def _not_admitted(status: Mapping[str, Any] | None, address: str, settings: Sett
     if unreached := [site.site for site in sites if site not in missing and site.site in peers.unreached()]:
         names = _listed([peers.roster.address_of(number) for number in unreached])
         return f", which requires a connection with every member: check the network between this node and {names}"
+    present = [site.site for site in voters if site not in missing]
+    if not status.get("has_majority", True) and 2 * len(present) < len(numbers_of(peers.roster.listed, "voter")):
+        return f", which has fewer than half of the listed voters: {_too_few(present, address, peers.roster)}"
     return ""
 
 

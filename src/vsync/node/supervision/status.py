@@ -11,7 +11,7 @@ from typing import Any, Final
 from vsync.node.host.metrics import COUNTERS
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.supervision.supervisor import SiteSupervisor
-from vsync.node.values.events import LOBBY
+from vsync.node.values.events import LOBBY, TOO_FEW
 from vsync.types import Address
 
 _OF_NODES: Final = ("number", "address", "machine", "role")
@@ -50,6 +50,10 @@ class StatusReporter:
         if absent := [repr(name) for name in self._missing_services() if name not in lacking]:
             remedy = "start the application, without waiting for the node to be ready, or correct the setting services"
             causes.append(f"a member of {', '.join(absent)} at this node: {remedy}")
+        for group in supervisor.driver.site.all_groups() if supervisor.driver else ():
+            if group.name.startswith(TOO_FEW) and any(p.site == supervisor.roster.number for p in group.view.members):
+                remedy = "an update needs half of the nodes that hold its log; start their members, or remove the nodes"
+                causes.append(f"more members of {group.name.removeprefix(TOO_FEW)!r}: {remedy}")
         return "; and for ".join(causes)
 
     def status(self) -> dict[str, Any]:
@@ -73,6 +77,8 @@ class StatusReporter:
             "has_majority": bool(supervisor.driver and supervisor.driver.is_active),
             "lacks_states": self._lacking_states(),
             "lacks_services": self._missing_services(),
+            "prefer_availability": supervisor.settings.prefer_availability,
+            "era": roster.listed.era,
             "system": supervisor.discovery.system,
             "site": str(site.who) if site else None,
             "view": view.id if view else 0,

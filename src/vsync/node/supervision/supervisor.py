@@ -1,8 +1,8 @@
-"""The supervisor: a node finds its cluster, runs a site in it, and starts a new site whenever that one has ended.
+"""The supervisor: drives the lifecycle machine. It tells it what the node sees, and carries out its effects.
 
 It also detects some failures faster than a timeout would: when the port of a site refuses connections.
 
-Spec: Discovery (Restart), MajorityRestart.
+Spec: Lifecycle.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.2.
 """
 
@@ -11,34 +11,36 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
-from collections.abc import Callable, Coroutine, Iterator
-from typing import Any, Final
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from typing import Any, assert_never
 
 from msgspec.structs import replace
 
+from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
 from vsync.errors import InputError
 from vsync.messages import JoinRequest
 from vsync.node.host.log import Log
 from vsync.node.host.metrics import HISTOGRAMS, Histogram
-from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle import interface as lifecycle
 from vsync.node.lifecycle.discovery import DiscoveryMachine
-from vsync.node.lifecycle.roster import Roster
+from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.lifecycle.state import LISTEN_MS
 from vsync.node.net.network import Clock, Connection, Network
 from vsync.node.net.peers import REDIAL_SECONDS, Peers
 from vsync.node.site import bulk, resignation
 from vsync.node.site.driver import Client, Driver
-from vsync.node.site.quorum_recovery import QuorumRecovery, remembered
+from vsync.node.site.quorum_recovery import QuorumRecovery
 from vsync.node.site.recorder import SiteRecorder
 from vsync.node.site.site_services import SiteServices
 from vsync.node.site.watermarks import Watermarks
 from vsync.node.site.witnesses import Witnesses
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.persistent_state import PersistentState
-from vsync.node.supervision import readiness, restart_policy
+from vsync.node.supervision import readiness
 from vsync.node.supervision.dispatch import dispatch
+from vsync.node.supervision.enrolment import Enrolment
 from vsync.node.supervision.node_changes import NodeChanges
-from vsync.node.supervision.roster_keeper import RosterKeeper
 from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.node.values.frames import (
     NODES_VERSION,
@@ -46,17 +48,14 @@ from vsync.node.values.frames import (
     Frame,
     Hello,
     LeaseFrame,
-    Remembered,
     Status,
     Tunnel,
 )
-from vsync.node.values.settings import Settings, normalized
-from vsync.node.values.watermark_names import VIEW
+from vsync.node.values.settings import Settings
+from vsync.node.values.watermark_names import VIEW, doubts_about, has_logs
+from vsync.protocols.site_views import Votes
 from vsync.site import Site
 from vsync.types import NUMBER_MAX, Address
-
-JOIN_TIMEOUT_SECONDS: Final = 5
-"""How long an attempt waits for the bootstrap to complete, or for its first view, before the node tries again."""
 
 
 class SiteSupervisor:
@@ -70,15 +69,15 @@ class SiteSupervisor:
         self.log = Log(settings.address)
         self.counts: Counter[str] = Counter()
         self.latencies = {name: Histogram() for name in HISTOGRAMS}
-        self.roster = Roster(settings)
-        self.discovery = self.new_attempt(new=settings.new)
+        self.machine = LifecycleMachine(settings, network.name())
+        self.roster = self.machine.roster
         self.peers = Peers(self.roster, network, self, self.discovery.hello(), self.log)
         self.send_datagram = self.peers.send_datagram
-        self.storage = PersistentState(self.roster, self.latencies["disk_seconds"])
+        self.storage = PersistentState(self.machine, self.latencies["disk_seconds"])
         self.watermarks = Watermarks(self.storage, self.peers)
         self.changes = NodeChanges(self.roster, self.peers)
-        self._keeper = RosterKeeper(self)
-        self.witnesses = Witnesses(self.storage, self.peers, self._recorder)
+        self._enrolment = Enrolment(self.machine, network, self.handle)
+        self.witnesses = Witnesses(self.machine, self.peers, self._recorder, self._store_witness)
         self.driver: Driver | None = None
         self.services: SiteServices | None = None
         self.recovery: QuorumRecovery | None = None
@@ -90,33 +89,40 @@ class SiteSupervisor:
         self.is_open = False
         self._changed = asyncio.Event()
         self._tasks: dict[asyncio.Task[None], None] = {}
-        self._waited_seconds = self._stranded_seconds = 0
         self._waits_for = self._stays_for = ""
-        self._is_done = self._is_leaving = False
-        self._address = normalized(settings.address)
+        self._is_done = False
 
     def load_state(self) -> None:
-        """Read the persistent state. A node that has been a site before ignores the setting ``new``."""
-        self.storage.open()
+        """Read the persistent state, or raise ``StorageError``."""
+        self._observe()
+        effects = self.storage.open()
+        self.storage.write()
         self.watermarks.load()
-        stored, discovery, roster = self.storage.stored, self.discovery, self.roster
-        discovery.cluster, discovery.listed, discovery.number = roster.cluster, roster.listed, roster.number
-        discovery.attempt = stored.attempt or discovery.attempt
-        discovery.new &= not stored.system
-        self.storage.store_attempt(self.discovery.attempt)
+        self._carry_out(effects)
         self.announce()
 
     def open(self, on_failure: Callable[[], None], on_removal: Callable[[], None]) -> None:
         """Start dialling the other nodes. The callbacks close the node if its storage fails, or it is removed."""
         self.is_open, self._on_failure, self._on_removal = True, on_failure, on_removal
-        self.witnesses.idle_since = asyncio.get_running_loop().time()
-        self._keeper.open()
+        roster = self.roster
+        self.peers.follow_roster(())
+        if self.machine.listens_first:
+            asyncio.get_running_loop().call_later((LISTEN_MS + 1) / 1000, self.reconsider)
+        if self.settings.contacts:
+            self.start(self._enrolment.run(lambda: not (self.discovery.system or readiness.running_node(self.peers))))
+        elif not roster.listed.version and roster.cluster != roster.name_for(self.settings.digest):
+            self.log.warning("ignoring the changed setting cluster; to change the list, see `vsync member`")
         self.reconsider()
+
+    @property
+    def discovery(self) -> DiscoveryMachine:
+        """The node's current attempt."""
+        return self.machine.discovery
 
     @property
     def is_removed(self) -> bool:
         """Whether the node has been removed from its cluster."""
-        return self.roster.is_removed or self._keeper.is_removed
+        return self.roster.is_removed or self.machine.phase is lifecycle.Phase.REMOVED
 
     def clients(self) -> list[Client]:
         """Return the processes of the current site."""
@@ -129,14 +135,12 @@ class SiteSupervisor:
     async def resign(self) -> None:
         """End the site, and let it vote for a view without it. The node starts no other site."""
         if not self.is_open or not (services := self.services):
-            self._is_leaving = True
+            self.handle(lambda: self.machine.resign(None))
             return
         site, system = services.driver.site, self.discovery.system
-        if not self._is_leaving:
-            self._is_leaving, self.witnesses.idle_since = True, asyncio.get_running_loop().time()
+        if not self.machine.has_resigned:
             services.resign(self.failure or "the node is closed")
-            self.storage.keep_in_memory()
-            self.store_votes(site)
+            self.handle(lambda: self.machine.resign(site.votes()))
             self.review()
         if view := site.agreed_view():
             await resignation.until_released(site.who, system, view, self.peers, self.settings.lease_seconds)
@@ -174,7 +178,7 @@ class SiteSupervisor:
                 return self.services
             self._changed.clear()
             await self._changed.wait()
-        if self._keeper.is_removed:
+        if self.machine.phase is lifecycle.Phase.REMOVED:
             raise InputError(self.failure)
         raise StorageError(self.failure) if self.failure else Refused(NOT_OPEN)
 
@@ -187,27 +191,18 @@ class SiteSupervisor:
 
     def waits_for(self) -> str:
         """Return why the node cannot work, with the remedy; empty if it can."""
-        if self._is_leaving or self._keeper.is_removed:
-            return "nothing: it is stopping"
-        state = self.settings, self.peers, self.discovery, self.driver, self.storage.stored
-        return self._keeper.waits_for() or readiness.waits_for(*state)
+        return readiness.waits_for(self.machine, self.peers, self.driver, self._enrolment.problem)
 
     def tick(self) -> None:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
         self.peers.reload_keys()
         self.peers.tick()
-        if self._is_leaving or self._keeper.is_removed:
+        if self.machine.is_stopping:
             return
         self.changes.tick(self.driver)
         if self.services:
             self.services.tick()
-        is_joining = self.discovery.system and not (self.driver and self.driver.site.agreed_view())
-        self._waited_seconds = self._waited_seconds + 1 if is_joining else 0
-        if self._waited_seconds > JOIN_TIMEOUT_SECONDS:
-            self._restart_site(f"it was not admitted to a view within {JOIN_TIMEOUT_SECONDS} s")
-        self._stranded_seconds = self._stranded_seconds + 1 if restart_policy.is_stranded(self) else 0
-        if self._stranded_seconds > restart_policy.patience_seconds(self.settings):
-            self._restart_site("its view has no majority, so the nodes that run restart the cluster from their logs")
+        self.handle(self.machine.tick)
         self.reconsider()
         if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
             self.peers.send(number, Status())
@@ -222,30 +217,21 @@ class SiteSupervisor:
 
     def reconsider(self) -> None:
         """Take the steps that new announcements of other nodes, or a new view, have made possible."""
-        if not self.is_open or self._is_leaving:
+        if not self.is_open or self.machine.has_resigned:
             return
-        if self.driver and (reason := restart_policy.reason_to_end(self, self.driver)):
-            self.driver.end(reason)
-        if self.driver and self.driver.ended:
-            self.counts["exclusions"] += 1
-            self.peers.mark_overdue()
-            self._restart_site(self.driver.ended)
-        if is_seeking := self.driver is None and self._keeper.may_seek:
-            self._show_record()
-            self.discovery.seek(self.peers.heard)
-        if self.roster.is_bound or self.discovery.site:  # until then, the node may enter another cluster
-            with self.storing():
-                for hello in self.peers.heard.values():
-                    self.watermarks.adopt(hello.watermarks, {})
-        if is_seeking and self.is_open:
-            self._begin_site()
-        if self.driver:
-            self._admit(self.driver)
-        self._store_attempt()
+        if self.roster.has_run:  # until then, the node may enter another cluster
+            self._adopt_watermarks()
+        self.handle(self.machine.reconsider)
         self.review()
         if self.recovery:
             self.recovery.advance()
         self._changed.set()
+
+    def handle(self, give_input: Callable[[], list[lifecycle.Effect]]) -> None:
+        """Let the machine see the present situation, give it an input, and carry out the effects."""
+        if self.is_open:
+            self._observe()
+            self._carry_out(give_input())
 
     def review(self) -> None:
         """Announce the current state of this node, and let the site act on the others' announcements."""
@@ -260,19 +246,16 @@ class SiteSupervisor:
 
     def learn_from(self, hello: Hello) -> None:
         """Take the list of nodes from another node's announcement."""
-        self._keeper.learn_from(hello)
-
-    def stop_as_removed(self, reason: str) -> None:
-        """Close the node cleanly, because it is no longer in the list of nodes."""
-        self.failure = reason
-        self.log.warning("stopping the node", reason=reason)
-        self._on_removal()
+        if hello.nodes:
+            self.handle(lambda: self.machine.hello_received(hello))
 
     def raise_watermark(self, name: str, value: int, *, written: int = 0) -> None:
         """Store and announce a watermark, and how far its service has ``written`` its log here, if they are greater."""
         with self.storing():
             self.watermarks.adopt({name: value}, {name.removeprefix(VIEW): written})
             self.review()
+            if not self.machine.stored.guarded and self.machine.is_bound:
+                asyncio.get_running_loop().call_soon(self.reconsider)
 
     def lease_frame_received(self, frame: LeaseFrame) -> None:
         """Pass a lease frame from another node to the site."""
@@ -311,10 +294,9 @@ class SiteSupervisor:
 
     def store_votes(self, site: Site) -> bool:
         """Store the votes of the site, and return whether that has succeeded."""
-        with self.storing():
-            self.storage.store_site(self.discovery.system, site.who.incarnation, site.votes())
-        if (view := site.agreed_view()) and self.is_open:
-            self._keeper.follow(view)
+        if self.driver and site is self.driver.site:
+            self.handle(lambda: self.machine.site_voted(site.votes()))
+            self.driver.voters_min = self.machine.voters_min
         return self.is_open
 
     def open_bulk(self, effect: OpenBulk) -> None:
@@ -341,35 +323,37 @@ class SiteSupervisor:
                 self.log.error("stopping the node", reason=self.failure)
                 self._on_failure()
 
-    def _store_attempt(self) -> None:
+    def _store_witness(self, incarnation: int, votes: Votes) -> bool:
+        self.handle(lambda: self.machine.witness_voted(incarnation, votes))
+        return self.is_open
+
+    def _adopt_watermarks(self) -> None:
         with self.storing():
-            if self.discovery.system and not self.discovery.site:
-                self.storage.store_pledge(self.discovery.system)
-            self.storage.store_attempt("" if self.discovery.system else self.discovery.attempt)
+            for hello in self.machine.of_this_era(self.peers.heard).values():
+                self.watermarks.adopt(hello.watermarks, {})
 
-    def _show_record(self) -> None:
-        self.discovery.generation = self.storage.stored.generation
-        self.discovery.record = restart_policy.offered_record(self)
-
-    def ended_sites(self) -> Remembered | None:
-        """Return the sites for which this node can testify."""
-        return remembered(self.storage, None if self._is_leaving else self.discovery.site)
+    def _observe(self) -> None:
+        seen = lifecycle.Observation(
+            now_ms=int(asyncio.get_running_loop().time() * 1000),
+            heard=self.peers.heard,
+            lately=self.peers.heard_lately(),
+            last=self.peers.last,
+            has_logs=has_logs(self.watermarks.values),
+            site=self.services.state() if self.services else lifecycle.SiteState(),
+        )
+        self.machine.observe(seen)
+        if self.driver:
+            self.driver.voters_min = self.machine.voters_min
 
     def _hello(self) -> Hello:
-        self._show_record()
-        unreached = () if self.discovery.system else self.peers.unreached()
-        hello = self.discovery.hello()
+        self._observe()
+        hello = self.machine.hello()
         oldest, newest = hello.versions
         hello = replace(
             hello,
             versions=(NODES_VERSION if self.roster.listed.version else oldest, min(newest, self.version_max)),
-            address=self._address,
-            durable=bool(self.settings.directory),
-            nodes=self.roster.listed if self.roster.listed.version or self.roster.last_restore else None,
-            unreached=unreached,
+            unreached=() if hello.system else self.peers.unreached(),
             done=self._is_done,
-            remembered=self.ended_sites() or majority_restart.dismissal(hello, self.peers.heard.values()),
-            lease_ms=self.settings.lease_ms,
             watermarks=self.watermarks.values,
             logs=self.watermarks.logs,
         )
@@ -380,54 +364,86 @@ class SiteSupervisor:
             return None
         return SiteRecorder(self.settings, system, site, self.log, self.network.clock, self.discovery.first_view)
 
-    def new_attempt(self, *, new: bool) -> DiscoveryMachine:
-        """Return a new attempt to become a site."""
-        roster = self.roster
-        return DiscoveryMachine(roster.cluster, roster.listed, roster.number, self.network.name(), new=new)
-
     def _needed_by(self) -> str:
         """Return the nodes of the view that are not done, unless they are a majority on their own."""
         driver, heard = self.driver, self.peers.heard
         if not driver or driver.ended or not driver.has_majority or not (view := driver.site.agreed_view()):
             return ""
         busy = [self.peers.others[s.site] for s in view.voters if s.site in heard and not heard[s.site].done]
-        return "" if 2 * len(busy) > len(view.voters) else ", ".join(busy)
+        return "" if 2 * len(busy) > len(view.voters) and len(busy) >= driver.voters_min else ", ".join(busy)
 
-    def _restart_site(self, reason: str) -> None:
+    # -- Effects --------------------------------------------------------------------------------
+
+    def _carry_out(self, effects: Iterable[lifecycle.Effect]) -> None:
+        was_open = self.is_open
+        for effect in effects:
+            match effect:
+                case lifecycle.Store():
+                    with self.storing():
+                        self.storage.write()
+                case lifecycle.Announce():
+                    self.announce()
+                case lifecycle.Dial(in_view=in_view, afresh=afresh):
+                    self.peers.follow_roster(in_view, afresh=afresh)
+                case lifecycle.PublishList():
+                    self._publish_list()
+                case lifecycle.StartSite():
+                    self._start_site()
+                case lifecycle.RequestJoin(site=site):
+                    if driver := self.driver:
+                        driver.do(driver.site.received(site, JoinRequest(), driver.now_ms()))
+                case lifecycle.EndSite(reason=reason):
+                    self._end_site(reason)
+                case lifecycle.StopNode(reason=reason):
+                    self.failure = reason
+                    self.log.warning("stopping the node", reason=reason)
+                    self._on_removal()
+                case ActionTaken():
+                    pass
+                case _:
+                    assert_never(effect)
+            if was_open and not self.is_open:  # its storage has failed
+                return
+
+    def _publish_list(self) -> None:
+        roster = self.roster
+        self.log.info("list of nodes", version=roster.listed.version, nodes=list(roster.addresses.values()))
+        if clients := self.clients():
+            about = roster.about(self.status())
+            for client in clients:
+                client.listener.notify(about)
+        asyncio.get_running_loop().call_soon(self.reconsider)
+
+    def _end_site(self, reason: str) -> None:
         self.log.warning("rejoining the cluster", reason=reason)
-        if self.driver:
-            self.driver.end(reason)
-            self.witnesses.idle_since = asyncio.get_running_loop().time()
         if self.services:
+            self.counts["exclusions"] += 1
+            self.peers.mark_overdue()
+            self.services.driver.end(reason)
             self.services.holders.close()
-        self.driver, self.discovery, self._waited_seconds = None, self.new_attempt(new=False), 0
-        self.recovery = self.services = None
-        self._keeper.follow(None)
+        self.driver = self.recovery = self.services = None
 
-    def _begin_site(self) -> None:
+    def _start_site(self) -> None:
         discovery = self.discovery
-        if discovery.site is None:
+        assert discovery.site
+        self._adopt_watermarks()
+        if discovery.doubts:
+            with self.storing():
+                self.watermarks.adopt(doubts_about(self.watermarks.values), {})
+        if not self.is_open:
             return
         self.witnesses.close()
-        self.roster.is_bound = True
         self.driver = driver = Driver(
             discovery.site, discovery.bootstrap_view, self, self._recorder(discovery.system, discovery.site)
         )
+        if not self.store_votes(driver.site):
+            return
         self.services = SiteServices(driver, discovery.system, self)
-        self.recovery = QuorumRecovery(driver, discovery.system, self.peers)
-        self.store_votes(driver.site)
-        self._store_attempt()
-        if self.is_open:
-            self.announce()  # first, because a node drops the datagrams of an unannounced site
+        self.recovery = QuorumRecovery(driver, discovery.system, self.peers, self.raise_watermark)
+        self.announce()  # first, because a node drops the datagrams of an unannounced site
         if discovery.bootstrap_view:
             self.log.info("bootstrapping", site=discovery.site, system=discovery.system)
             driver.do(driver.site.bootstrap(driver.now_ms()))
         else:
             self.log.info("joining", site=discovery.site, system=discovery.system)
             driver.do(driver.site.join(discovery.sites))
-
-    def _admit(self, driver: Driver) -> None:
-        if view := driver.site.agreed_view():
-            self.discovery.grant(self.peers.heard_lately(), view, driver.site.suspects())
-            for site in self.discovery.given_up(self.peers.heard, view):
-                driver.do(driver.site.received(site, JoinRequest(), driver.now_ms()))

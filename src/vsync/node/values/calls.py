@@ -209,7 +209,7 @@ class About(_Tagged, frozen=True):
     @property
     def listing(self) -> object:
         """All that depends on the list of nodes."""
-        return self.nodes, self.machines, self.unlisted, self.former
+        return self.nodes, self.machines, self.unlisted, self.former, self.status.get("nodes"), self.status.get("era")
 
     def place_of(self, who: Address) -> tuple[str, str]:
         """Return the address and the host of the node at which a process or site runs; both empty if it is unknown."""

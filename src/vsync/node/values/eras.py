@@ -14,14 +14,14 @@ from __future__ import annotations
 
 from typing import Final
 
+from vsync.types import COUNT_BITS
+
 EPOCH_SECONDS: Final = 1_767_225_600
 """Eras are counted from the beginning of 2026."""
 SECONDS_MAX: Final = (1 << 30) - (1 << 24)
 """An era is also a number of starts, which a watermark holds in 30 bits. A clock beyond this is ignored."""
 GAP: Final = 1 << 12
 """How many times a service of the earlier era can restart without overtaking the new one, whatever the clock says."""
-COUNT_BITS: Final = 23
-"""An era leaves room for this many bits of revisions or ids for each of its seconds. All stay below 2 ** 53."""
 
 
 def next_era(known: int, microseconds: int) -> int:

@@ -147,6 +147,8 @@ OWN = "vsync."
 """The prefix of the tags, handler names and group names that are reserved for ``vsync.tools``."""
 LOBBY = OWN + "lobby "
 """The prefix of the name of a group in which members wait to restart another group from their logs."""
+TOO_FEW = OWN + "too few for "
+"""The prefix of the name of a group by which the members of a logged service show that they cannot acknowledge."""
 
 REMOVED = "has been removed from the cluster"
 NOT_OPEN = "the node is not open: make this call inside `async with Node(...) as node`"

@@ -62,7 +62,8 @@ class Remembered(msgspec.Struct, frozen=True):
 class Record(msgspec.Struct, frozen=True):
     """What a node has stored of its last system: its sites, their last view, and the proposals accepted in that.
 
-    ``founders`` is the length of the cluster's first list, which a view without a list has.
+    ``founders`` is the length of the cluster's first list, which a view without a list has. ``StoredState``
+    explains the fields after it.
     """
 
     system: str
@@ -70,6 +71,10 @@ class Record(msgspec.Struct, frozen=True):
     view: SiteView | None
     accepted: tuple[SiteView, ...]
     founders: int = 0
+    position: int = 0
+    guarded: bool = False
+    proposed: tuple[NodeList, ...] = ()
+    last_list: NodeList | None = None
 
 
 class Hello(_Frame, frozen=True, kw_only=True):
@@ -90,6 +95,10 @@ class Hello(_Frame, frozen=True, kw_only=True):
     ``durable`` if it has a data directory, and ``logs`` has the greatest position of each service's log at this node.
     ``has_majority`` is set in a view with a changed list, while the site suspects less than half of its voters, and
     ``has_old_processes`` while a process speaks version 1 of the calls.
+
+    A node is ``strict`` if it needs half of the listed voters once the cluster has a logged service. Until it is a
+    site, it announces what it has ``stored``, and the generation that it has ``promised``. A proposal of a system has
+    ``doubts`` if too few of its nodes have their disks to vouch for the watermarks.
     """
 
     versions: tuple[int, int]
@@ -118,6 +127,10 @@ class Hello(_Frame, frozen=True, kw_only=True):
     logs: dict[str, int] = {}
     has_majority: bool = False
     has_old_processes: bool = False
+    strict: bool = False
+    stored: Record | None = None
+    promised: int = 0
+    doubts: bool = False
 
 
 class Datagrams(_Frame, frozen=True):

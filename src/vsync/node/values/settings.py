@@ -17,7 +17,7 @@ PREFIX: Final = "VSYNC_"
 _SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
 _LISTS: Final = ("cluster", "join", "machines", "keys", "services")
 _ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
-_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
+_SWITCHES: Final = ("insecure", "new", "prefer_availability", "steps", "trust_refusals", "voting")
 _TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
 
 
@@ -63,6 +63,10 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         voting: Whether a node that adds itself becomes a voter. Turn it off for a client.
         services: The names of the services, or other groups, that this node should run. It is ready only while each has
             a member at this node that has its state. With a daemon, this is a setting of the daemon.
+        prefer_availability: Keep a cluster with logged services working with fewer than half of its voters, as far as
+            views can shrink. One lost disk can then lose acknowledged updates. Set it at all nodes or daemons.
+        disk_seconds_max: How long a write to the log of a service may take before its member leaves, so that the
+            others can continue.
 
     Raises:
         InputError: A value is invalid, a required setting is missing, or the settings contradict each other.
@@ -92,6 +96,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     join: tuple[str, ...] = ()
     voting: bool = True
     services: tuple[str, ...] = ()
+    prefer_availability: bool = False
+    disk_seconds_max: Annotated[float, msgspec.Meta(ge=1)] = 10
 
     def __post_init__(self) -> None:
         for field in _fields():

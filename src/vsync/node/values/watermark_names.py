@@ -8,7 +8,7 @@ Spec: Watermarks.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from vsync.types import Address
@@ -21,16 +21,17 @@ TOKENS: Final = "tokens"
 VIEW, STARTS = "view of ", "starts of "
 
 MIXED: Final = "older release in "
-"""The prefix of a watermark that has the last value to which another was raised beside a node of an older release.
+"""The prefix of a watermark that has the last value at which another was in doubt.
 
-Such a node does not store watermarks, and its members acknowledge updates without raising them.
+It is in doubt if it was raised beside a node of an older release, whose members acknowledge updates without raising it,
+or if the cluster has restarted after the loss of so many disks that a greater value may be lost with them.
 """
 
 RESTORED: Final = "restored at"
 """The watermark with the time, in microseconds, of the last ``vsync restore`` in the past of a cluster."""
 
-QUORUM: Final = "quorum"
-"""The watermark by which the nodes agree on whether they count quorums among the listed voters."""
+ERA: Final = "era of "
+"""The prefix of a watermark with the era that a restore has set for a service. Logs of earlier ones are foreign."""
 
 NAME_BYTES_MAX: Final = 512
 NAMES_MAX: Final = 4096
@@ -40,6 +41,21 @@ VALUE_MAX: Final = 1 << 62
 def logged_services(watermarks: Iterable[str]) -> list[str]:
     """Return the names of the logged services that have ever run, given the names of the watermarks."""
     return sorted(name.removeprefix(VIEW) for name in watermarks if name.startswith(VIEW))
+
+
+def has_logs(watermarks: Iterable[str]) -> bool:
+    """Return whether a logged service has ever been started, given the names of the watermarks."""
+    return any(name.startswith((VIEW, STARTS)) for name in watermarks)
+
+
+def starts_in(watermarks: Mapping[str, int]) -> dict[str, int]:
+    """Return the number of the last start of each logged service."""
+    return {name.removeprefix(STARTS): value for name, value in watermarks.items() if name.startswith(STARTS)}
+
+
+def doubts_about(watermarks: Mapping[str, int]) -> dict[str, int]:
+    """Return the watermarks that put those of all logged services in doubt, until they are raised again."""
+    return {MIXED + VIEW + name: watermarks.get(VIEW + name, 1) for name in starts_in(watermarks)}
 
 
 def forced_start(service: str, system: str, waiting: Iterable[Address]) -> str:

@@ -37,7 +37,7 @@ def relist(site: Address, nodes: NodeList) -> Change:
 
 def follows_list(view: SiteView, nodes: NodeList) -> bool:
     """Whether a list is based on that of the view, and leaves it a voter.  Spec: SiteViewsNodes!FollowsList."""
-    return nodes.version == (view.nodes.version if view.nodes else 0) + 1 and bool(nodes.voters_among(view.sites))
+    return nodes.changes == (view.nodes.changes if view.nodes else 0) + 1 and bool(nodes.voters_among(view.sites))
 
 
 def whom(changes: Iterable[Change], kind: str) -> tuple[Address, ...]:

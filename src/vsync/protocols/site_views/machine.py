@@ -65,6 +65,7 @@ class SiteViewsMachine(Agreement):
         self.dismissed: dict[int, Address] = {}  # for each host, the site that was dismissed in this view
         self.excludable: frozenset[Address] | None = None  # whom it may vote out of this view; None means anybody
         self.spared: frozenset[Address] = frozenset()  # whom it does not propose to exclude
+        self.voters_min = 0  # how many voters must accept a change of the list of nodes
         self.postponed: list[tuple[Address, ViewsMessage]] = []  # delayed proposals, and the messages after them
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -166,6 +167,11 @@ class SiteViewsMachine(Agreement):
         for q, message in postponed:
             effects += [] if self.ceased else self.message_received(q, message)
         return effects + self._coordinate()
+
+    def require_voters(self, voters_min: int) -> list[SiteViewsEffect]:
+        """Delay the commit of another list of nodes until so many voters have accepted it, even beyond a majority."""
+        self.voters_min = voters_min
+        return self._coordinate()
 
     def summon(self) -> list[SiteViewsEffect]:
         """As the coordinator, ask the witnesses that have not replied. They have no links, so call this repeatedly."""
@@ -293,6 +299,10 @@ class SiteViewsMachine(Agreement):
         left_out = self.left_out(view)
         return self.may_exclude(left_out) and (self.bound() is not None or self.spared.isdisjoint(left_out))
 
+    def may_relist(self, view: SiteView) -> bool:
+        """Whether a view keeps the list of nodes, or enough voters have accepted it."""
+        return view.nodes == self.current.nodes or len(self.replies & {*self.current.voters}) >= self.voters_min
+
     def unwanted(self) -> set[Address]:
         """The sites that this site suspects, or is waiting to vote out."""
         waiting = [self.proposed_out(message) for _, message in self.postponed]
@@ -375,8 +385,7 @@ class SiteViewsMachine(Agreement):
         """Take the enabled actions of a coordinator until none is left.  Spec: SiteViews!Coordinate."""
         effects: list[SiteViewsEffect] = []
         while self.known and (self.wanted or self.replies or self.evicted):  # otherwise none is enabled
-            if self.may_commit():
-                assert self.accepted is not None
+            if self.accepted and self.may_commit() and self.may_relist(self.accepted.view):
                 own = Commitment(views=(self.current, self.accepted.view))
                 effects += self._commit()
                 effects += self._catch_up(self.who, own)

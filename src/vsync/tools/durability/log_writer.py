@@ -15,7 +15,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections import deque
+from collections.abc import AsyncIterator, Callable
 from functools import partial
 from typing import Final
 
@@ -26,6 +27,8 @@ from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.tools.data.replicated import LOGGED
 from vsync.tools.logs.log import CHANGES, LogFile, Record, Staging, extend, parts_of
 from vsync.tools.logs.marks import Mark
+from vsync.tools.logs.restart import position, restarted
+from vsync.tools.members.reply_batch import Held
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.service import Service
 from vsync.tools.members.states import AttributeState
@@ -41,8 +44,8 @@ BYTES_PER_SECOND: Final = 1 << 20
 """How much is written on average for checkpoints that the size of the log does not call for."""
 POSTPONEMENTS_MAX: Final = 9
 UNIFORM: Final = ("abcast", "uniform")
-
-OnWritten = Callable[[Mark], Awaitable[None]]
+OLDER, WRITTEN = "older", "written"
+"""With these bodies, ``LOGGED`` is answered after the write, even in an uncovered view: by older members, or all."""
 
 
 class LogWriter:
@@ -59,6 +62,20 @@ class LogWriter:
         self._member.has_log, self._member.reply_when_logged = True, self._reply_when_logged
         service.on_view(self._view_changed)
         service.entry(self._logged, name=LOGGED)
+
+    def _clear(self) -> None:
+        self._changes: list[Record] = []  # for the next write
+        self._tail: list[Record] | None = None  # those after the checkpoint in progress that are not staged yet
+        self._staged: Staging | None = None  # a checkpoint that the next write puts in the place of the log
+        self._prefetched = None
+        self.written: Mark | None = None
+        self._needs_flush = True
+        self._taken = self._replaced = self._outdated = 0  # checkpoints; the last of an earlier era
+        self._covered = 0  # the position up to which replies may go
+        self._uncovered: deque[tuple[int, Held]] = deque()  # the replies that are logged, each with its position
+        self._awaiting: list[Request[str | None]] = []  # the requests that wait only for the next write
+        self._logged_bytes = self._checkpoint_bytes = self._snapshot_bytes = 0
+        self._has_work, self._is_long, self._is_replaced = asyncio.Event(), asyncio.Event(), asyncio.Event()
 
     @property
     def mark(self) -> Mark:
@@ -83,14 +100,13 @@ class LogWriter:
             item.on_update = self._updated
 
     @contextlib.asynccontextmanager
-    async def writing(self, file: LogFile, on_written: OnWritten) -> AsyncIterator[None]:
+    async def writing(self, file: LogFile) -> AsyncIterator[None]:
         """Replace the log by a checkpoint, and keep it up to date during the block.
 
-        ``on_written`` is awaited with the mark of each write, before anything that it covers is acknowledged. If other
-        members have no log yet, nothing is written until they have.
+        If other members have no log yet, nothing is written until they have.
         """
-        async with in_background(partial(self._keep_writing, file, on_written), partial(self._keep_compacting, file)):
-            await self.service.until(lambda: self._written or not self._member.is_logged)
+        async with in_background(partial(self._keep_writing, file), partial(self._keep_compacting, file)):
+            await self.service.until(lambda: self.written or not self._member.is_logged)
             yield
             if self._member.is_logged:
                 await self._write_the_rest()
@@ -101,22 +117,25 @@ class LogWriter:
         self._is_long.set()
         await self.service.until(lambda: self._replaced > taken)
 
-    # -- Events ---------------------------------------------------------------------------------
+    def cover(self, covered: int) -> None:
+        """Let the replies go that are logged up to this position, now and from now on."""
+        self._covered = covered
+        while self._uncovered and self._uncovered[0][0] <= covered:
+            self._member.replies.send(self._uncovered.popleft()[1])
 
-    def _clear(self) -> None:
-        self._changes: list[Record] = []  # for the next write
-        self._tail: list[Record] | None = None  # those after the checkpoint in progress that are not staged yet
-        self._staged: Staging | None = None  # a checkpoint that the next write puts in the place of the log
-        self._prefetched = None
-        self._written: Mark | None = None
-        self._needs_flush = True
-        self._taken = self._replaced = 0  # checkpoints
-        self._logged_bytes = self._checkpoint_bytes = self._snapshot_bytes = 0
-        self._has_work, self._is_long, self._is_replaced = asyncio.Event(), asyncio.Event(), asyncio.Event()
+    def begin_era(self, era: int) -> None:
+        """Continue in a new era. No update says what that does to the data, so the next write is a checkpoint."""
+        self.mark = replace(restarted(self.mark, era, "a forced quorum", sufficed=True), era=era)
+        self._member.begin_era(era)
+        self._outdated, self._prefetched = self._taken, None
+        self._is_long.set()
+
+    # -- Events ---------------------------------------------------------------------------------
 
     def _view_changed(self, view: View) -> None:
         nodes = tuple(map(self.service.node.address_of, self.service.group.view.members))
-        self._mark, self._needs_flush = replace(self._mark, view=view.number, nodes=nodes), True
+        holders = tuple(sorted({*nodes, *self._mark.holders}.intersection(self.service.node.cluster)))
+        self._mark, self._needs_flush = replace(self._mark, view=view.number, nodes=nodes, holders=holders), True
         self._has_work.set()
 
     def _updated(self, item: str, changes: list[bytes], ask: Ask, sender: Address) -> None:
@@ -133,8 +152,13 @@ class LogWriter:
 
     def _logged(self, request: Request[str | None]) -> None:
         members = self.service.group.view.members
-        if not request.body or request.sender in members[members.index(self.service.me) + 1 :]:
+        if not request.body:
             self._reply_when_logged(request)
+        elif request.body == WRITTEN or request.sender in members[members.index(self.service.me) + 1 :]:
+            request.defer()
+            request.rank = 0  # a successor that has no rank yet has a log, too
+            self._awaiting.append(request)
+            self._has_work.set()
 
     def _reply_when_logged(self, request: Request) -> None:
         request.defer()
@@ -143,17 +167,22 @@ class LogWriter:
 
     # -- Writes ---------------------------------------------------------------------------------
 
-    async def _keep_writing(self, file: LogFile, on_written: OnWritten) -> None:
+    async def _keep_writing(self, file: LogFile) -> None:
         """Spec: Recovery!Write."""
         while True:
             await self._has_work.wait()
             self._has_work.clear()
-            if self._written or self._staged:
-                mark, replies = self.mark, self._member.replies.take()
-                if self._staged or mark != self._written:
+            if self._staged and self._taken == self._outdated:
+                self._staged = None
+                self._is_replaced.set()
+            if self._staged or self._replaced > self._outdated:
+                mark, replies, awaiting, self._awaiting = self.mark, self._member.replies.take(), self._awaiting, []
+                if self._staged or mark != self.written:
                     await self._write(file, mark)
-                    await on_written(mark)
-                self._member.replies.send(replies)
+                self._uncovered.append((position(mark), replies))
+                self.cover(self._covered)
+                for request in awaiting:
+                    request._finish(request.body == OLDER or WRITTEN)
                 self._member.process.outbox.send(at_once=True)
 
     async def _write(self, file: LogFile, mark: Mark) -> None:
@@ -170,7 +199,7 @@ class LogWriter:
         if needs_flush:
             await self.service.group.flush()
         await (staged.commit(mark, changes) if staged else file.thread.run(partial(file.append, mark, changes)))
-        self._written, self._replaced = mark, self._replaced + bool(staged)
+        self.written, self._replaced = mark, self._taken if staged else self._replaced
         self._member.waiters.wake()
         if staged:
             self._is_replaced.set()
@@ -183,7 +212,7 @@ class LogWriter:
             async with asyncio.timeout(LEAVE_SECONDS):
                 await self._member.drained()
                 updates = self._updates
-                await self.service.until(lambda: self._written and self._written.updates >= updates)
+                await self.service.until(lambda: self.written and self.written.updates >= updates)
         except TimeoutError:
             self._member.log.warning("the last updates may not be logged", group=self.service.name)
 

@@ -2,7 +2,7 @@
 
 The new directory has the most advanced copy of each service, and the greatest value of each watermark. It has no votes
 and no addresses, so any node may use it. Its logs name no members, so a service waits for all its nodes, and then
-restarts from the best of their logs like after any total failure.
+restarts from the best of their logs, in a new era. Logs of earlier eras never restart it.
 
 Spec: Recovery (Force), Watermarks (Bootstrap).
 """
@@ -25,7 +25,8 @@ from vsync.node.storage.atomic import new_directory
 from vsync.node.storage.database import StorageError, check_restore_finished
 from vsync.node.storage.file_locks import LOCK_SUFFIX
 from vsync.node.storage.scratch_copy import reading, scratch_copy
-from vsync.node.values.watermark_names import RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
+from vsync.node.values.eras import next_era
+from vsync.node.values.watermark_names import ERA, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
 from vsync.tools.durability.backups import Contents
 from vsync.tools.logs import restart
 from vsync.tools.logs.backup_format import BackupReader
@@ -193,5 +194,6 @@ def _set_position(path: Path, name: str, mark: Mark, watermarks: dict[str, int])
         mark = restart.restarted(mark, starts, "a restore")
     with contextlib.closing(LogFile(path)) as file:
         file.mark()
-        file.append(replace(mark, nodes=()), [])
-    return {VIEW + name: restart.position(mark), STARTS + name: starts}
+        file.append(replace(mark, nodes=(), holders=()), [])
+    era = next_era(starts, watermarks[RESTORED])
+    return {VIEW + name: restart.position(mark), STARTS + name: starts, ERA + name: era}

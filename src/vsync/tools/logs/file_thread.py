@@ -22,6 +22,7 @@ class FileThread:
     def __init__(self) -> None:
         self._loop: Any = asyncio.get_running_loop()
         self._is_direct = getattr(self._loop, "is_virtual", False)
+        self._begun = self._ended = 0
         self._queue: SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = SimpleQueue()
 
     def __enter__(self) -> Self:
@@ -32,13 +33,20 @@ class FileThread:
     def __exit__(self, *error: object) -> None:
         self._queue.put(None)
 
+    @property
+    def current(self) -> int:
+        """The number of the work that is being done; 0 if there is none. It stays the same while a disk hangs."""
+        return self._ended + 1 if self._begun > self._ended else 0
+
     def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
         """Do work after that which was begun before. Cancelling the future does not stop it."""
         done: asyncio.Future[T] = self._loop.create_future()
         if not self._is_direct:
+            self._begun += 1
             self._queue.put((work, done))
         elif (backlog := self._loop.disk_backlog()) is not None:  # the simulated disk hangs
-            backlog.append(lambda: _report(done, *_outcome_of(work)))
+            self._begun += 1
+            backlog.append(lambda: _report(done, *self._outcome_of(work)))
         else:
             done.set_result(work())
         return done
@@ -56,21 +64,22 @@ class FileThread:
     def _work(self) -> None:
         while job := self._queue.get():
             with contextlib.suppress(RuntimeError):  # the loop is closed
-                self._loop.call_soon_threadsafe(_report, job[1], *_outcome_of(job[0]))
+                self._loop.call_soon_threadsafe(_report, job[1], *self._outcome_of(job[0]))
             del job  # it may hold a whole log
+
+    def _outcome_of(self, work: Callable[[], object]) -> tuple[object, BaseException | None]:
+        try:
+            return work(), None
+        except BaseException as error:
+            return None, error
+        finally:
+            self._ended += 1
 
 
 async def off_loop(work: Callable[[], T]) -> T:
     """Do one piece of work in a thread of its own. If this is cancelled, the work still ends first."""
     with FileThread() as thread:
         return await thread.finish(work)
-
-
-def _outcome_of(work: Callable[[], object]) -> tuple[object, BaseException | None]:
-    try:
-        return work(), None
-    except BaseException as error:
-        return None, error
 
 
 def _report(done: asyncio.Future[Any], result: object, error: BaseException | None) -> None:

@@ -12,8 +12,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """A log's position: the starts of the group, its view, its updates; and the nodes of that view, oldest first.
 
     ``starter`` names the process that has made this start. ``restarts`` has the marks of the logs from which the group
-    was last restarted, oldest first. An empty log says whether its member ``has_joined``; if not, it may replace one
-    that was lost. One of the ``restarts`` has ``sufficed`` if the watermark showed it to have all acknowledged updates.
+    was last restarted, oldest first. Only older releases use ``has_joined``.
+    One of the ``restarts`` has ``sufficed`` if the watermark showed it to have all acknowledged updates.
 
     The ``holders`` are the nodes that have had a member in this ``era`` (``vsync.node.values.eras``); an older release
     stores neither. An empty log that ``replaces_damaged`` one shows that the service is not new.
@@ -30,6 +30,11 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     era: int = 0
     holders: tuple[str, ...] = ()
     replaces_damaged: bool = False
+
+    @property
+    def is_restored(self) -> bool:
+        """Whether ``vsync restore`` has written the log, and no member since."""
+        return bool(self.starts) and not self.nodes
 
     @property
     def reach(self) -> tuple[int, int, int]:

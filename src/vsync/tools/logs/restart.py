@@ -2,8 +2,9 @@
 
 Logs get lost, and are put back from copies. So before a member acknowledges anything in a view, it raises a watermark
 to that view, which all nodes keep. A log that falls short of it may lack acknowledged updates, and restarts the group
-only if an operator says so. A log that reaches it has them all, so members whose nodes are down are not waited for. A
-second watermark counts the starts, so that no two have the same number.
+only if an operator says so. A log that reaches it has them all, so the other members need not be waited for. A
+second watermark counts the starts, so that no two have the same number. If the watermarks themselves may be lost, the
+logs have to vouch for each other.
 
 Spec: Recovery.
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.
@@ -13,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -21,13 +22,84 @@ from vsync.tools.logs.marks import Mark
 
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
+BEHIND: Final = "the group has gone farther than any of these logs"
+
+
+class Known(NamedTuple):
+    """The watermarks of a service: its view and starts, the view that was last in doubt, and the era of a restore."""
+
+    view: int = 0
+    starts: int = 0
+    doubted: int = 0
+    era: int = 0
+
+    @property
+    def is_trusted(self) -> bool:
+        """Whether nothing was acknowledged beyond ``view``."""
+        return self.starts > 0 and (self.view > self.doubted or not self.doubted)
+
+
+class Verdict(NamedTuple):
+    """The node that restarts the group; or else the nodes that are ``missing``, or why the logs may be behind."""
+
+    first: str = ""
+    missing: Sequence[str] = ()
+    doubt: str = ""
+
+
+def without_foreign(marks: Mapping[str, Mark], known: Known) -> dict[str, Mark]:
+    """Take the logs from before a restore for empty ones. They are of another history, however long."""
+    return {node: mark if mark.starts >= known.era or mark.is_restored else Mark() for node, mark in marks.items()}
+
+
+def by_the_watermark(
+    marks: Mapping[str, Mark], known: Known, nodes: Sequence[str], running: Collection[str], *, waits: bool
+) -> Verdict:
+    """Decide while the watermark is trusted.  Spec: Recovery!Suffices.
+
+    If it ``waits``, it does for members at ``running`` nodes, since their logs can show that another was put back.
+    """
+    first, missing = last_to_fail(marks, nodes)
+    if position(best := marks[first]) < known.view:
+        return Verdict(missing=missing, doubt=BEHIND)
+    is_awaited = waits and any(node in running or not best.nodes for node in missing)
+    return Verdict(missing=missing) if is_awaited else Verdict(first)
+
+
+def by_the_logs(marks: Mapping[str, Mark], known: Known, nodes: Sequence[str], holders: Collection[str]) -> Verdict:
+    """Decide while the watermark is lost or in doubt.  Spec: Recovery!MayBeBehind.
+
+    Each acknowledged update is at half of the ``holders``. Without any, it may be at just one member of the last view.
+    """
+    first, missing = last_to_fail(marks, nodes)
+    best, intact = marks[first], [node for node, mark in marks.items() if mark.starts]
+    if missing or position(best) < known.view:
+        return Verdict(missing=missing, doubt="" if missing else BEHIND)
+    if best.reach <= (1, 1, 0) and not known.starts and not any(mark.replaces_damaged for mark in marks.values()):
+        missing = [node for node in holders if node not in marks]  # the service is new, or failed as it began
+        return Verdict(missing=missing) if missing else Verdict(first)
+    holders = {*holders, *set(nodes).difference(intact)} if holders else ()  # some may have been added since
+    if is_majority(intact, holders) if holders else best.starts and set(best.nodes) <= set(intact):
+        return Verdict(first)
+    lost = " and ".join(sorted(set(marks).difference(intact)))
+    return Verdict(missing=sorted(set(holders).difference(marks)), doubt=f"the latest log may be lost at {lost}")
+
+
+def is_majority(nodes: Collection[str], holders: Collection[str]) -> bool:
+    """Whether these nodes meet every half of the holders."""
+    return 2 * sum(node in nodes for node in holders) > len(holders)
 
 
 def last_to_fail(marks: Mapping[str, Mark], nodes: Sequence[str]) -> tuple[str, list[str]]:
-    """Which of the nodes with these logs restarts the group, and for whom it has to wait.  Spec: Recovery!Restarts."""
-    reach = {node: mark.reach for node, mark in marks.items()}
-    awaited = marks[max(reach, key=reach.__getitem__)].nodes or nodes
-    return max(awaited, key=lambda node: reach.get(node, ())), [node for node in awaited if node not in marks]
+    """The node whose log goes farthest, and those of its last view that are missing.  Spec: Recovery!Restarts.
+
+    If none is, the oldest of them wins a tie, as in every release.
+    """
+    best = marks[farthest := farthest_of(marks)]
+    awaited = best.nodes or nodes
+    if missing := [node for node in awaited if node not in marks]:
+        return farthest, missing
+    return next((node for node in awaited if marks[node].reach == best.reach), farthest), []
 
 
 def position(mark: Mark) -> int:
@@ -40,37 +112,6 @@ def starts_of(watermark: int) -> int:
     return watermark >> 32
 
 
-def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, starts: int) -> str:
-    """Why the farthest of these logs may lack acknowledged updates, given the watermarks; empty if it does not.
-
-    Spec: Recovery!MayBeBehind. It has one watermark for the cluster. Here, two nodes may have continued alone and lost
-    their directories, so that the others have an old one.
-    """
-    farthest = max(marks.values(), key=lambda mark: mark.reach)
-    if position(farthest) < view:
-        return "the group has gone farther than any of these logs"
-    empty = [node for node in farthest.nodes if node in marks and not marks[node].starts]
-    if empty and not (starts and marks.keys() >= set(nodes)):
-        return f"the log of {empty[0]} is empty, and may have been the latest"
-    lost = [node for node, mark in marks.items() if not mark.starts and not mark.has_joined]
-    if len(lost) > 1 and set(lost).intersection(empty):
-        return f"the logs of {' and '.join(lost)} are lost, and the watermark may be lost with them"
-    return ""
-
-
-def without_the_absent(marks: Mapping[str, Mark], running: Collection[str], view: int, mixed: int) -> str:
-    """Which node restarts the group although nodes of the latest logged view are down; empty if none may, or is down.
-
-    Members at ``running`` nodes are waited for, since their logs can show that another was put back. The watermark of
-    the ``view`` proves nothing if it is lost, or was last raised beside an older release (``mixed``).
-
-    Spec: Recovery!Suffices.
-    """
-    first = farthest_of(marks)
-    missing = set(marks[first].nodes).difference(marks)
-    return first if missing and missing.isdisjoint(running) and position(marks[first]) >= view > mixed else ""
-
-
 def farthest_of(marks: Mapping[str, Mark]) -> str:
     """The node whose log goes farthest; of several, all members choose the same."""
     return max(sorted(marks), key=lambda node: marks[node].reach)
@@ -78,8 +119,8 @@ def farthest_of(marks: Mapping[str, Mark]) -> str:
 
 def restarted(source: Mark, start: int, starter: str, *, sufficed: bool = False) -> Mark:
     """The mark of a group that is restarted from a log.  Spec: Recovery!ReloadWith."""
-    restarts = (*source.restarts, replace(source, nodes=(), restarts=(), sufficed=sufficed))[-RESTARTS_MAX:]
-    return replace(source, starts=start, has_joined=False, starter=starter, restarts=restarts)
+    restarts = (*source.restarts, replace(source, nodes=(), holders=(), restarts=(), sufficed=sufficed))[-RESTARTS_MAX:]
+    return replace(source, starts=start, has_joined=False, replaces_damaged=False, starter=starter, restarts=restarts)
 
 
 def is_unacknowledged(log: Mark, group: Mark) -> bool:

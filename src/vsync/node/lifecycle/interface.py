@@ -1,0 +1,140 @@
+"""The vocabulary of the lifecycle machine: its phases, what it observes, and the effects that it returns.
+
+Spec: Lifecycle.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum
+from typing import Final
+
+from attrs import field, frozen
+
+from vsync.actions import ActionTaken
+from vsync.node.lifecycle.discovery import Heard
+from vsync.types import Address, SiteView
+
+
+class Phase(Enum):
+    """Where a node is in its life."""
+
+    UNLISTED = "unlisted"  # it waits for an entry in the list of nodes
+    SEEKING = "seeking"  # it looks for a system to join, or for nodes with which to bootstrap one
+    PLEDGED = "pledged"  # it waits for the other founders of a new system
+    JOINING = "joining"  # its site waits for its first view
+    RUNNING = "running"  # its site is in a view
+    RESIGNING = "resigning"  # it is stopping cleanly, and its votes testify
+    REMOVED = "removed"  # it is stopping, and must not start again as it is
+
+
+_ENDS: Final = frozenset({Phase.RESIGNING, Phase.REMOVED})
+_AFRESH: Final = frozenset({Phase.UNLISTED, Phase.SEEKING})
+
+TRANSITIONS: Final[Mapping[Phase, frozenset[Phase]]] = {
+    Phase.UNLISTED: _ENDS | _AFRESH,
+    Phase.SEEKING: _ENDS | _AFRESH | {Phase.PLEDGED, Phase.JOINING},
+    Phase.PLEDGED: _ENDS | _AFRESH | {Phase.RUNNING},
+    Phase.JOINING: _ENDS | _AFRESH | {Phase.RUNNING},
+    Phase.RUNNING: _ENDS | _AFRESH,
+    Phase.RESIGNING: frozenset({Phase.REMOVED}),
+    Phase.REMOVED: frozenset(),
+}
+"""The phases that may follow each."""
+
+
+@frozen(kw_only=True)
+class SiteState:
+    """How the node's site is doing.
+
+    Attributes:
+        suspects: The sites of its view that it suspects.
+        is_active: It holds a lease.
+        was_active: It has ever held one.
+        ended: Why it has ended; empty while it runs.
+        unlogged: While it has no quorum, the groups of which it has a state that no log has.
+    """
+
+    suspects: tuple[Address, ...] = ()
+    is_active: bool = False
+    was_active: bool = False
+    ended: str = ""
+    unlogged: tuple[str, ...] = ()
+
+
+@frozen(kw_only=True)
+class Observation:
+    """What a node sees at one moment.
+
+    Attributes:
+        now_ms: The time on a monotonic clock.
+        heard: The last ``Hello`` of each connected node.
+        lately: Those of them whose ping is not overdue.
+        last: The last ``Hello`` of each node that has ever been connected.
+        has_logs: The node's watermarks show that the cluster has a logged service.
+        site: The state of its site, if it has one.
+    """
+
+    now_ms: int = 0
+    heard: Heard = field(factory=dict)
+    lately: Heard = field(factory=dict)
+    last: Heard = field(factory=dict)
+    has_logs: bool = False
+    site: SiteState = SiteState()
+
+
+@frozen(kw_only=True)
+class Store:
+    """Write the machine's ``stored`` to disk. If that fails, carry out no further effect, and stop the node."""
+
+
+@frozen(kw_only=True)
+class Announce:
+    """Send the machine's ``hello`` to all nodes."""
+
+
+@frozen(kw_only=True)
+class Dial:
+    """Keep connections with the listed nodes and those ``in_view``; new ones to all, if ``afresh``."""
+
+    in_view: tuple[int, ...]
+    afresh: bool = False
+
+
+@frozen(kw_only=True)
+class PublishList:
+    """Tell the processes of the new list of nodes."""
+
+
+@frozen(kw_only=True)
+class StartSite:
+    """Start the site of the machine's attempt."""
+
+
+@frozen(kw_only=True)
+class RequestJoin:
+    """Ask for a view with a site that was granted, but will never start."""
+
+    site: Address
+
+
+@frozen(kw_only=True)
+class EndSite:
+    """End the site, if there is one. The node makes a new attempt."""
+
+    reason: str
+
+
+@frozen(kw_only=True)
+class StopNode:
+    """Close the node cleanly."""
+
+    reason: str
+
+
+Effect = Store | Announce | Dial | PublishList | StartSite | RequestJoin | EndSite | StopNode | ActionTaken
+
+
+def nodes_in(view: SiteView | None) -> tuple[int, ...]:
+    """Return the numbers of the nodes that have a site in a view."""
+    return tuple(site.site for site in view.sites) if view else ()

@@ -1,0 +1,346 @@
+"""The lifecycle of a node: its inputs, and the actions that each leads to. This state machine does no I/O.
+
+It alone changes the attempt, the roster and the stored state. Its driver calls ``observe`` before each other input, and
+carries out the effects in their order: nothing is announced before it is stored.
+
+Spec: Lifecycle.
+Paper: Birman and Joseph 1987, sections 2.1 and 2.2.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from attrs import evolve
+from msgspec.structs import replace
+
+from vsync.node.lifecycle.discovery import Heard
+from vsync.node.lifecycle.interface import (
+    TRANSITIONS,
+    Announce,
+    Dial,
+    Effect,
+    EndSite,
+    Observation,
+    Phase,
+    PublishList,
+    RequestJoin,
+    SiteState,
+    StartSite,
+    StopNode,
+    Store,
+    nodes_in,
+)
+from vsync.node.lifecycle.majority_restart import is_superseded
+from vsync.node.lifecycle.roster import numbers_of, restored_at
+from vsync.node.lifecycle.state import LifecycleState
+from vsync.node.lifecycle.stored import StoredState
+from vsync.node.values.events import REMOVED
+from vsync.node.values.frames import Hello
+from vsync.node.values.settings import Settings
+from vsync.node.values.watermark_names import RESTORED
+from vsync.protocols.site_views import Votes
+from vsync.types import NodeList, SiteView
+
+JOIN_TIMEOUT_SECONDS: Final = 5
+"""How long an attempt waits for the bootstrap to complete, or for its first view, before the node tries again."""
+WAS_REMOVED: Final = f"{REMOVED}. To bring it back, run `vsync member add`, and start it again"
+
+
+class ForeignState(ValueError):
+    """The stored state cannot be that of a node with these settings. The message continues the name of the file."""
+
+
+class LifecycleMachine(LifecycleState):
+    """How a node becomes a site, and becomes one again whenever that has ended."""
+
+    def __init__(self, settings: Settings, name: str) -> None:
+        super().__init__(settings, name)
+        self._waited_seconds = self._stranded_seconds = 0
+
+    @property
+    def is_stopping(self) -> bool:
+        """Whether the node starts no further site."""
+        return self.phase in (Phase.RESIGNING, Phase.REMOVED)
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def observe(self, seen: Observation) -> None:
+        """Take what the node sees now. This is no step."""
+        if self.roster.listed.era:
+            seen = evolve(seen, heard=self.of_this_era(seen.heard), lately=self.of_this_era(seen.lately))
+        self.seen = seen
+
+    def started(self, stored: StoredState | None, *, was_damaged: bool = False) -> list[Effect]:
+        """Begin with what an earlier start has stored. Raise ``ForeignState`` if that was another node."""
+        if stored:
+            self._restore_roster(stored)
+            self.stored = stored
+        return self._start(new=self.settings.new and not self.stored.system and not was_damaged)
+
+    def reconsider(self) -> list[Effect]:
+        """Take the steps that the observation has made possible."""
+        effects: list[Effect] = []
+        if self.phase in (Phase.JOINING, Phase.RUNNING) and (reason := self.reason_to_end()):
+            effects += self._restart(reason)
+        self._show_record()
+        if self.phase is Phase.SEEKING:
+            effects += self._seek(self.seen.heard)
+        if self.phase is Phase.PLEDGED and self.discovery.all_pledged(self.seen.heard):
+            effects += self._found()
+        elif self.phase is Phase.RUNNING and self.view:
+            effects += self._keep_promises(self.view) + self._admit(self.view)
+        return effects
+
+    def tick(self) -> list[Effect]:
+        """Give up an attempt or a site that has waited too long. Called once a second."""
+        self._waited_seconds += self.phase in (Phase.PLEDGED, Phase.JOINING)
+        if self._waited_seconds > JOIN_TIMEOUT_SECONDS:
+            return self._restart(f"it was not admitted to a view within {JOIN_TIMEOUT_SECONDS} s")
+        is_waiting = self.phase is Phase.RUNNING and not self.has_quorum()
+        self._stranded_seconds = self._stranded_seconds + self.is_stranded() if is_waiting else 0
+        if self._stranded_seconds > self.patience_seconds:
+            reason = "its view has no majority, so the nodes that run restart the cluster from their logs"
+            if unlogged := self.seen.site.unlogged:
+                reason += f", without the state of {', '.join(map(repr, unlogged))}"
+            return self._restart(reason, has_waited=True)
+        return []
+
+    def site_voted(self, votes: Votes | None) -> list[Effect]:
+        """Store the votes of the site; None if it has learned of its exclusion."""
+        if votes is None:
+            return self._cease()
+        if votes.known and votes.known[-1] != self.view:
+            return self._install(votes)
+        return self._accept(self.discovery.incarnation, votes)
+
+    def witness_voted(self, incarnation: int, votes: Votes) -> list[Effect]:
+        """Store the votes of a site that has ended."""
+        return self._accept(incarnation, votes)
+
+    def watermarks_raised(self, watermarks: dict[str, int], logs: dict[str, int]) -> list[Effect]:
+        """Store the watermarks, and the positions of the logs."""
+        return self._store(replace(self.stored, watermarks=watermarks, logs=logs))
+
+    def hello_received(self, hello: Hello) -> list[Effect]:
+        """Take the list in an announcement. A site with a view believes only a node that is ahead of it."""
+        roster, system, view = self.roster, self.discovery.system, self.view
+        if not (listed := hello.nodes):
+            return []
+        if hello.cluster == roster.cluster and listed.era > roster.listed.era:
+            return self.list_learned(hello.cluster, listed, system=hello.system)
+        if view and hello.system != system and self._has_outgrown(hello, listed):
+            return self.refused(
+                f"has bootstrapped a second cluster, while the first runs at {hello.address}. Keep its data "
+                "directory, and start it with an empty one and the setting join"
+            )
+        is_ahead = view is None or (hello.view > view.id if hello.system == system else is_superseded(system, [hello]))
+        is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
+        return self.list_learned(hello.cluster, listed) if is_ahead and is_news else []
+
+    def list_learned(self, cluster: str, listed: NodeList, *, system: str = "") -> list[Effect]:
+        """Take the list of another node, which is in this ``system``, if it is later."""
+        roster = self.roster
+        if not roster.may_adopt(cluster, listed) or (cluster != roster.cluster and self.discovery.system):
+            is_confirmed = roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
+            return self.refused(WAS_REMOVED) if is_confirmed else []
+        if self.is_stopping and listed.era > roster.listed.era:
+            return []  # its next start finds out whether it was evicted
+        effects = self._leave_era(listed, system) if listed.era > roster.listed.era else []
+        return effects + self._learn(cluster, listed, self.discovery.new and listed == roster.listed)
+
+    def first_list_found(self, cluster: str, listed: NodeList) -> list[Effect]:
+        """Take the addresses of a host name as the first list, unless the node knows a cluster."""
+        roster = self.roster
+        knows_one = roster.has_run or roster.listed.version or self.discovery.system
+        return [] if knows_one or cluster == roster.cluster else self._learn(cluster, listed, self.discovery.new)
+
+    def refused(self, why: str) -> list[Effect]:
+        """Stop, because the cluster has no place for this node."""
+        if self.phase is Phase.REMOVED:
+            return []
+        self._enter(Phase.REMOVED)
+        return [StopNode(reason=f"{self.settings.address} {why}")]
+
+    def resign(self, votes: Votes | None) -> list[Effect]:
+        """Stop cleanly. The last ``votes`` of the site testify, even without a data directory."""
+        if not self.is_stopping:
+            self._enter(Phase.RESIGNING)
+        self.has_resigned = True
+        if not self.discovery.site:
+            return []
+        self.idle_since_ms = self.seen.now_ms
+        self.stored = replace(self.stored, number=self.discovery.number, system=self.discovery.system)
+        return self.site_voted(votes)
+
+    # -- Actions --------------------------------------------------------------------------------
+
+    def _start(self, new: bool) -> list[Effect]:
+        """Make the first attempt, or continue the stored one."""
+        self.idle_since_ms = self.seen.now_ms
+        self._store_roster()
+        return [*self._attempt_again(new=new, name=self.stored.attempt), Announce()]
+
+    def _learn(self, cluster: str, listed: NodeList, new: bool) -> list[Effect]:
+        """Take a later list, or that of another cluster."""
+        return self._adopt(cluster, listed, new=new)
+
+    def _invite(self, others: Heard) -> list[Effect]:
+        """Propose a system of this node and the others, and pledge itself to it."""
+        self.discovery.invite(others)
+        return self._seal()
+
+    def _pledge(self, invitation: Hello) -> list[Effect]:
+        """Pledge itself to the system that another node has proposed."""
+        self.discovery.pledge(invitation)
+        return self._seal()
+
+    def _found(self) -> list[Effect]:
+        """Begin a site of the new system. It installs the first view when it has started."""
+        self.discovery.found()
+        self.roster.has_run = True
+        self._enter(Phase.RUNNING)
+        return [StartSite()]
+
+    def _grant(self, seeking: list[Hello], view: SiteView) -> list[Effect]:
+        """Grant each of these nodes the incarnation with the number of the next view."""
+        self.discovery.grant(seeking, view)
+        return [Announce()]
+
+    def _join(self, granter: Hello) -> list[Effect]:
+        """Begin a site with the incarnation that was granted."""
+        discovery = self.discovery
+        discovery.join(granter)
+        self.roster.has_run = True
+        self._enter(Phase.JOINING)
+        return [*self._store(self.stored.joined(discovery.system, discovery.incarnation)), StartSite()]
+
+    def _accept(self, incarnation: int, votes: Votes) -> list[Effect]:
+        """Store a promise or an accepted proposal."""
+        return self._store(self.stored.voted(incarnation, votes))
+
+    def _install(self, votes: Votes) -> list[Effect]:
+        """Enter the last view of these votes, and take its list."""
+        self.view = view = votes.known[-1]
+        if self.phase is Phase.JOINING:
+            self._enter(Phase.RUNNING)
+        stored = self.stored.installed(self.discovery.system, self.discovery.incarnation, votes)
+        effects = self._store(replace(stored, guarded=self.is_guarded(view), lease_ms=self.longest_lease_ms))
+        if view.nodes and view.nodes != self.roster.listed:
+            effects += self._adopt(self.roster.cluster, view.nodes, new=False)
+        return [*effects, Dial(in_view=nodes_in(view))]
+
+    def _guard(self, guarded: bool, lease_ms: int) -> list[Effect]:
+        """Store what the next start has to know about the leases of this view."""
+        return self._store(replace(self.stored, guarded=guarded, lease_ms=lease_ms))
+
+    def _cease(self) -> list[Effect]:
+        """Drop the votes of a site that is excluded."""
+        return self._store(self.stored.excluded(self.discovery.incarnation))
+
+    def _forget(self) -> list[Effect]:
+        """Drop the votes that an operator has overruled."""
+        return self._store(self.stored.forgotten())
+
+    def _restart(self, reason: str, has_waited: bool = False) -> list[Effect]:
+        """Give up the attempt and its site, and make a new one."""
+        if self.discovery.site:
+            self.idle_since_ms, self.has_waited = self.seen.now_ms, has_waited
+        self.view, self.roster.former, self.seen = None, {}, evolve(self.seen, site=SiteState())
+        return [EndSite(reason=reason), *self._attempt_again(new=False), Dial(in_view=())]
+
+    # -- Choosing actions -----------------------------------------------------------------------
+
+    def _seek(self, heard: Heard) -> list[Effect]:
+        if granter := self.discovery.granter(heard):
+            return self._join(granter)
+        if not self.may_pledge():
+            return []
+        if invitation := self.discovery.invitation(heard):
+            return self._pledge(invitation)
+        return [] if (others := self.discovery.founders(heard)) is None else self._invite(others)
+
+    def _keep_promises(self, view: SiteView) -> list[Effect]:
+        due = self.is_guarded(view), max(self.stored.lease_ms, self.longest_lease_ms)
+        is_stored = due == (self.stored.guarded, self.stored.lease_ms) or not self.settings.directory
+        return [] if is_stored else self._guard(*due)
+
+    def _admit(self, view: SiteView) -> list[Effect]:
+        seen = self.seen
+        seeking = [*filter(self.may_admit, self.discovery.grantees(seen.lately, view, seen.site.suspects))]
+        effects = self._grant(seeking, view) if seeking else []
+        return effects + [RequestJoin(site=site) for site in self.discovery.given_up(seen.heard, view)]
+
+    def _leave_era(self, listed: NodeList, system: str) -> list[Effect]:
+        """End what the node does in the earlier era, unless its site is one of those that have continued."""
+        voted, votes = (self.roster.number in numbers_of(each, "voter") for each in (self.roster.listed, listed))
+        if self.view and system == self.discovery.system and voted == votes:
+            return []
+        effects = self._restart("an operator has forced a quorum without this node") if self.discovery.system else []
+        return effects if votes else effects + self._forget()
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _enter(self, phase: Phase) -> None:
+        assert phase in TRANSITIONS[self.phase], f"{self.phase} is followed by {phase}"
+        self.phase, self._waited_seconds, self._stranded_seconds = phase, 0, 0
+
+    def _store(self, stored: StoredState) -> list[Effect]:
+        if self.settings.directory or self.has_resigned:
+            self.stored = stored
+        return [Store()]
+
+    def _seal(self) -> list[Effect]:
+        self._enter(Phase.PLEDGED)
+        return self._store(self.stored.pledged(self.discovery.system, self.discovery.founding))
+
+    def _attempt_again(self, *, new: bool, name: str = "") -> list[Effect]:
+        self.discovery = self._new_attempt(new=new)
+        self.discovery.attempt = name or self.discovery.attempt
+        self._enter(Phase.SEEKING if self.roster.me else Phase.UNLISTED)
+        return self._store(replace(self.stored, attempt=self.discovery.attempt))
+
+    def _adopt(self, cluster: str, listed: NodeList, *, new: bool) -> list[Effect]:
+        roster, before = self.roster, (self.roster.cluster, self.roster.number)
+        roster.adopt(cluster, listed, self.view.id if self.view else 0)
+        is_another = before != (roster.cluster, roster.number)
+        if self.discovery.site and (is_another or not roster.me):
+            return self.refused(WAS_REMOVED)  # the file keeps the number of the site, whose last votes are to come
+        effects = self._store_roster()
+        if roster.is_removed:
+            return effects + self.refused(WAS_REMOVED)
+        if not self.is_stopping and (is_another or (self.phase is Phase.UNLISTED) == bool(roster.me)):
+            effects += self._attempt_again(new=new)
+        elif not self.discovery.system:
+            self.discovery.listed = listed
+        return [*effects, Dial(in_view=nodes_in(self.view), afresh=is_another), Announce(), PublishList()]
+
+    def _store_roster(self) -> list[Effect]:
+        """A node that has become another one keeps only its watermarks."""
+        roster, stored = self.roster, self.stored
+        if (stored.cluster, stored.number) != (roster.cluster, roster.number):
+            stored = StoredState(roster.cluster, roster.number, watermarks=stored.watermarks, logs=stored.logs)
+        return self._store(replace(stored, nodes=roster.listed, added=roster.added, founders=roster.founders))
+
+    def _restore_roster(self, stored: StoredState) -> None:
+        roster, foreign = self.roster, "belongs to another address or cluster: give each node its own data directory"
+        roster.note_restore(stored.watermarks.get(RESTORED, 0))
+        is_fixed = not self.settings.contacts
+        is_corrected = stored.cluster != roster.cluster and not (stored.nodes and stored.nodes.version)
+        if not stored.number or (not stored.system and (is_corrected or not is_fixed)):
+            return  # it has never been a site, so its settings or its contacts have a better list
+        if not stored.latest_list and is_fixed and (stored.cluster, stored.number) != (roster.cluster, roster.number):
+            raise ForeignState(foreign)
+        listed = stored.latest_list or roster.listed
+        roster.restore(stored.cluster, listed, stored.number, stored.added, stored.founders)
+        roster.has_run = bool(stored.system)
+        if roster.me and roster.number != stored.number and stored.number in roster.addresses:
+            raise ForeignState(foreign)
+        if is_fixed and roster.moved_from:
+            raise ForeignState(f"{foreign}. If node {roster.number} has moved from {roster.moved_from}, set join")
+
+    def _has_outgrown(self, hello: Hello, listed: NodeList) -> bool:
+        """Whether that node works in a cluster that began with this node's list, and has other voters by now."""
+        has_others = any(node.role == "voter" and node.added for node in listed.nodes)
+        is_same = hello.cluster == self.roster.cluster
+        return is_same and hello.has_majority and not self.roster.listed.version and has_others

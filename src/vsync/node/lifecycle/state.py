@@ -1,0 +1,195 @@
+"""The variables of a node's lifecycle, and the decisions that read them. ``machine`` has the inputs and the actions.
+
+Spec: Lifecycle.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from typing import Final
+
+from msgspec.structs import replace
+
+from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.discovery import DiscoveryMachine, Heard
+from vsync.node.lifecycle.interface import Observation, Phase
+from vsync.node.lifecycle.majority_restart import generation_of
+from vsync.node.lifecycle.roster import Roster, numbers_of
+from vsync.node.lifecycle.stored import StoredState
+from vsync.node.values.frames import Hello, Remembered
+from vsync.node.values.settings import Settings, normalized
+from vsync.node.values.watermark_names import has_logs
+from vsync.protocols.lease import promise_ms
+from vsync.protocols.site_views import majority
+from vsync.types import SiteView
+
+PATIENCE_SECONDS: Final = 4
+"""How long a node looks for a running site before it takes part in a restart, in units of ``failure_seconds``.
+
+A restart loses the state that is only in memory, so a site that can be reached has to be found first.
+"""
+LISTEN_MS: Final = 500
+"""How long a node that is alone in its first list gives others to dial it. They do if it has lost a longer list."""
+
+
+class LifecycleState:
+    """The state of one node, from its start until it stops.
+
+    Args:
+        settings: Its settings.
+        name: A random name, from which those of its attempts are derived.
+    """
+
+    def __init__(self, settings: Settings, name: str) -> None:
+        self.settings = settings
+        self.roster = Roster(settings)
+        self.phase = Phase.UNLISTED
+        self.stored = StoredState(self.roster.cluster, self.roster.number)  # stays empty without a data directory
+        self.view: SiteView | None = None  # that of its site
+        self.seen = Observation()
+        self.idle_since_ms = 0  # since when it has had no site that could grant a lease
+        self.has_waited = False  # its last site has looked for a quorum long enough
+        self.has_resigned = False
+        self._name, self._address = name, normalized(settings.address)
+        self.discovery = self._new_attempt(new=settings.new)
+
+    # -- Quorums --------------------------------------------------------------------------------
+
+    @property
+    def is_strict(self) -> bool:
+        """Whether the node keeps the promise of durability. A voter needs a data directory for that."""
+        votes = self.roster.me is not None and self.roster.me.role == "voter"
+        return not self.settings.prefer_availability and (bool(self.settings.directory) or not votes)
+
+    @property
+    def is_bound(self) -> bool:
+        """Whether its site needs half of the listed voters, besides a majority of its view."""
+        return self.is_strict and self.seen.has_logs
+
+    @property
+    def voters_min(self) -> int:
+        """How many voters that are; 0 unless it is bound."""
+        if not self.view or not self.is_bound:
+            return 0
+        return ((len(numbers_of(self.view.nodes, "voter")) if self.view.nodes else self.roster.founders) + 1) // 2
+
+    def has_quorum(self) -> bool:
+        """Whether the voters that its site does not suspect are enough for a lease."""
+        voters = self.view.voters if self.view else ()
+        trusted = [site for site in voters if site not in self.seen.site.suspects]
+        return majority(trusted, voters) and len(trusted) >= self.voters_min
+
+    def is_guarded(self, view: SiteView) -> bool:
+        """Whether all sites of the view are bound. Once they are, only a node that is not strict changes that."""
+        hellos = [self.seen.last.get(site.site) for site in view.sites if site != self.discovery.site]
+        know_of_logs = self.stored.guarded or all(
+            hello and (hello.system, hello.view) == (self.discovery.system, view.id) and has_logs(hello.watermarks)
+            for hello in hellos
+        )
+        return self.is_bound and know_of_logs and all(hello.strict for hello in hellos if hello)
+
+    def may_admit(self, hello: Hello) -> bool:
+        """Whether a seeking node may join. One that may have taken part in a restart must not revive this system."""
+        if not self.is_bound or self.seen.site.is_active or not hello.durable:
+            return True
+        return hello.generation > 0 and not self.is_superseded_by(hello)
+
+    # -- Giving up, and restarting --------------------------------------------------------------
+
+    def of_this_era(self, heard: Heard) -> Heard:
+        """Leave out the nodes that have yet to learn of a forced quorum: what they say belongs to another history."""
+        era, system = self.roster.listed.era, self.discovery.system
+        return {
+            number: hello
+            for number, hello in heard.items()
+            if (hello.nodes.era if hello.nodes else 0) >= era or (system and hello.system == system)
+        }
+
+    @property
+    def patience_seconds(self) -> float:
+        """How long the node looks for a quorum of the running system."""
+        return PATIENCE_SECONDS * max(1, self.settings.failure_seconds)
+
+    @property
+    def longest_lease_ms(self) -> int:
+        """The longest lease that a site of this node may be asked for."""
+        return max([self.settings.lease_ms, *(hello.lease_ms for hello in self.seen.last.values())])
+
+    def is_idle_for(self, seconds: float) -> bool:
+        """Whether all leases that the node may have granted ended so long ago."""
+        promised_ms = promise_ms(max(self.longest_lease_ms, self.stored.lease_ms))
+        return self.seen.now_ms - self.idle_since_ms >= promised_ms + 1000 * seconds
+
+    @property
+    def listens_first(self) -> bool:
+        """Whether the node could bootstrap alone, although it may have lost the directory with a longer list."""
+        listed, settings = self.roster.listed, self.settings
+        return bool(settings.directory) and not settings.new and not listed.version and len(listed.nodes) == 1
+
+    def may_pledge(self) -> bool:
+        """Whether no lease stands against a new system. Only in the first list are all holders among the founders."""
+        if self.listens_first and self.seen.now_ms - self.idle_since_ms < LISTEN_MS:
+            return False
+        return not (self.roster.listed.version or self.stored.proposed) or self.is_idle_for(0)
+
+    def is_willing(self) -> bool:
+        """Whether the node would restart the cluster without the others. The promise outweighs a state in memory."""
+        if not self.discovery.site:
+            return self.is_idle_for(0 if self.has_waited else self.patience_seconds)
+        return not self.has_quorum() and (self.is_bound or not self.seen.site.unlogged)
+
+    def is_stranded(self) -> bool:
+        """Whether its site has no quorum, and only keeps a restart from happening, or has never begun to work."""
+        if not self.view or not self.is_willing():
+            return False
+        if self.view.id == 1 and not self.seen.site.was_active and self.stored.counts:
+            return True
+        hellos = [self.hello(), *self.seen.heard.values()]
+        holds_out = any(each.view and each.durable and not each.record for each in hellos)
+        return not holds_out and majority_restart.may_restart(majority_restart.records_in(hellos), self.roster.listed)
+
+    def is_superseded_by(self, hello: Hello) -> bool:
+        """Whether another node has been in a later system; or, if that binds it, has pledged itself to one."""
+        return max(hello.generation, hello.promised if self.is_bound else 0) > generation_of(self.discovery.system)
+
+    def reason_to_end(self) -> str:
+        """Return why its site has ended, or can never have a quorum again; empty if it may."""
+        if self.seen.site.ended or not self.view or self.has_quorum():
+            return self.seen.site.ended
+        if any(map(self.is_superseded_by, self.seen.heard.values())):
+            return "the other nodes have restarted the cluster without this one"
+        if self.discovery.is_orphaned(self.seen.heard, self.view):
+            return "it does not vote, and the voters have restarted"
+        return ""
+
+    # -- Announcements --------------------------------------------------------------------------
+
+    def ended_sites(self) -> Remembered | None:
+        """Return the sites for which this node can testify."""
+        return self.stored.remembered(None if self.has_resigned else self.discovery.site)
+
+    def hello(self) -> Hello:
+        """Return the lifecycle's part of what the node announces."""
+        self._show_record()
+        hello, roster = self.discovery.hello(), self.roster
+        return replace(
+            hello,
+            address=self._address,
+            durable=bool(self.settings.directory),
+            strict=self.is_strict,
+            lease_ms=self.settings.lease_ms,
+            view=self.view.id if self.view else 0,
+            nodes=roster.listed if roster.listed.version or roster.last_restore else None,
+            remembered=self.ended_sites() or majority_restart.dismissal(hello, self.seen.heard.values()),
+        )
+
+    def _show_record(self) -> None:
+        discovery, stored = self.discovery, self.stored
+        discovery.generation, discovery.promised = stored.generation, stored.promised
+        discovery.stored = None if discovery.site else stored.record()
+        discovery.record = stored.record() if self.is_willing() else None
+
+    def _new_attempt(self, *, new: bool) -> DiscoveryMachine:
+        roster, name = self.roster, self._name
+        self._name = hashlib.blake2b(name.encode(), digest_size=16).hexdigest()
+        return DiscoveryMachine(roster.cluster, roster.listed, roster.number, name, new=new)

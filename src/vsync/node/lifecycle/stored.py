@@ -1,0 +1,133 @@
+"""What a node keeps across its starts, as a value. Each method returns the state after one step of the lifecycle.
+
+``vsync.node.storage.persistent_state`` writes it. An older release that writes the file drops the fields that it does
+not know, so each default is the cautious one.
+
+Spec: Lifecycle (disk), SiteViews (Remembers, Stopped).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import msgspec
+from msgspec.structs import replace
+
+from vsync.node.lifecycle.majority_restart import generation_of
+from vsync.node.values.frames import Record, Remembered
+from vsync.protocols.site_views import Votes
+from vsync.types import Address, NodeList, SiteView
+
+
+class StoredState(msgspec.Struct, frozen=True):
+    """The persistent state of a node.
+
+    Attributes:
+        cluster: With ``number``, the owner of the state.
+        attempt: The attempt that is seeking. The next start continues it, since a view may count on its grant.
+        system: The last system in which the node has been a site.
+        votes: Those of its sites in that system, by incarnation.
+        watermarks: With ``logs``, the tables of ``Watermarks``.
+        counts: It has forgotten no vote that matters, and so counts in a restart by a majority.
+        sealed: It has pledged itself to another system, so its votes no longer testify.
+        nodes: With ``added`` and ``founders``, the ``Roster``.
+        position: The number of its last view in the system. Unlike the votes, it survives an exclusion.
+        last_list: The list of that view, if it has one.
+        guarded: All sites of that view need half of the listed voters for a lease.
+        promised: The latest generation to which it has pledged itself since that view.
+        proposed: The lists that it has accepted or pledged itself to since that view.
+        lease_ms: The longest lease that it may have granted.
+        checksum: Used only in the file.
+    """
+
+    cluster: str
+    number: int
+    attempt: str = msgspec.field(default="", name="life")
+    system: str = ""
+    votes: dict[int, Votes] = msgspec.field(default_factory=dict)
+    watermarks: dict[str, int] = msgspec.field(default_factory=dict)
+    counts: bool = False
+    sealed: bool = False
+    nodes: NodeList | None = None
+    added: int = 0
+    founders: int = 0
+    logs: dict[str, int] = msgspec.field(default_factory=dict)
+    position: int = 0
+    last_list: NodeList | None = None
+    guarded: bool = False
+    promised: int = 0
+    proposed: tuple[NodeList, ...] = ()
+    lease_ms: int = 0
+    checksum: bytes = b""
+
+    @property
+    def generation(self) -> int:
+        """The generation of the last system, if the node counts."""
+        return generation_of(self.system) if self.counts else 0
+
+    @property
+    def latest_list(self) -> NodeList | None:
+        """The latest list of nodes. An older release may have stored that of a view only with its votes."""
+        lists = [self.nodes, *(votes.known[-1].nodes for votes in self.votes.values() if votes.known)]
+        return max(filter(None, lists), default=None)
+
+    def record(self) -> Record | None:
+        """Return what the node shows to the others for a restart, if it counts."""
+        if not self.counts:
+            return None
+        last = _last_view(self.votes.values())
+        latest = [votes for votes in self.votes.values() if votes.known[-1:] == (last,)]
+        accepted = tuple(votes.accepted.view for votes in latest if votes.accepted)
+        sites = tuple(Address.of_site(self.number, incarnation) for incarnation in self.votes)
+        promises = self.position, self.guarded, self.proposed, self.last_list
+        return Record(self.system, sites, last, accepted, self.founders, *promises)
+
+    def remembered(self, running: Address | None) -> Remembered | None:
+        """Return what the node announces about its ended sites. Sealed votes are no witnesses."""
+        ended = {k: votes for k, votes in self.votes.items() if not running or k != running.incarnation}
+        sites = tuple(Address.of_site(self.number, k) for k in ended if not self.sealed)
+        return Remembered(self.system, sites, _last_view(ended.values())) if ended else None
+
+    def pledged(self, system: str, founding: NodeList | None) -> StoredState:
+        """Seal the votes. An older release proposes systems of generation 0; no record may then claim to be later."""
+        generation = generation_of(system)
+        counts, promised = self.counts and generation >= self.generation, max(self.promised, generation)
+        return replace(self._proposing(founding), attempt="", counts=counts, sealed=True, promised=promised)
+
+    def joined(self, system: str, incarnation: int) -> StoredState:
+        """Begin a site that has no view yet. A node that drops the votes of a later system stops counting."""
+        if system == self.system:
+            votes = self.votes | {incarnation: Votes()}
+            return replace(self, attempt="", votes=votes, sealed=self.sealed and bool(self.votes))
+        counts = self.counts and generation_of(system) > self.generation
+        return replace(
+            self, attempt="", system=system, votes={incarnation: Votes()}, counts=counts, sealed=False, position=0
+        )
+
+    def installed(self, system: str, incarnation: int, votes: Votes) -> StoredState:
+        """Enter a view. It settles all that earlier sites of the node have voted for or promised."""
+        settled = replace(self, attempt="", votes={}, counts=True, sealed=False, promised=0, proposed=())
+        view = votes.known[-1]
+        return replace(settled, system=system, position=view.id, last_list=view.nodes).voted(incarnation, votes)
+
+    def voted(self, incarnation: int, votes: Votes) -> StoredState:
+        """Take the votes of a site or of its witness."""
+        proposing = self._proposing(votes.accepted.view.nodes if votes.accepted else None)
+        return replace(proposing, votes=self.votes | {incarnation: votes})
+
+    def excluded(self, incarnation: int) -> StoredState:
+        """Drop the votes of a site that has learned of its exclusion: it leaves no witness."""
+        return replace(self, votes={k: votes for k, votes in self.votes.items() if k != incarnation})
+
+    def forgotten(self) -> StoredState:
+        """Drop all votes and promises, because they belong to an earlier era."""
+        return replace(self, votes={}, counts=False, promised=0, proposed=())
+
+    def _proposing(self, listed: NodeList | None) -> StoredState:
+        if not listed or listed in self.proposed or listed.version <= (self.nodes.version if self.nodes else 0):
+            return self
+        return replace(self, proposed=(*self.proposed, listed))
+
+
+def _last_view(votes: Iterable[Votes]) -> SiteView | None:
+    return max((each.known[-1] for each in votes if each.known), default=None)
