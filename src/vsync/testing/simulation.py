@@ -15,6 +15,7 @@ from attrs import frozen
 from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.check.results import CheckResult
 from vsync.node.running import Main
+from vsync.node.site.recorder import NODE_STEPS
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
 from vsync.testing.node_faults import Crash, Heal, Partition, Start, Wait, inject
 from vsync.testing.service_states import different_results
@@ -126,6 +127,12 @@ class Simulation:
             finally:
                 self._traces = joined_by_run(sorted(self._folder.glob("*.jsonl")))
         return self._traces
+
+    def node_steps(self) -> Path:
+        """End the loop, and return the trace with the steps that belong to no site. It needs the setting ``steps``."""
+        self.traces()
+        (joined,) = joined_by_run(sorted(self._folder.glob(f"*{NODE_STEPS}")))
+        return joined
 
     def checked(self) -> Simulated:
         """End the loop and return the outcome, or raise ``GuaranteeViolated``."""

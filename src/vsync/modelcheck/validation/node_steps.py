@@ -45,7 +45,7 @@ def _stops(lines: list[dict[str, Any]]) -> dict[int, list[dict[str, Any]]]:
         named.update(line.get("sites", ()), arguments["c"][1:2] if action == "SiteViews!Ask" else ())
         if action.startswith("Flush!Receive"):
             heard.add(arguments["q"])
-        if who and action != "SiteViews!Testify":
+        if who and action != "SiteViews!Testify" and "node" not in line:
             last[_site_of(who)] = place
             running[who] = running.get(who, True) and action != "SiteViews!Cease" and line.get("event") != "crash"
     if missing := heard - last.keys():

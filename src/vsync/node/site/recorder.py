@@ -14,7 +14,7 @@ Spec: the events of VSProperties.
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import attrs
 
@@ -30,6 +30,9 @@ from vsync.traces.format import GAP, PROMISED, Header
 from vsync.traces.rotated import RESTATED, ROTATED
 from vsync.traces.writer import encoded, header_fields
 from vsync.types import Address, SiteView, View
+
+NODE_STEPS: Final = ".steps"
+"""What follows the setting ``trace`` in the name of a ``NodeRecorder``'s file."""
 
 
 class SiteRecorder(AppendFile):
@@ -106,6 +109,25 @@ class SiteRecorder(AppendFile):
 
     def _line(self, fields: dict[str, Any]) -> None:
         self.unwritten.append(encoded(fields | {"clock": self.clock.tick()} if self.clock else fields))
+
+
+class NodeRecorder(AppendFile):
+    """The steps of one start of a node that belong to no site, in a file beside its traces.
+
+    The files of all nodes and starts are one run. In each line, ``node`` is the address of the node, and ``start``
+    tells its starts apart.
+    """
+
+    def __init__(self, settings: Settings, log: Log, clock: Clock) -> None:
+        super().__init__(Path(f"{settings.trace}{NODE_STEPS}"), "steps", log, Rotation(), private=True)
+        self._clock = clock
+        self._origin = {"node": settings.address, "start": clock.tick()}
+        self._head = encoded(header_fields(Header(source="vsync node", run="nodes", promises=PROMISED)))
+
+    def record_step(self, step: ActionTaken) -> None:
+        """Write a step at once."""
+        self.unwritten.append(encoded(action_line(step) | self._origin | {"clock": self._clock.tick()}))
+        self.write()
 
 
 def _names(m: ProcessMessage) -> list[str]:

@@ -31,7 +31,7 @@ from vsync.node.net.peers import REDIAL_SECONDS, Peers
 from vsync.node.site import bulk, resignation
 from vsync.node.site.driver import Client, Driver
 from vsync.node.site.quorum_recovery import QuorumRecovery
-from vsync.node.site.recorder import SiteRecorder
+from vsync.node.site.recorder import NodeRecorder, SiteRecorder
 from vsync.node.site.site_services import SiteServices
 from vsync.node.site.watermarks import Watermarks
 from vsync.node.site.witnesses import Witnesses
@@ -67,6 +67,7 @@ class SiteSupervisor:
         network.clock = Clock(network.microseconds) if settings.steps else None
         self.status = status
         self.log = Log(settings.address)
+        self.steps = NodeRecorder(settings, self.log, network.clock) if network.clock else None
         self.counts: Counter[str] = Counter()
         self.latencies = {name: Histogram() for name in HISTOGRAMS}
         self.machine = LifecycleMachine(settings, network.name())
@@ -152,6 +153,8 @@ class SiteSupervisor:
         if self.driver:
             self.driver.end(self.failure or "the node is closed")
         self.witnesses.close()
+        if self.steps:
+            self.steps.close()
         self.storage.close()
         self.peers.close()
         for task in self._tasks:
@@ -399,7 +402,8 @@ class SiteSupervisor:
                     self.log.warning("stopping the node", reason=reason)
                     self._on_removal()
                 case ActionTaken():
-                    pass
+                    if self.steps:
+                        self.steps.record_step(effect)
                 case _:
                     assert_never(effect)
             if was_open and not self.is_open:  # its storage has failed
