@@ -13,6 +13,11 @@
 (* without a vote needs a lease like any other, but its grants do not       *)
 (* count. Who votes may change with each view.                              *)
 (*                                                                          *)
+(* Views may shrink to one site. In a cluster with a logged service, a      *)
+(* lease also needs the grants of half of the listed voters (VotersMin). So *)
+(* any majority of them may restart the cluster once their promises have    *)
+(* ended.                                                                   *)
+(*                                                                          *)
 (* A lease outlasts its view, and a majority of a later view need not meet  *)
 (* the one that granted it. So a site grants nothing once it has accepted a *)
 (* proposal, which makes every lease older than the next view; and a site   *)
@@ -69,6 +74,15 @@ ASSUME HonestRefusals == TrustRefusals => Firewalled = {}
 
 PromiseTime == LeaseTime * (1 + Drift)
 
+(* The length of the leases of a, and of a promise to it. Each site may     *)
+(* have a length of its own; the models give all the same.                  *)
+LeaseOf(a)   == LeaseTime
+PromiseTo(a) == PromiseTime
+
+(* How many voters must grant a lease to a, however small its view is. A    *)
+(* model of a cluster with a logged service puts half of them here.         *)
+VotersMin(a) == 0
+
 (* A grant repeats the view and the time of the request that it answers.    *)
 Packet(type, asker, by, view, left) ==
     [type |-> type, asker |-> asker, by |-> by, view |-> view, left |-> left]
@@ -90,7 +104,7 @@ View(s)        == views[installed[s]]
 Voters(k)      == {s \in views[k] : <<s, k>> \notin NonVoters}
 Works(s)       == status[s] = "running" /\ installed[s] > 0
 Nothing(S)     == [x \in S |-> 0]
-PromisesTo(Q)  == [a \in Asker |-> IF a \in Q THEN PromiseTime ELSE 0]
+PromisesTo(Q)  == [a \in Asker |-> IF a \in Q THEN PromiseTo(a) ELSE 0]
 
 (****************************************************************************)
 (* Decisions                                                                *)
@@ -119,6 +133,10 @@ KnownEnded(a) == status[a] = "witness" \/ (TrustRefusals /\ Refuses(a))
 (* The sites whose grants count for a.                                      *)
 Grantors(a) == Voters(installed[a])
 
+(* The grants of these sites are enough for a lease.                        *)
+AreEnough(Q, a) == Cardinality(Q \cap Grantors(a)) >= VotersMin(a)
+IsQuorum(Q, a)  == Majority(Q, Grantors(a)) /\ AreEnough(Q, a)
+
 (* A grant lasts from the request, which is certainly before the promise.   *)
 Lasts(grant) == grant.left
 
@@ -139,21 +157,21 @@ LeaseInit(founders) ==
 
 Request(a) ==
     /\ Works(a)
-    /\ net' = net \cup {Packet("request", a, a, installed[a], LeaseTime)}
+    /\ net' = net \cup {Packet("request", a, a, installed[a], LeaseOf(a))}
     /\ UNCHANGED <<voting, status, promises, grants, lease>>
 
 Grant(s, m) ==
     /\ m.type = "request" /\ Works(s) /\ MayGrant(s, m.asker, m.view)
-    /\ promises' = [promises EXCEPT ![s][m.asker] = PromiseTime]
+    /\ promises' = [promises EXCEPT ![s][m.asker] = Max({@, PromiseTo(m.asker)})]
     /\ net' = net \cup {[m EXCEPT !.type = "grant", !.by = s]}
     /\ UNCHANGED <<voting, status, grants, lease>>
 
-(* The lease lasts as long as the grants of a majority do.                  *)
+(* The lease lasts as long as the grants of a quorum do.                    *)
 ReceiveGrant(a, m) ==
     /\ m.type = "grant" /\ m.asker = a /\ Works(a) /\ m.view = installed[a]
     /\ grants' = [grants EXCEPT ![a][m.by] = Max({@, Lasts(m)})]
     /\ lease' = [lease EXCEPT ![a] = Max({@} \cup
-            {t \in 1..LeaseTime : Majority({s \in Site : grants'[a][s] >= t}, Grantors(a))})]
+            {t \in {grants'[a][s] : s \in Site} : IsQuorum({s \in Site : grants'[a][s] >= t}, a)})]
     /\ UNCHANGED <<voting, status, promises, net>>
 
 (* s installs its next view; a joiner, the first that it is in. An excluded *)
@@ -244,6 +262,11 @@ Tick(rate) ==
 
 (* Exclusion. No site holds a lease once a view without it is committed.    *)
 ExclusionInv == \A a \in Asker : Holds(a) => a \in Latest
+
+(* Restart. No site holds a lease once so many nodes have started again,    *)
+(* and have waited for their promises, that the rest are too few for it.    *)
+Rested(a)  == {s \in Site : status[s] = "witness" /\ promises[s][a] = 0}
+RestartInv == \A a \in Asker : Holds(a) => Cardinality(Site \ Rested(a)) >= VotersMin(a)
 
 (* Progress. Promises only delay a view: if the sites run and hear the      *)
 (* proposal, it is committed, although the site to be excluded keeps        *)

@@ -10,6 +10,9 @@
 (* A site announces its value before it shows a view to another, on the     *)
 (* same connection. So whoever installs a later view has the value, too.    *)
 (*                                                                          *)
+(* In a cluster with a logged service, the view also needs half of the      *)
+(* listed voters (VotersMin). So any majority of them has the value.        *)
+(*                                                                          *)
 (* A semaphore service that begins with no state continues counting from    *)
 (* the watermark of its node. It raises the watermark in blocks, and hands  *)
 (* out a token only below a complete raise, and only under a lease. A       *)
@@ -22,7 +25,7 @@
 (*                                                                          *)
 (* Needs: SiteViews, Lease; Groups, for at most one group of a name in a    *)
 (* view.                                                                    *)
-(* Python: src/vsync/node/site/watermarks.py,                               *)
+(* Python: src/vsync/protocols/watermarks.py,                               *)
 (* src/vsync/tools/locking/semaphores.py                                    *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
@@ -71,7 +74,13 @@ Holds(n) == Works(n) /\ n \in Latest
 (* An announcement of m counts for a raise of n.                            *)
 Counts(n, m) == Works(m) /\ installed[m] = installed[n]
 
-IsComplete(n) == View(n) \subseteq service[n].confirmed
+(* The voters in the view of n, and how many a raise needs. A model of a    *)
+(* cluster with a logged service puts half of all voters there.             *)
+Voters(n)    == View(n)
+VotersMin(n) == 0
+HasEnough(n) == Cardinality(Voters(n)) >= VotersMin(n)
+
+IsComplete(n) == View(n) \subseteq service[n].confirmed /\ HasEnough(n)
 
 MayIssue(n) == Serves(n) /\ Holds(n) /\ service[n].next <= service[n].limit
 
@@ -84,7 +93,8 @@ ShownWith(m)   == value[m]
 (* Assumption. Among the nodes that restart a cluster, one has installed    *)
 (* its last view and has a data directory. A restart by a majority has one  *)
 (* with the last view that all its sites installed, and only in such a view *)
-(* is a raise complete (MajorityRestart!RememberedInv).                     *)
+(* is a raise complete. If a raise needs half of the voters, any majority   *)
+(* with data directories will do instead.                                   *)
 Remembered(Q) == \E n \in Q \cap Durable : installed[n] = Len(views)
 
 (****************************************************************************)

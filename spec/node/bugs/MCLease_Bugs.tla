@@ -32,6 +32,9 @@ CountsFromArrival(grant) == LeaseTime
 (* The grants of sites without a vote count, too.                           *)
 CountsAllGrants(a) == View(a)
 
+(* A majority of the view gives a lease, however small the view is.         *)
+ViewIsEnough(Q, a) == TRUE
+
 (* A witness testifies as soon as its node has started.                     *)
 TestifiesAtOnce == Nothing(Asker)
 

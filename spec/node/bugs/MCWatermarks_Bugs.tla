@@ -17,6 +17,9 @@ BeginsAtOne(n) == 1
 (* A raise is complete when a majority announces the value.                 *)
 MajorityIsEnough(n) == 2 * Cardinality(service[n].confirmed) > Cardinality(View(n))
 
+(* A raise is complete in a view with less than half of the voters.         *)
+ViewIsEnough(n) == TRUE
+
 (* An announcement counts in whichever view it is made, so a site that is a *)
 (* view behind completes a raise without the joiner.                        *)
 CountsAnyView(n, m) == Works(m)

@@ -15,6 +15,9 @@ CONSTANTS
 (* Site 1 never votes, and site 2 is a learner until the second view.       *)
 ClientAndLearner == {<<1, k>> : k \in 1..MaxViews} \cup {<<2, 1>>}
 
+(* All sites are listed voters, and the cluster has a logged service.       *)
+HalfOfAll(a) == (Cardinality(Site) + 1) \div 2
+
 Init == \E founders \in Firsts : LeaseInit(founders)
 
 Asks   == \E a \in Asker : Request(a) \/ \E m \in net : ReceiveGrant(a, m)
@@ -48,6 +51,7 @@ SometimesHoldsInv    == \A a \in Asker : ~ Holds(a)
 SometimesExcludedInv == \A a \in Asker : ~ (Works(a) /\ a \notin Latest)
 SometimesOutlastsInv == \A a \in Asker : ~ (Holds(a) /\ installed[a] < Len(views))
 SometimesThirdViewInv == ~ (Len(views) = 3 /\ ~ SometimesExcludedInv)
+SometimesRestedInv   == \A a \in Asker : ~ (Works(a) /\ View(a) = {a} /\ Majority(Rested(a), Site))
 SometimesDefersInv   == \A s \in Site : unwanted[s] = {}
 SometimesTestifiesStep ==
     ~ \E s \in Site : status[s] = "witness" /\ accepted'[s] # accepted[s]

@@ -8,6 +8,11 @@ EXTENDS Watermarks, TLC
 
 CONSTANTS Founders, MaxViews, MaxValue, Hosts, Restarts
 
+(* With a logged service, a raise needs half of the nodes, and any majority *)
+(* may restart the cluster.                                                 *)
+HalfOfAll(n)   == (Cardinality(Node) + 1) \div 2
+AnyMajority(Q) == 2 * Cardinality(Q \cap Durable) > Cardinality(Node)
+
 Next ==
     \/ \E n \in Hosts :
         \/ Begin(n) \/ Complete(n) \/ Issue(n) \/ End(n)
@@ -23,5 +28,6 @@ SometimesNewServiceInv ==
     ~ \E n \in Node : issued > 0 /\ MayIssue(n) /\ n \notin Founders
 SometimesMinorityInv ==
     ~ \E n, m \in Node : n # m /\ MayIssue(m) /\ Serves(n) /\ service[n].next <= service[n].limit
+SometimesWithoutLastStep == ~ (issued > 0 /\ \E Q \in SUBSET (Node \ Latest) : Bootstrap(Q))
 SometimesBootstrapsStep == ~ (issued > 0 /\ \E Q \in SUBSET Node : Bootstrap(Q))
 =============================================================================
