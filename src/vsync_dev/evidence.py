@@ -26,8 +26,8 @@ from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
 
 COMPOSED: Final = "System"
 """The module that composes the others."""
-TOOLS: Final = "TraceTools"
-"""The trace module of the tools. A test has TLC check every action that it names."""
+WITH_OWN_TEST: Final = ("TraceTools", "TraceLease", "TraceWatermarks")
+"""The trace modules for which a test has TLC check every action that they name."""
 
 Row = tuple[str, ...]
 
@@ -173,7 +173,9 @@ class Evidence:
         if not names:
             return "no"
         name = min(names, key=lambda name: (COMPOSED not in name, behaviour.module not in name))
-        return _marked(f"`{name}`", name == TOOLS or (behaviour.module in coverage["modules"] and not steps & untaken))
+        return _marked(
+            f"`{name}`", name in WITH_OWN_TEST or (behaviour.module in coverage["modules"] and not steps & untaken)
+        )
 
     @cached_property
     def _trace_modules(self) -> dict[str, dict[str, Module]]:

@@ -2,8 +2,8 @@
 
 A state machine is the state of one participant. Each input (a call, a packet, a timer) is a method that changes this
 state and returns a list of effects (``vsync.effects``) for the caller to carry out. A method marked ``@action`` is the
-TLA+ action of that name, and its steps are validated against the specification. ``heartbeats`` and ``lease`` have no
-such marks: they cite the formulas that they follow, and record no steps.
+TLA+ action of that name, and its steps are validated against the specification. ``heartbeats`` has no such marks: it
+cites the formulas that it follows, and records no steps.
 
 The participants are *sites*. A site is one incarnation of a node, and serves that node's processes. From the bottom:
 
@@ -11,8 +11,8 @@ The participants are *sites*. A site is one incarnation of a node, and serves th
 - ``failure_detector``: suspects a site that is silent for longer than an adaptive timeout.
 - ``heartbeats``: decides which heartbeats are really sent, and relays them in large views.
 - ``site_views``: turns suspicions and joins into one agreed sequence of views, by Paxos.
-- ``lease``: when a lease may be granted, when it expires, and how long it delays its holder's exclusion. These are only
-  the rules: ``vsync.node.site.leases`` renews leases and sends the requests.
+- ``lease``: when a lease may be granted, when it expires, and how long it delays its holder's exclusion.
+- ``watermarks``: counters that all nodes share, and that only grow. ``vsync.node.site`` drives this and ``lease``.
 - ``flush``: brings the survivors to the same set of messages before they install an agreed view. An application's call
   of ``flush`` is something else, and is in ``vsync.site.flush_calls``.
 - ``cbcast``: causal order in a single group, with vector clocks. Sites do not run it; it is the simple case.

@@ -8,8 +8,10 @@ A lease outlasts the view in which it was granted, and the majorities of later v
 it. So a site grants nothing once it has accepted a proposal, which makes every lease of a view older than the next
 view, and a site that installs a view makes the same promise to all sites in it.
 
-Two assumptions: the rates of two clocks differ by at most ``DRIFT``, and ``release`` is called only for a site that has
-really ended.
+In a cluster with a logged service, a lease also needs half of the listed voters, however small the view is.
+
+Two assumptions: the rates of two clocks differ by at most ``DRIFT``, and ``site_ended`` is called only for a site that
+has really ended.
 
 Spec: Lease.
 Paper: Gray and Cheriton 1989, Leases. Birman and Joseph 1987 let an excluded site work until it learns of that.
@@ -19,8 +21,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Mapping
-from typing import Final
+from typing import Any, Final
 
+from attrs import asdict, frozen
+
+from vsync.actions import ActionTaken, action
 from vsync.types import Address, SiteView
 
 DRIFT: Final = 0.05
@@ -32,59 +37,190 @@ def promise_ms(lease_ms: int) -> int:
     return math.ceil(lease_ms * (1 + DRIFT)) + 1  # clocks are read in whole milliseconds
 
 
+@frozen(kw_only=True)
+class Request:
+    """A site asks, in this view and at this time on its own clock, for a lease of this length."""
+
+    site: Address
+    view: int
+    asked_ms: int
+    lease_ms: int
+
+    def as_json(self) -> dict[str, Any]:
+        """The request as it appears in a trace."""
+        return asdict(self) | {"site": str(self.site)}
+
+
+@frozen(kw_only=True)
+class SendRequest:
+    """Send a request to another site."""
+
+    to: Address
+    request: Request
+
+
+@frozen(kw_only=True)
+class SendGrant:
+    """Tell another site that its request is granted."""
+
+    request: Request
+
+
+LeaseEffect = SendRequest | SendGrant | ActionTaken
+
+
 class LeaseMachine:
-    """The lease of one site, and its promises to the others. It has no clock: each input gives the time.
+    """The lease of one site, and its promises to the others. Call ``observe`` before each other input.
 
     Attributes:
         lease_ms: The length of this site's leases.
-        voters_min: How many voters must grant a lease, even if fewer are a majority of the view.
         ends_ms: When the lease that it holds expires.
+        excludable: The sites that it may vote out of this view.
     """
 
-    def __init__(self, lease_ms: int) -> None:
-        self.lease_ms = lease_ms
+    def __init__(self, who: Address, lease_ms: int, *, recording: bool = False) -> None:
+        self.who, self.lease_ms, self.recording = who, lease_ms, recording
         self.view: SiteView | None = None
-        self.voters_min = 0
         self.ends_ms = 0
+        self.excludable: frozenset[Address] = frozenset()
         self.grants: dict[Address, int] = {}  # for each grantor in this view, when the granted request was made
         self.promises: dict[Address, int] = {}  # until when each site must stay; none for a site that has ended
+        self.waiting: dict[Address, Request] = {}  # the latest request of each site, until it is granted
+        self.observe(0)
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def observe(
+        self, now_ms: int, *, has_accepted: bool = False, unwanted: Collection[Address] = (), voters_min: int = 0
+    ) -> None:
+        """Take the time, and the state of the agreement on views. This is no step.
+
+        Args:
+            now_ms: The time on a monotonic clock.
+            has_accepted: Whether the site has accepted a proposal for the next view.
+            unwanted: The sites that it suspects, or is waiting to vote out.
+            voters_min: How many voters must grant a lease, even if fewer are a majority of the view.
+        """
+        self.now_ms, self.has_accepted, self.unwanted, self.voters_min = now_ms, has_accepted, unwanted, voters_min
+
+    def view_installed(self, view: SiteView, lengths_ms: Mapping[Address, int]) -> list[LeaseEffect]:
+        """Enter a view whose sites take leases of these lengths, and ask them for one."""
+        return self._install(view, lengths_ms) + self.renew()
+
+    def renew(self) -> list[LeaseEffect]:
+        """Ask all sites of the view for a lease that begins now."""
+        assert self.view is not None
+        request = Request(site=self.who, view=self.view.id, asked_ms=self.now_ms, lease_ms=self.lease_ms)
+        return self._request(request) + self.request_received(request)
+
+    def request_received(self, request: Request) -> list[LeaseEffect]:
+        """Grant a request, now or when that becomes possible."""
+        self.waiting[request.site] = request
+        return self._grant_waiting()
+
+    def grant_received(self, by: Address, request: Request) -> list[LeaseEffect]:
+        """Count a grant, if it answers a request of this site in its present view."""
+        counts = request.site == self.who and self.is_in_view(by, request.view)
+        return self._receive_grant(by, request, self.voters_min) if counts else []
+
+    def site_ended(self, site: Address) -> list[LeaseEffect]:
+        """End the promise to a site that has ended."""
+        self.waiting.pop(site, None)
+        return self._release(site) if site in self.promises else []
+
+    def review(self) -> list[LeaseEffect]:
+        """Grant what can be granted, and update ``excludable``. The site votes by that until the next review."""
+        effects = self._grant_waiting()
+        excludable = frozenset(filter(self.may_exclude, self.unwanted))
+        return effects if excludable == self.excludable else effects + self._tick(excludable)
 
     # -- Decisions ------------------------------------------------------------------------------
 
-    def holds(self, now_ms: int) -> bool:
-        """Whether the site has a lease.  Spec: Lease!Holds."""
-        return now_ms < self.ends_ms
+    def active_until_ms(self) -> float:
+        """Until when the site may act. If it is a quorum alone, nobody can exclude it.  Spec: SystemLease!Active."""
+        assert self.view is not None
+        return math.inf if len(self.view.sites) == 1 and self.voters_min <= 1 else self.ends_ms
 
-    def may_grant(self, site: Address, view: int, *, has_accepted: bool, unwanted: Collection[Address]) -> bool:
-        """Whether a request that a site has made in this view may be granted.  Spec: Lease!MayGrant."""
-        is_current = self.view is not None and self.view.id == view and site in self.view.sites
-        return is_current and not has_accepted and site not in unwanted
+    def is_in_view(self, site: Address, view: int) -> bool:
+        """Whether this site is in the view of that number, together with the other.  Spec: Lease!InView."""
+        return self.view is not None and self.view.id == view and site in self.view.sites
 
-    def may_exclude(self, site: Address, now_ms: int) -> bool:
+    def may_grant(self, request: Request) -> bool:
+        """Whether a request may be granted.  Spec: Lease!MayGrant."""
+        wants_out = request.site in self.unwanted or request.site in self.excludable
+        return self.is_in_view(request.site, request.view) and not self.has_accepted and not wants_out
+
+    def may_exclude(self, site: Address) -> bool:
         """Whether this site may propose or accept a view without another.  Spec: Lease!MayExclude."""
-        return now_ms >= self.promises.get(site, 0)
+        return self.now_ms >= self.promises.get(site, 0)
+
+    def granted_since(self, time_ms: int, now_ms: int) -> list[Address]:
+        """Return the sites that have granted a request made after this time, for a lease that would still last."""
+        time_ms = max(time_ms, now_ms - self.lease_ms)
+        return [site for site, asked_ms in self.grants.items() if asked_ms > time_ms]
 
     # -- Actions --------------------------------------------------------------------------------
 
-    def install(self, view: SiteView, lengths_ms: Mapping[Address, int], now_ms: int) -> None:
-        """Enter a view whose sites take leases of these lengths.  Spec: Lease!Install."""
+    @action("Lease!Install")
+    def _install(self, view: SiteView, lengths_ms: Mapping[Address, int]) -> list[LeaseEffect]:
+        """Make a promise to each site of a new view that has not ended."""
         ended = set(self.view.sites) - self.promises.keys() if self.view else set()
-        self.view, self.grants = view, {}
-        self.promises = {site: now_ms + promise_ms(lengths_ms[site]) for site in view.sites if site not in ended}
+        self.view, self.grants, self.excludable = view, {}, frozenset()
+        self.promises = {site: self.now_ms + promise_ms(lengths_ms[site]) for site in view.sites if site not in ended}
+        self.waiting = {site: request for site, request in self.waiting.items() if request.view >= view.id}
+        return []
 
-    def grant(self, site: Address, lease_ms: int, now_ms: int) -> None:
-        """Promise a site a lease of this length.  Spec: Lease!Grant."""
-        self.promises[site] = max(self.promises.get(site, 0), now_ms + promise_ms(lease_ms))
+    @action("Lease!Request")
+    def _request(self, m: Request) -> list[LeaseEffect]:
+        """Send a request to the other sites of the view."""
+        assert self.view is not None
+        return [SendRequest(to=site, request=m) for site in self.view.sites if site != self.who]
 
-    def receive_grant(self, site: Address, view: int, asked_ms: int) -> None:
-        """Handle a site's grant of the request that was made in this view at this time.  Spec: Lease!ReceiveGrant."""
-        if self.view is None or self.view.id != view or site not in (voters := self.view.voters):
-            return
-        self.grants[site] = max(self.grants.get(site, asked_ms), asked_ms)
-        latest, quorum = sorted(self.grants.values(), reverse=True), max(len(voters) // 2 + 1, self.voters_min)
+    @action("Lease!Grant")
+    def _grant(self, m: Request) -> list[LeaseEffect]:
+        """Promise a site a lease of the length that it has asked for."""
+        del self.waiting[m.site]
+        self.promises[m.site] = max(self.promises.get(m.site, 0), self.now_ms + promise_ms(m.lease_ms))
+        return [] if m.site == self.who else [SendGrant(request=m)]
+
+    @action("Lease!ReceiveGrant")
+    def _receive_grant(self, by: Address, m: Request, voters_min: int) -> list[LeaseEffect]:
+        """Extend the lease for as long as the grants of a quorum last."""
+        assert self.view is not None
+        self.grants[by] = max(self.grants.get(by, m.asked_ms), m.asked_ms)
+        voters = self.view.voters
+        latest = sorted((self.grants[site] for site in voters if site in self.grants), reverse=True)
+        quorum = max(len(voters) // 2 + 1, voters_min)
         if len(latest) >= quorum:
             self.ends_ms = max(self.ends_ms, latest[quorum - 1] + self.lease_ms)
+        return []
 
-    def release(self, site: Address) -> None:
-        """End the promise to a site that has ended.  Spec: Lease!Release."""
-        self.promises.pop(site, None)
+    @action("Lease!Release")
+    def _release(self, a: Address) -> list[LeaseEffect]:
+        """Drop a promise."""
+        del self.promises[a]
+        return []
+
+    @action("Lease!Tick")
+    def _tick(self, excludable: frozenset[Address]) -> list[LeaseEffect]:
+        """Note which promises to unwanted sites have run out."""
+        self.excludable = excludable
+        return []
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _grant_waiting(self) -> list[LeaseEffect]:
+        effects: list[LeaseEffect] = []
+        for request in [*filter(self.may_grant, self.waiting.values())]:
+            effects += self._grant(request) + self.grant_received(self.who, request)
+        return effects
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables under their TLA+ names, each as the milliseconds that are left; and the time."""
+        now_ms = self.now_ms
+        return {
+            "now": now_ms,
+            "promises": {str(site): max(0, ends_ms - now_ms) for site, ends_ms in self.promises.items()},
+            "grants": {str(site): max(0, asked_ms + self.lease_ms - now_ms) for site, asked_ms in self.grants.items()},
+            "lease": max(0, self.ends_ms - now_ms),
+        }

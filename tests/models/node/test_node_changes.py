@@ -310,7 +310,8 @@ async def test_tlc_follows_changes_of_the_list(live: Live):
     await works(Member(await join(live, 2, trace=live.folder / "later.jsonl")))
     first, later = joined_by_run(sorted(live.folder.glob("*.jsonl")))
     wrong = live.folder / "wrong"
-    wrong.write_text(first.read_text().replace('"voters": [1]', '"voters": [1, 2]'))
+    without_leases = "".join(line for line in first.read_text().splitlines(keepends=True) if '"Lease!' not in line)
+    wrong.write_text(without_leases.replace('"voters": [1]', '"voters": [1, 2]'))
     results = [result for result, _ in _check_protocol([first, later, wrong], threading.Event(), None, 1)]
     assert [(each.accepted, each.unchecked) for each in results[:2]] == [(True, 0)] * 2
     assert "SiteViews!Commit" in wrong.read_text().splitlines()[results[2].line - 1]

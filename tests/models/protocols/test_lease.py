@@ -1,13 +1,16 @@
 """Leases: the state machine against a model of views."""
 
+import math
+
 import pytest
 from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 
+from support.lifecycle import listing
 from vsync.messages import Commitment, Interrogation, Proposal, ViewProposal
 from vsync.protocols import lease
-from vsync.protocols.lease import DRIFT, LeaseMachine
+from vsync.protocols.lease import DRIFT, LeaseMachine, Request, SendGrant, SendRequest
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.types import Address, SiteView
 
@@ -23,13 +26,17 @@ class Leasing(RuleBasedStateMachine):
     def bootstrap(self, fast):
         self.now, self.rates = 0, {site: 1 + DRIFT * (site in fast) for site in SITES}
         self.views = [SiteView(id=1, sites=tuple(SITES))]
-        self.machines = {site: LeaseMachine(LEASE_MS) for site in SITES}
+        self.machines = {site: LeaseMachine(site, LEASE_MS) for site in SITES}
         self.accepted, self.grants = {}, []
         for site in SITES:
             self.learn(site)
 
     def clock(self, site):
         return int(self.now * self.rates[site])
+
+    def machine(self, site):
+        self.machines[site].observe(self.clock(site), has_accepted=site in self.accepted)
+        return self.machines[site]
 
     @rule(ms=st.sampled_from([1, 400, 770, 810, 850]))
     def wait(self, ms):
@@ -39,32 +46,29 @@ class Leasing(RuleBasedStateMachine):
     def learn(self, site):
         machine, view = self.machines[site], self.views[-1]
         if site in view.sites and machine.view != view:
-            machine.install(view, dict.fromkeys(SITES, LEASE_MS), self.clock(site))
             self.accepted.pop(site, None)
+            self.machine(site).view_installed(view, dict.fromkeys(SITES, LEASE_MS))
 
     @rule(site=sites, other=sites, is_late=st.booleans())
     def request(self, site, other, is_late):
-        view = self.machines[site].view.id
-        for grantor in dict.fromkeys((site, other)):
-            machine = self.machines[grantor]
-            if machine.may_grant(site, view, has_accepted=grantor in self.accepted, unwanted=()):
-                machine.grant(site, LEASE_MS, self.clock(grantor))
-                self.grants.append((site, grantor, view, self.clock(site)))
+        for effect in self.machine(site).renew():
+            if type(effect) is SendRequest and effect.to == other:
+                self.grants += [(other, each.request) for each in self.machine(other).request_received(effect.request)]
         if not is_late:
             self.deliver_grants()
 
     @rule()
     def deliver_grants(self):
-        for site, *grant in self.grants:
-            self.machines[site].receive_grant(*grant)
+        for by, request in self.grants:
+            self.machine(request.site).grant_received(by, request)
         self.grants = []
 
     @rule(without=sites, first=sites, everyone=st.booleans())
     def accept(self, without, first, everyone):
         view = self.views[-1]
         for voter in view.sites if everyone else [first]:
-            machine = self.machines[voter]
-            if machine.view == view and without in view.sites and machine.may_exclude(without, self.clock(voter)):
+            machine = self.machine(voter)
+            if machine.view == view and without in view.sites and machine.may_exclude(without):
                 self.accepted.setdefault(voter, (view.id, without))
         if 2 * list(self.accepted.values()).count((view.id, without)) > len(view.sites) > 1:
             self.views.append(SiteView(id=view.id + 1, sites=tuple(each for each in view.sites if each != without)))
@@ -72,7 +76,7 @@ class Leasing(RuleBasedStateMachine):
     @invariant()
     def no_excluded_site_holds_a_lease(self):
         for site in set(SITES).difference(self.views[-1].sites):
-            assert not self.machines[site].holds(self.clock(site)), "an excluded site holds a lease"
+            assert self.machines[site].active_until_ms() <= self.clock(site), "an excluded site holds a lease"
 
 
 @pytest.mark.slow
@@ -85,8 +89,8 @@ def test_no_site_holds_a_lease_once_a_view_without_it_is_committed():
 @pytest.mark.parametrize(
     ("owner", "name", "bug"),
     [
-        (LeaseMachine, "grant", lambda self, site, lease_ms, now_ms: None),
-        (LeaseMachine, "may_grant", lambda self, site, view, **_: site in self.view.sites),
+        (LeaseMachine, "_grant", lambda self, m: [SendGrant(request=self.waiting.pop(m.site))]),
+        (LeaseMachine, "may_grant", lambda self, request: request.site in self.view.sites),
         (lease, "promise_ms", lambda lease_ms: lease_ms // 2),
     ],
 )
@@ -114,56 +118,110 @@ def test_a_postponed_proposal_holds_back_later_messages_only_while_it_can_be_acc
     assert (site.view, site.postponed) == (following, [])
 
 
-def test_a_lease_needs_a_majority_and_expires_before_the_promises():
-    """It is counted from the request, and a grantor waits longer than that to allow for clock drift."""
-    one, two, _ = SITES
-    holder, grantor = LeaseMachine(LEASE_MS), LeaseMachine(LEASE_MS)
-    for machine in (holder, grantor):
-        machine.install(SiteView(id=1, sites=tuple(SITES)), dict.fromkeys(SITES, LEASE_MS), 0)
-    holder.receive_grant(one, 1, 1000)
-    assert not holder.holds(1000)
-    grantor.grant(one, LEASE_MS, 1000)
-    holder.receive_grant(two, 1, 1000)
-    assert [holder.holds(now_ms) for now_ms in (1799, 1800)] == [True, False]
-    assert [grantor.may_exclude(one, now_ms) for now_ms in (1840, 1842)] == [False, True]
-
-
 # -- The rules of one site --------------------------------------------------------------------------------
 
 ONE, TWO, THREE, STRANGER = *SITES, Address.of_site(4)
-PROMISE_MS = lease.promise_ms(LEASE_MS)
+PROMISE_MS = 841
 
 
-def in_view(number, now_ms=0, machine=None):
-    machine = machine or LeaseMachine(LEASE_MS)
-    machine.install(SiteView(id=number, sites=tuple(SITES)), dict.fromkeys(SITES, LEASE_MS), now_ms)
+def in_view(number, now_ms=0, machine=None, sites=SITES, nodes=None, **seen):
+    machine = machine or LeaseMachine(ONE, LEASE_MS)
+    machine.observe(now_ms, **seen)
+    machine.view_installed(SiteView(id=number, sites=tuple(sites), nodes=nodes), dict.fromkeys(SITES, LEASE_MS))
     return machine
 
 
+def asked(site, view=2, asked_ms=0, lease_ms=LEASE_MS):
+    return Request(site=site, view=view, asked_ms=asked_ms, lease_ms=lease_ms)
+
+
+def excludable_at(machine, now_ms):
+    machine.observe(now_ms, unwanted=[TWO, THREE])
+    machine.review()
+    return machine.excludable
+
+
+def test_a_lease_needs_a_majority_and_is_counted_from_the_request():
+    machine = in_view(2, 1000)
+    assert machine.renew() == [SendRequest(to=site, request=asked(ONE, 2, 1000)) for site in (TWO, THREE)]
+    assert machine.active_until_ms() == 0
+    machine.observe(1100)
+    machine.grant_received(TWO, asked(ONE, 2, 1000))
+    assert machine.active_until_ms() == 1800
+
+
+@pytest.mark.parametrize(("lease_ms", "ends_ms"), [(LEASE_MS, 100 + PROMISE_MS), (2000, 2201), (100, PROMISE_MS)])
+def test_a_promise_outlasts_the_lease_that_was_asked_for_and_is_never_shortened(lease_ms, ends_ms):
+    """The grantor's own length does not matter, and it allows for clock drift."""
+    machine = in_view(2)
+    machine.observe(100)
+    machine.request_received(asked(TWO, lease_ms=lease_ms))
+    assert [TWO in excludable_at(machine, now_ms) for now_ms in (ends_ms - 1, ends_ms)] == [False, True]
+
+
 def test_only_a_wanted_member_of_the_same_view_is_granted_a_lease():
-    def may_grant(machine, site, view, unwanted=()):
-        return machine.may_grant(site, view, has_accepted=False, unwanted=unwanted)
-
-    assert may_grant(in_view(2), TWO, 2)
-    assert not may_grant(LeaseMachine(LEASE_MS), TWO, 2)
-    assert not any(may_grant(in_view(2), *each) for each in ((TWO, 1), (TWO, 3), (STRANGER, 2), (TWO, 2, [TWO])))
+    assert in_view(2).request_received(asked(TWO)) == [SendGrant(request=asked(TWO))]
+    assert not any(in_view(2).request_received(each) for each in (asked(TWO, 1), asked(TWO, 3), asked(STRANGER)))
+    for machine in (LeaseMachine(ONE, LEASE_MS), in_view(2, unwanted=[TWO]), in_view(2, has_accepted=True)):
+        assert not machine.request_received(asked(TWO))
 
 
-def test_only_the_latest_grants_by_members_of_the_same_view_count():
-    machine = LeaseMachine(LEASE_MS)
-    machine.receive_grant(TWO, 2, 100)
-    in_view(2, machine=machine)
-    for grant in ((ONE, 2, 100), (ONE, 2, 50), (TWO, 1, 100), (STRANGER, 2, 100)):
-        machine.receive_grant(*grant)
-        assert not machine.holds(100)
-    machine.receive_grant(TWO, 2, 100)
+def test_a_request_waits_until_the_site_can_no_longer_be_voted_out_and_is_granted_once():
+    machine = in_view(2)
+    assert TWO in excludable_at(machine, 1000)
+    machine.observe(1000)
+    assert not machine.request_received(asked(TWO))
+    assert [machine.review() for _ in range(3)] == [[], [SendGrant(request=asked(TWO))], []]
+
+
+def test_a_request_waits_for_its_view_unless_that_has_passed_or_its_site_has_ended():
+    machine = in_view(1)
+    for site in (TWO, THREE):
+        machine.request_received(asked(site))
+    machine.request_received(asked(STRANGER, 1))
+    machine.site_ended(THREE)
+    effects = machine.view_installed(SiteView(id=2, sites=tuple(SITES)), dict.fromkeys(SITES, LEASE_MS))
+    assert ([each.request for each in effects if type(each) is SendGrant], machine.waiting) == ([asked(TWO)], {})
+
+
+def test_only_the_latest_grants_of_its_own_requests_by_members_of_the_same_view_count():
+    machine = in_view(2, 100)
+    for by, *request in ((ONE, ONE, 2, 50), (TWO, ONE, 1, 100), (STRANGER, ONE, 2, 100), (TWO, THREE, 2, 100)):
+        machine.grant_received(by, asked(*request))
+        assert not machine.ends_ms
+    machine.grant_received(TWO, asked(ONE, 2, 100))
     assert machine.ends_ms == 100 + LEASE_MS
+
+
+def test_a_site_without_a_vote_gives_no_lease_but_is_known_to_have_answered():
+    machine = in_view(2, 100, nodes=listing(1, "vvn"))
+    machine.grant_received(THREE, asked(ONE, 2, 100))
+    assert not machine.ends_ms
+    assert [machine.granted_since(*each) for each in ((99, 899), (100, 100), (0, 900))] == [[ONE, THREE], [], []]
+
+
+def test_a_bound_site_needs_half_of_the_listed_voters_however_small_its_view_is():
+    assert [in_view(2, sites=[ONE], voters_min=n).active_until_ms() for n in (0, 1, 2)] == [math.inf, math.inf, 0]
+    machine = in_view(2, voters_min=3)
+    for by, until_ms in ((TWO, 0), (THREE, LEASE_MS)):
+        machine.grant_received(by, asked(ONE))
+        assert machine.active_until_ms() == until_ms
 
 
 def test_a_new_view_renews_the_promise_to_each_site_that_has_not_ended():
     """A lease from an earlier view may still last, and the majority that granted it may be gone."""
     machine = in_view(1)
-    machine.release(THREE)
+    machine.site_ended(THREE)
+    machine.site_ended(THREE)
     in_view(2, 100, machine)
-    assert [machine.may_exclude(TWO, 100 + PROMISE_MS - early) for early in (1, 0)] == [False, True]
-    assert machine.may_exclude(THREE, 100)
+    assert [excludable_at(machine, 100 + ms) for ms in (0, PROMISE_MS - 1, PROMISE_MS)] == [
+        {THREE},
+        {THREE},
+        {TWO, THREE},
+    ]
+
+
+def test_a_review_is_a_step_only_if_it_changes_something():
+    machine = in_view(2, machine=LeaseMachine(ONE, LEASE_MS, recording=True))
+    machine.observe(1000, unwanted=[TWO])
+    assert [[step.name for step in machine.review()] for _ in range(2)] == [["Lease!Tick"], []]

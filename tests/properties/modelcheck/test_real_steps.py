@@ -50,6 +50,7 @@ def test_tlc_accepts_the_steps_of_real_processes(tmp_path: Path, capsys: pytest.
     logs = sorted(tmp_path.glob("*.jsonl"))
     steps = [line for log in logs for line in map(json.loads, log.read_text().splitlines()) if "action" in line]
     assert {"SiteViews!Commit", "Flush!ReceiveFlush", "Abcast!Order", "Groups!Deliver"} <= {s["action"] for s in steps}
+    assert {"Lease!Grant", "Lease!ReceiveGrant", "Lease!Release", "Lease!Tick"} <= {s["action"] for s in steps}
     exit_code = main(["check", "--merge", "--spec", "--json", *map(str, logs)])
     report = json.loads(capsys.readouterr().out)
     assert exit_code == 0, report

@@ -14,6 +14,7 @@ from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.locate import spec_text
 from vsync.modelcheck.validation.protocol import WRITERS, check_protocol_with_tlc
+from vsync.protocols import lease, watermarks  # noqa: F401  (they register actions)
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -136,6 +137,8 @@ TRACE_MODULES = {
     "Groups": "TraceSystem",
     "Link": "TraceLink",
     "FailureDetector": "TraceFailureDetector",
+    "Lease": "TraceLease",
+    "Watermarks": "TraceWatermarks",
 }
 
 

@@ -65,7 +65,8 @@ class SiteServices:
 
     def extend_hello(self, hello: Hello) -> Hello:
         """Add the fields that describe the site to the node's ``Hello``."""
-        view = self._site.agreed_view()
+        if view := self._site.agreed_view():
+            self._owner.watermarks.show_view(self.system, view, self._site.who)
         return replace(
             hello,
             view=view.id if view else 0,
@@ -179,7 +180,5 @@ class SiteServices:
         return self._owner.is_removed or self._site.is_being_removed()
 
     def _is_complete(self, call: calls.Advance, view: SiteView) -> bool:
-        watermarks = self._owner.watermarks
-        if call.value and len(view.voters) < self.driver.voters_min:  # a restart may go without all of them
-            return False
-        return not call.value or watermarks.is_complete(call.name, call.value, self.system, view, self._site.who)
+        watermarks, me, voters_min = self._owner.watermarks, self._site.who, self.driver.voters_min
+        return not call.value or watermarks.is_complete(call.name, call.value, self.system, view, me, voters_min)

@@ -1,10 +1,4 @@
-"""Watermarks: named, monotonic counters that all nodes share, and that survive every group.
-
-Each node announces its values, adopts the greatest that it hears of, and stores a value before announcing it. A raise
-is complete when all sites of the view announce it. From then on no site can show a smaller value: not in this view or a
-later one, nor after a restart of the cluster if one of these nodes has a data directory.
-
-Fencing tokens build on this, and so does the recovery manager, to tell whether a log is the latest one.
+"""Drives the watermarks machine of a node: stores its values, and shows it what the other nodes announce.
 
 Spec: Watermarks.
 """
@@ -13,28 +7,30 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from vsync.actions import ActionTaken
 from vsync.node.net.peers import Peers
+from vsync.node.site.recorder import NodeRecorder
 from vsync.node.storage.persistent_state import PersistentState
 from vsync.node.values.watermark_names import NAME_BYTES_MAX, NAMES_MAX, VALUE_MAX
+from vsync.protocols.watermarks import ReportComplete, StoreValues, WatermarksEffect, WatermarksMachine
 from vsync.types import Address, SiteView
 
 
 class Watermarks:
-    """The watermarks of a node.
+    """The watermarks of a node. ``values`` and ``logs`` are the tables of the machine, as far as they are stored."""
 
-    A member raises the watermark of its service's view to the position of its log. So the node knows how far each of
-    its ``logs`` goes. Both tables are replaced, never changed, so a ``Hello`` can keep them.
-    """
-
-    def __init__(self, storage: PersistentState, peers: Peers) -> None:
+    def __init__(self, storage: PersistentState, peers: Peers, recorder: NodeRecorder | None = None) -> None:
         self.values: dict[str, int] = {}
         self.logs: dict[str, int] = {}
+        self._machine = WatermarksMachine(Address.of_site(peers.roster.number or 1), recording=bool(recorder))
         self._storage = storage
         self._peers = peers
+        self._recorder = recorder
 
     def load(self) -> None:
         """Take what an earlier start has stored."""
         self.values, self.logs = self._storage.stored.watermarks, self._storage.stored.logs
+        self._carry_out(self._machine.started(self.values, self.logs))
 
     def refusal(self, name: str, value: int) -> str:
         """Return why this raise is refused, or "". There are limits because watermarks are never deleted."""
@@ -48,16 +44,28 @@ class Watermarks:
 
     def adopt(self, values: Mapping[str, int], written: Mapping[str, int]) -> None:
         """Store the values, and positions of own logs, that are greater than this node's, or raise ``StorageError``."""
-        greater = {name: value for name, value in values.items() if value > self.values.get(name, 0)}
-        farther = {name: position for name, position in written.items() if position > self.logs.get(name, 0)}
-        if greater or farther:
-            self._storage.store_watermarks(self.values | greater, self.logs | farther)
-            self.values, self.logs = self.values | greater, self.logs | farther
+        self._carry_out(self._machine.offered(values, written))
 
-    def is_complete(self, name: str, value: int, system: str, view: SiteView, me: Address) -> bool:
-        """Whether all sites of a view announce at least this value in it. Older releases are not waited for."""
-        others = [site for site in view.sites if site != me and not self._peers.any_is_old([site])]
-        hellos = [self._peers.hello_of(site, system) for site in others]
-        return self.values.get(name, 0) >= value and all(
-            hello and hello.view == view.id and hello.watermarks.get(name, 0) >= value for hello in hellos
-        )
+    def show_view(self, system: str, view: SiteView, me: Address) -> None:
+        """Note the view that the node is about to announce."""
+        self._carry_out(self._machine.view_shown(system, me, view))
+
+    def is_complete(self, name: str, value: int, system: str, view: SiteView, me: Address, voters_min: int = 0) -> bool:
+        """Whether a view has so many voters, and all its sites but those of older releases announce the value in it."""
+        self.show_view(system, view, me)
+        hellos = {site: self._peers.hello_of(site, system) for site in view.sites}
+        announced = {site: (hello.view, hello.watermarks) for site, hello in hellos.items() if hello}
+        old = [site for site in view.sites if self._peers.any_is_old([site])]
+        self._carry_out(effects := self._machine.raise_awaited(name, value, announced, old, voters_min))
+        return ReportComplete() in effects and self.values.get(name, 0) >= value  # a write may have failed
+
+    def _carry_out(self, effects: list[WatermarksEffect]) -> None:
+        machine = self._machine
+        for effect in effects:
+            match effect:
+                case StoreValues():
+                    self._storage.store_watermarks(machine.values, machine.logs)
+                    self.values, self.logs = machine.values, machine.logs
+                case ActionTaken():
+                    assert self._recorder
+                    self._recorder.record_step(effect)

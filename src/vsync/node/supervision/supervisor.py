@@ -75,7 +75,7 @@ class SiteSupervisor:
         self.peers = Peers(self.roster, network, self, self.discovery.hello(), self.log)
         self.send_datagram = self.peers.send_datagram
         self.storage = PersistentState(self.machine, self.latencies["disk_seconds"])
-        self.watermarks = Watermarks(self.storage, self.peers)
+        self.watermarks = Watermarks(self.storage, self.peers, self.steps)
         self.changes = NodeChanges(self.roster, self.peers)
         self._enrolment = Enrolment(self.machine, network, self.handle)
         self.witnesses = Witnesses(self.machine, self.peers, self._recorder, self._store_witness)

@@ -1,6 +1,6 @@
 """The names of the watermarks that vsync itself uses, and the limits of all watermarks.
 
-A watermark is a counter that all nodes share and store, and that only grows: see ``vsync.node.site.watermarks``.
+A watermark is a counter that all nodes share and store, and that only grows: see ``vsync.protocols.watermarks``.
 
 Spec: Watermarks.
 """

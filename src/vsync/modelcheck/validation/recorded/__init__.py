@@ -12,6 +12,8 @@ which is short.
 - `state_transfer`: the transfer of state to a joiner, for each group separately.
 - `link`: reliable links, for each pair of sites separately.
 - `failure_detector`: the failure detector, for each site separately.
+- `lease`: leases, for each site separately.
+- `watermarks`: the watermarks of all nodes, for each name separately.
 - `tools`: the tools, whose steps are already recorded in the shape of the specification.
 
 A trace has only what the state machines did, but the specification also has steps of the environment. Writers such as

@@ -138,3 +138,9 @@ def what_is_wrong(error: Exception) -> str:
     """Returns what is wrong with a step whose conversion raised this error, and what to do."""
     what = f"it lacks {error}" if isinstance(error, KeyError) else f"a value has the wrong form ({error})"
     return f"{what}: correct it, or check without --spec"
+
+
+def voters_of(view: Mapping[str, Any]) -> list[str]:
+    """The sites of a recorded view that vote."""
+    listed = view.get("nodes")
+    return [site for site in view["sites"] if not listed or int(site.partition(".")[0]) in listed["voters"]]

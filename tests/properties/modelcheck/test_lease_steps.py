@@ -1,0 +1,134 @@
+"""TLC follows the leases and watermarks of simulated nodes under faults, and rejects the steps of planted bugs."""
+
+import asyncio
+import json
+
+import attrs
+import pytest
+
+from vsync import tools
+from vsync.actions import ACTIONS
+from vsync.errors import InputError
+from vsync.modelcheck.validation import protocol
+from vsync.modelcheck.validation.node_steps import as_one_run
+from vsync.protocols import lease
+from vsync.protocols.lease import LeaseMachine
+from vsync.protocols.site_views import SiteViewsMachine
+from vsync.protocols.watermarks import WatermarksMachine
+from vsync.testing.simulation import Simulation
+
+
+@pytest.fixture(autouse=True)
+def only_these_modules(monkeypatch):
+    monkeypatch.setattr(protocol, "WRITERS", (protocol.TRACE_LEASE, protocol.TRACE_WATERMARKS))
+
+
+async def main(node):
+    service = tools.Service(node, "store")
+    tools.Map(service, "table", int)
+    tools.Recovery(service)
+    async with service:
+        await service.serve()
+
+
+async def calm(cluster):
+    await cluster.ready()
+    await asyncio.sleep(0.3)
+
+
+async def crash(cluster):
+    await calm(cluster)
+    cluster.crash(3)
+    await asyncio.sleep(0.2)
+
+
+async def many_faults(cluster):
+    """A node is killed and returns, one loses power, and then two restart the cluster."""
+    await crash(cluster)
+    cluster.start(3)
+    await calm(cluster)
+    cluster.crash(1, power=False)
+    await asyncio.sleep(2)
+    cluster.crash(2, 3)
+    cluster.start(1, 2)
+    await asyncio.sleep(6.5)
+
+
+def recorded(faults, *bug, **settings):
+    """The steps of the nodes, and then the trace of each system."""
+
+    async def run():
+        simulation.cluster.start(1, 2, 3)
+        await faults(simulation.cluster)
+        simulation.cluster.crash(1, 2, 3)
+
+    with (
+        pytest.MonkeyPatch.context() as patch,
+        Simulation(main, 3, 1, (0.001, 0.005), True, False, {"steps": True, **settings}) as simulation,
+    ):
+        if bug:
+            patch.setattr(*bug)
+        simulation.run(run)
+        texts = [path.read_text() for path in (simulation.node_steps(), *simulation.traces())]
+    runs = [[(0, json.loads(line)) for line in text.splitlines()[1:] if line] for text in texts]
+    return [[line for _, line in as_one_run(lines)] for lines in runs]
+
+
+def changed(trace, action, **arguments):
+    return [
+        line | {"arguments": line["arguments"] | arguments} if line.get("action") == action else line for line in trace
+    ]
+
+
+def granting_after_a_vote(trace):
+    """A site proposes a view with all sites just before its first grant."""
+    grant = next(line for line in trace if line.get("action") == "Lease!Grant")
+    view = {"id": 1, "sites": ["1.1", "2.1", "3.1"]}
+    vote = grant | {"action": "SiteViews!Propose", "variables": {"known": view, "accepted": {"view": view}}}
+    return [*trace[: trace.index(grant)], vote, grant]
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_tlc_accepts_each_action_and_rejects_each_planted_bug():
+    good = recorded(many_faults)
+    assert len(good) == 3
+    taken = {line.get("action") for trace in good for line in trace}
+    assert {name for name in ACTIONS if name.startswith(("Lease!", "Watermarks!"))} <= taken
+    nodes, sites = recorded(crash)
+    receive = LeaseMachine._receive_grant
+
+    def counts_from_arrival(self, by, m, voters_min):
+        return receive(self, by, attrs.evolve(m, asked_ms=self.now_ms), voters_min)
+
+    def waits_for_nobody(self, name, value, announced, old, voters_min):
+        return self._complete(name, value, old, voters_min)
+
+    joiner = next(line for line in good[0] if line["action"] == "Watermarks!Enter" and line["site"][-2:] != ".1")
+    own = [line for line in good[0] if line["start"] == joiner["start"] and line["action"].startswith("Watermarks")]
+    unaware = [line for line in good[0] if line not in own[1:]] + [joiner | {"variables": own[0]["variables"]}]
+    bad = [
+        ("Lease!Install", recorded(calm, lease, "DRIFT", 0)[1]),
+        ("Lease!ReceiveGrant", recorded(calm, LeaseMachine, "_receive_grant", counts_from_arrival)[1]),
+        ("Lease!Tick", recorded(crash, LeaseMachine, "may_exclude", lambda *_: True, trust_refusals=False)[1]),
+        (
+            "SiteViews!Propose",
+            recorded(crash, SiteViewsMachine, "may_exclude", lambda *_: True, trust_refusals=False)[1],
+        ),
+        ("Lease!ReceiveGrant", changed(sites, "Lease!ReceiveGrant", voters_min=3)),
+        ("Lease!Grant", granting_after_a_vote(sites)),
+        ("Watermarks!Complete", recorded(calm, WatermarksMachine, "raise_awaited", waits_for_nobody)[0]),
+        ("Watermarks!Complete", changed(nodes, "Watermarks!Complete", voters_min=3)),
+        ("Watermarks!Adopt", changed(nodes, "Watermarks!Adopt", v={})),
+        ("Watermarks!Enter", [line for line in unaware if line["clock"] <= joiner["clock"]]),
+    ]
+    results = protocol.check_protocol_with_tlc([*good, *(trace for _, trace in bad)])
+    assert all(result.accepted and result.steps for result in results[:3]), results
+    rejected = [each.line and trace[each.line - 2]["action"] for each, (_, trace) in zip(results[3:], bad, strict=True)]
+    assert rejected == [action for action, _ in bad]
+
+
+@pytest.mark.parametrize("action", ["Lease!Grant", "Watermarks!Enter", "Watermarks!Adopt"])
+def test_a_step_without_its_arguments_is_refused_with_its_line(action):
+    with pytest.raises(InputError, match="line 2 is not a valid step"):
+        protocol.check_protocol_with_tlc([[{"action": action, "site": "1.1", "arguments": {}, "variables": {}}]])
