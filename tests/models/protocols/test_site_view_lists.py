@@ -75,3 +75,22 @@ def test_a_proposal_that_must_be_completed_is_never_outdated():
         site.message_received(q, packets.Response(views=(first,), ballot=2, proposal=found))
     assert site.proposing()
     assert site.count_on([FIVE]) == []
+
+
+@pytest.mark.parametrize("is_forced", [False, True])
+def test_another_list_is_committed_only_when_half_of_the_listed_voters_have_accepted_it(is_forced):
+    """A view that keeps the list needs only a majority of the view."""
+    site = SiteViewsMachine(ONE, SiteView(id=1, sites=SITES[:3], nodes=listed(1, *SITES)), recording=False)
+
+    def accepted_by(q):
+        site.message_received(q, packets.Accepted(views=(site.current,), ballot=site.promised))
+        return site.current.id
+
+    site.require_voters(3)
+    site.ask(relist(ONE, listed(2, *SITES[:4])))
+    assert accepted_by(TWO) == 1
+    if is_forced:
+        site.require_voters(0)
+    assert (site.current.id if is_forced else accepted_by(THREE)) == 2
+    site.suspect(THREE)
+    assert accepted_by(TWO) == 3

@@ -4,6 +4,7 @@
 - Seeded runs of the simulator, as in a campaign.
 - The tests of the protocols and the site. A test that runs a Hypothesis state machine is cut into short numbered runs.
   Tests that compare the code with its indexed twin, or that plant bugs themselves, take no part.
+- For leases, watermarks and the lifecycle, only their ``OWN_TESTS``.
 
 A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Another
 exception in vsync's own code is an error. A scenario that cannot be followed, and an exception in the code of a test,
@@ -17,7 +18,7 @@ import inspect
 import io
 import re
 import traceback
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from functools import cache, partial
 from pathlib import Path
 from typing import Final
@@ -36,6 +37,17 @@ from vsync_dev.mutants.by_rule.mutant import digest_of
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
 
 TESTS: Final = ("models/protocols", "models/site", "models/sim")
+OWN_TESTS: Final = {
+    "Lease": ("models/protocols/test_lease.py", "models/node/test_lease_rules.py"),
+    "Watermarks": ("models/node/test_watermark_rules.py",),
+    "Lifecycle": (
+        "models/node/test_lifecycle_model.py",
+        "models/node/test_lifecycle_rules.py",
+        "models/node/test_lifecycle_lists.py",
+        "models/node/test_lifecycle_records.py",
+    ),
+}
+"""The only checks of the protocols that nodes run, and the simulator of sites does not."""
 LEFT_OUT: Final = (
     "test_indexed_", "mutant", "planted", "is_noticed", "it_shows_if", "replays", "every_action_is_reached",
     "recorded_with",
@@ -68,19 +80,31 @@ class Check:
         return Finding(outcome=outcome, check=self.name if by else "", by=by)
 
 
-def with_checks(effort: int, work: Callable[[Sequence[Check]], None]) -> None:
-    """Call a function with all checks; they work only during the call. Raises EngineError if the tests do not load."""
+def with_checks(effort: int, work: Callable[[Sequence[Check]], None], protocols: Iterable[str] = ("",)) -> None:
+    """Call a function with the checks of some protocols. They work only during the call.
+
+    Raises EngineError if the tests do not load.
+    """
     tests = checkout_tests()
+    paths = sorted({path for protocol in protocols for path in OWN_TESTS.get(protocol, TESTS)})
+    paths = [path for path in paths if path.rpartition("/")[0] not in paths]
     if not all((tests / each).exists() for each in ("conftest.py", *TESTS)):
         raise EngineError("mutants of the code need the tests: run this command in a checkout of vsync")
     plugin = _Plugin(effort, work)
     options = ("-o", "addopts=", "-p", "no:cacheprovider", "-p", "no:xdist", "-s", "-qq", "--tb=no", "--assert=plain")
     with contextlib.redirect_stdout(io.StringIO()) as output:
-        pytest.main([*options, *(str(tests / each) for each in TESTS)], plugins=[plugin])
+        pytest.main([*options, *(str(tests / each) for each in paths)], plugins=[plugin])
     if plugin.raised:
         raise plugin.raised
     if not plugin.worked:
         raise EngineError(f"the tests do not load; pytest shows why:\n{output.getvalue()}")
+
+
+def is_for(check: Check, protocol: str) -> bool:
+    """Whether a check takes part for the mutants of a protocol."""
+    if protocol in OWN_TESTS:
+        return any(path.endswith(f"/{check.family}") for path in OWN_TESTS[protocol])
+    return not any(f"models/node/{check.family}" in paths for paths in OWN_TESTS.values())
 
 
 def exists(name: str) -> bool:
@@ -98,7 +122,7 @@ def _scenarios() -> dict[str, Path]:
 
 @cache
 def _text_of(file: str) -> str:
-    paths = (checkout_tests() / folder / file for folder in TESTS)
+    paths = (checkout_tests() / folder / file for folder in (*TESTS, "models/node"))
     return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
 
 

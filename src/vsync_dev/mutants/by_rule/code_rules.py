@@ -7,7 +7,7 @@
 - ``boundary``: ``<`` becomes ``<=``, and the like.
 - ``swap``: ``min`` becomes ``max``, and the reverse.
 
-Assertions, constructors and ``snapshot`` are not mutated.
+Assertions, constructors and snapshots are not mutated.
 
 Neither mutmut nor Cosmic Ray fits. Both count any failing test as a kill, both lack the rules that skip an update or
 force one operand of a guard, and Cosmic Ray starts the tests again for each mutant.
@@ -25,6 +25,8 @@ from vsync.locate import PACKAGE
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 PROTOCOLS: Final = PACKAGE / "protocols"
+IN_NODE: Final = {"Lease": "site/leases.py", "Watermarks": "site/watermarks.py", "Lifecycle": "lifecycle/*.py"}
+"""The files of ``vsync.node`` that have rules of a protocol."""
 NOT_MUTATED: Final = ("__init__", "__attrs_post_init__", "__repr__", "__str__", "snapshot", "as_json")
 
 _BOUNDARIES: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {
@@ -37,8 +39,19 @@ _Change = tuple[Rule, ast.expr | ast.stmt, str]
 
 
 def code_mutants(package: Path = PROTOCOLS) -> list[RuleMutant]:
-    """All mutants of the modules in a package. Each module or package directly inside it is a protocol."""
-    return list(with_unique_keys(each for path in sorted(package.rglob("*.py")) for each in _of_file(path, package)))
+    """All mutants of the modules in a package. Each module or package directly inside it is a protocol.
+
+    The files ``IN_NODE`` beside the package are mutated too.
+    """
+    files = {
+        path: path.relative_to(package).parts[0].removesuffix(".py").title().replace("_", "")
+        for path in sorted(package.rglob("*.py"))
+    }
+    for protocol, pattern in IN_NODE.items():
+        files |= {
+            path: protocol for path in sorted(package.with_name("node").glob(pattern)) if path.stem != "snapshots"
+        }
+    return list(with_unique_keys(each for path, protocol in files.items() for each in _of_file(path, protocol)))
 
 
 def probed(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
@@ -79,10 +92,9 @@ class Probes:
         return value
 
 
-def _of_file(path: Path, package: Path) -> Iterator[RuleMutant]:
+def _of_file(path: Path, protocol: str) -> Iterator[RuleMutant]:
     text = path.read_bytes()
     starts = [0, *accumulate(map(len, text.splitlines(keepends=True)))]
-    protocol = path.relative_to(package).parts[0].removesuffix(".py").title().replace("_", "")
     for function in _functions(ast.parse(text, path)):
         body = function.body[1:] if ast.get_docstring(function) else function.body
         digest = digest_of("\n".join(map(_text, body)))

@@ -8,7 +8,7 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync_dev.checkout import checkout_tests
-from vsync_dev.mutants.by_rule.code_checks import Check, with_checks
+from vsync_dev.mutants.by_rule.code_checks import OWN_TESTS, Check, is_for, with_checks
 from vsync_dev.mutants.by_rule.mutant import RuleMutant
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result
 from vsync_dev.mutants.by_rule.spec_rules import extended_by
@@ -53,17 +53,22 @@ def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
     """Try one mutant after the other; with ``only``, with those checks whose names contain it."""
     from vsync_dev.mutants.by_rule.code_search import CodeSearch  # needs Unix
 
+    def group_of(mutant: RuleMutant) -> str:
+        return mutant.protocol if mutant.protocol in OWN_TESTS else ""
+
     def work(checks: Sequence[Check]) -> None:
         names = _matching([check.name for check in checks], only, "check")
-        search = CodeSearch(survey.mutants("code"), [check for check in checks if check.name in names])
-        search.measure(checkout_tests().parent / "build" / "mutants", lambda name: report(f"measured {name}"))
-        for mutant in mutants:
-            finding = search.search(mutant, effort)
-            _store(survey, mutant, finding, effort, partial=bool(only))
-            survey.store.save()
-            report(f"{mutant.protocol} {mutant.key}: {finding.outcome}")
+        for group in dict.fromkeys(map(group_of, mutants)):  # so that a change of one is not measured with all checks
+            of_group = [mutant for mutant in survey.mutants("code") if group_of(mutant) == group]
+            search = CodeSearch(of_group, [check for check in checks if check.name in names and is_for(check, group)])
+            search.measure(checkout_tests().parent / "build" / "mutants", lambda name: report(f"measured {name}"))
+            for mutant in [each for each in mutants if group_of(each) == group]:
+                finding = search.search(mutant, effort)
+                _store(survey, mutant, finding, effort, partial=bool(only))
+                survey.store.save()
+                report(f"{mutant.protocol} {mutant.key}: {finding.outcome}")
 
-    with_checks(effort, work)
+    with_checks(effort, work, map(group_of, mutants))
 
 
 def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMutant]:
@@ -84,7 +89,7 @@ def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMuta
             add(mutant, search.run(mutant, own, seconds=1))
 
     if of_code := [mutant for mutant in results if mutant.side == "code"]:
-        with_checks(max(results[mutant].effort for mutant in of_code), work)
+        with_checks(max(results[mutant].effort for mutant in of_code), work, {each.protocol for each in of_code})
     for name in sorted({result.finding.check for mutant, result in results.items() if mutant.side == "spec"}):
         from vsync_dev.mutants.by_rule.spec_search import search_model
 

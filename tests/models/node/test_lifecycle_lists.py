@@ -1,0 +1,231 @@
+"""Which list of nodes a lifecycle machine believes, and which node it takes itself for."""
+
+import pytest
+from msgspec.structs import replace
+
+from support.lifecycle import (
+    CLUSTER,
+    ERA,
+    FIRST,
+    SYSTEM,
+    address,
+    disk,
+    hello,
+    kinds,
+    listing,
+    member,
+    pledged,
+    running,
+    see,
+    settings_of,
+    started,
+    view,
+    votes,
+)
+from vsync.node.lifecycle.interface import Dial, Phase
+from vsync.node.lifecycle.machine import ForeignState
+from vsync.node.lifecycle.roster import Roster, forced_list
+from vsync.node.values.calls import Former
+
+LONGER = listing(1, "vvvv")
+JOIN = {"join": (address(2),)}
+LEARNS, SEEKS_AGAIN = "Store Dial Announce PublishList", "Store Store Dial Announce PublishList"
+
+
+def with_node(listed, place, **changes):
+    return replace(listed, nodes=tuple(replace(n, **changes) if n.number == place else n for n in listed.nodes))
+
+
+def hears(machine, announced):
+    return kinds(machine.hello_received(announced))
+
+
+def test_a_seeking_node_stores_and_announces_only_a_later_list():
+    machine = started(1, disk(founders=3))
+    assert not (hears(machine, hello(2)))
+    assert not (machine.hello().nodes)
+    assert not (machine.list_learned(CLUSTER, FIRST))
+    effects = machine.hello_received(hello(2, nodes=LONGER))
+    assert (kinds(effects), effects[1]) == (LEARNS, Dial(in_view=()))
+    assert machine.stored.nodes == machine.hello().nodes == machine.discovery.listed == LONGER
+    assert (machine.stored.founders, machine.stored.system, hears(machine, hello(2, nodes=LONGER))) == (3, SYSTEM, "")
+
+
+def test_a_pledged_node_keeps_the_list_of_its_pledge():
+    assert (hears(machine := pledged(), hello(2, nodes=LONGER)), machine.discovery.listed) == (LEARNS, FIRST)
+
+
+def test_a_site_takes_the_list_of_its_view_or_of_a_node_that_is_ahead():
+    others = member(2), hello(2, view=3, generation=2), member(2, view=3), hello(2, generation=3)
+    assert [hears(running(), replace(each, nodes=LONGER)) for each in others] == ["", "", LEARNS, LEARNS]
+    machine = running()
+    effects = [kinds(machine.site_voted(votes(view(k, 1, 2, nodes=LONGER)))) for k in (3, 4)]
+    assert effects == [f"Store {LEARNS} Dial", "Store Dial"]
+
+
+def test_a_site_that_has_bootstrapped_a_second_cluster_stops():
+    first = member(2, system="1-first", has_majority=True, nodes=with_node(LONGER, 4, added=1))
+    assert hears(running(), first) == "StopNode"
+    assert (hears(started(), first), hears(running(1, view(2, 1, nodes=LONGER)), first)) == (LEARNS, "")
+    learner = with_node(first.nodes, 4, role="learner")
+    for change in (
+        {"system": SYSTEM},
+        {"has_majority": False},
+        {"cluster": "other"},
+        {"nodes": LONGER},
+        {"nodes": learner},
+    ):
+        assert not hears(running(), replace(first, **change))
+
+
+def test_only_a_node_that_has_never_run_enters_another_cluster_that_lists_it():
+    machine = started(new=True)
+    machine.watermarks_raised({"a": 1}, {"log": 2})
+    effects = machine.list_learned("other", listing(1, "vv"))
+    assert (kinds(effects), effects[2]) == (SEEKS_AGAIN, Dial(in_view=(), afresh=True))
+    stored = machine.stored
+    assert (stored.cluster, stored.watermarks, stored.logs, stored.founders) == ("other", {"a": 1}, {"log": 2}, 0)
+    assert (machine.hello().new, [*machine.roster.known]) == (False, [1, 2])
+    assert not started().list_learned("other", listing(1, "-vv"))
+    assert not any(each.list_learned("other", LONGER) for each in (started(1, disk()), pledged()))
+    assert started(1, disk()).roster.may_enter(CLUSTER)
+
+
+def test_a_node_that_was_not_restored_may_enter_a_cluster_that_was_not():
+    assert started().roster.may_enter("other")
+
+
+@pytest.mark.parametrize("new", [True, False])
+def test_the_latest_restore_names_the_cluster(new):
+    restored = disk(0, system="", watermarks={"restored at": 5})
+    machine = started(1, restored, new=new)
+    assert (machine.hello().cluster, machine.hello().nodes) == (f"{CLUSTER}-5", FIRST)
+    assert not machine.list_learned(f"{CLUSTER}-4", LONGER)
+    assert not hears(machine, hello(2, cluster="other-5", nodes=FIRST))
+    assert hears(machine, hello(2, cluster=f"{CLUSTER}-6", nodes=FIRST)) == SEEKS_AGAIN
+    assert (machine.roster.last_restore, machine.hello().new) == (6, new)
+    assert not started(1, restored, **JOIN).roster.cluster
+
+
+def test_the_addresses_of_a_name_are_the_first_list_only_of_a_node_that_knows_no_cluster():
+    machine = started(**JOIN)
+    assert (machine.phase, machine.roster.is_removed, machine.hello().strict) == (Phase.UNLISTED, False, True)
+    assert [kinds(machine.first_list_found("found", FIRST)) for _ in range(2)] == [SEEKS_AGAIN, ""]
+    for each in (started(1, disk()), started(1, disk(system="", nodes=LONGER)), pledged()):
+        assert not each.first_list_found("found", FIRST)
+
+
+def test_a_removed_node_stops_and_does_so_again_when_the_cluster_confirms_it():
+    machine, without = started(1, disk()), listing(2, "-vv")
+    assert kinds(machine.list_learned(CLUSTER, without)) == "Store StopNode"
+    machine = started(1, machine.stored)
+    assert [kinds(machine.list_learned(CLUSTER, each)) for each in (LONGER, without)] == ["", "StopNode"]
+
+
+@pytest.mark.parametrize("listed", [listing(1, "-vv"), with_node(listing(1, "-vvv"), 4, address=address(1))])
+def test_a_site_whose_number_is_gone_stops_and_keeps_its_votes(listed):
+    machine = running()
+    assert (kinds(machine.list_learned(CLUSTER, listed)), machine.stored.number) == ("StopNode", 1)
+
+
+def test_a_node_that_was_added_again_forgets_its_votes():
+    again = with_node(listing(1, "-vvv"), 4, address=address(1), added=1)
+    (machine := started(1, disk())).list_learned(CLUSTER, again)
+    for each in (machine, started(1, disk(nodes=again))):
+        assert (each.hello().number, each.stored.added, each.stored.votes) == (4, 1, {})
+    (machine := started(1, disk())).resign(None)
+    assert kinds(machine.list_learned(CLUSTER, again)) == LEARNS
+
+
+def test_a_node_that_has_moved_waits_until_the_list_has_its_address():
+    machine = started(9, disk(2), **JOIN)
+    assert (machine.phase, machine.roster.moved_from, machine.roster.is_removed) == (Phase.UNLISTED, address(2), False)
+    assert kinds(machine.list_learned(CLUSTER, LONGER)) == LEARNS
+    machine.list_learned(CLUSTER, with_node(listing(2, "vvv"), 2, address=address(9)))
+    assert (machine.phase, machine.stored.system, machine.roster.former) == (Phase.SEEKING, SYSTEM, {})
+
+
+@pytest.mark.parametrize(
+    "stored",
+    [
+        disk(2),
+        disk(2, system=""),
+        disk(cluster="other", nodes=None),
+        disk(nodes=with_node(LONGER, 1, address=address(9))),
+    ],
+)
+def test_the_directory_of_another_node_is_refused(stored):
+    with pytest.raises(ForeignState):
+        started(1, stored)
+
+
+def test_the_stored_cluster_outweighs_the_settings_once_the_node_has_run_or_the_list_has_changed():
+    def cluster(settings=(), **stored):
+        return started(1, disk(cluster="stored", **stored), **dict(settings)).roster.cluster
+
+    assert cluster() == cluster(JOIN) == cluster(system="", nodes=LONGER) == "stored"
+    assert cluster(system="") == cluster(system="", nodes=None) == cluster(number=0) == CLUSTER
+    assert not cluster(JOIN, system="", nodes=LONGER)
+    assert [*started(1, disk(nodes=listing(1, "vv"))).roster.known] == [1, 2]
+
+
+def test_a_directory_without_a_list_gets_that_of_the_settings_or_of_a_contact():
+    assert started(1, disk(nodes=None)).stored.nodes == FIRST
+    machine = started(1, disk(nodes=None), **JOIN)
+    assert not machine.roster.is_removed
+    assert kinds(machine.list_learned(CLUSTER, FIRST)) == SEEKS_AGAIN
+
+
+# -- Forced quorums ---------------------------------------------------------------------------------------
+
+
+def test_a_forced_list_makes_the_absent_voters_learners():
+    assert forced_list(listing(ERA + 4, "vvn"), [1], 2) == listing(2 * ERA + 5, "vln")
+
+
+@pytest.mark.parametrize(
+    ("make", "system", "roles", "ends", "forgets"),
+    [
+        (running, SYSTEM, "vvl", False, False),
+        (running, SYSTEM, "lvl", True, True),
+        (running, "3-next", "vvl", True, False),
+        (pledged, SYSTEM, "vvl", True, False),
+        (lambda: started(1, disk()), SYSTEM, "lvl", False, True),
+    ],
+)
+def test_a_later_era_ends_what_was_overruled(make, system, roles, ends, forgets):
+    machine = make()
+    effects = hears(machine, member(2, system=system, nodes=listing(ERA + 1, roles)))
+    assert effects == "EndSite Store Dial " * ends + "Store " * forgets + LEARNS
+    assert not (forgets and (machine.stored.votes or machine.stored.counts))
+
+
+def test_a_stopping_node_leaves_a_later_era_to_its_next_start():
+    (machine := started(1, disk())).resign(None)
+    assert not hears(machine, member(2, nodes=listing(ERA + 1, "lvl")))
+
+
+# -- The roster -------------------------------------------------------------------------------------------
+
+
+def test_the_roster_remembers_removed_and_replaced_nodes():
+    machine = running(1, view(5, 1, nodes=with_node(listing(1, "vv--v"), 2, address=address(9))))
+    roster, about = machine.roster, machine.roster.about({})
+    assert about.nodes == (address(1), address(9), address(3), "", address(5))
+    assert [*map(bool, about.machines)] == [True, True, True, False, True]
+    assert (about.unlisted, about.former) == ((3, 4), (Former(2, 5, address(2), "127.0.0.1"),))
+    assert ([*roster.others()], [*roster.others([3, 4])]) == ([2, 5], [2, 3, 5])
+    assert [*map(roster.address_of, (3, 4))] == [address(3), "node 4"]
+    see(machine, ended="excluded").reconsider()
+    assert not roster.former
+
+
+def test_a_node_that_was_never_listed_dials_nobody_and_is_not_removed():
+    (roster := Roster(settings_of(9, **JOIN))).adopt(CLUSTER, FIRST)
+    assert (roster.others(), roster.is_removed) == ({}, False)
+
+
+def test_refusals_are_trusted_on_one_host_unless_the_settings_say_otherwise():
+    far = disk(nodes=with_node(LONGER, 4, address="192.0.2.1:7001"))
+    machines = started(), started(trust_refusals=False), started(1, far), started(1, far, trust_refusals=True)
+    assert [each.roster.trusts_refusals for each in machines] == [True, False, False, True]
