@@ -54,6 +54,12 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument("--proxies", action="store_true", help="like --network, but always through loopback proxies")
     command.add_argument(
+        "--durability",
+        action="store_true",
+        help="in place of kills and pauses: total failures from which two nodes come back, and lost or damaged disks",
+    )
+    command.add_argument("--daemons", action="store_true", help="run each node as a daemon, with its program attached")
+    command.add_argument(
         "--workload",
         action="append",
         choices=list(WORKLOADS),
@@ -71,7 +77,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         hosts = _open_network(arguments, terminal, opened)
         scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="vsync-faults-"))
         with terminal.progress("faults", arguments.faults) as meter:
-            report = inject_faults(arguments.faults, arguments.seed, Path(scratch), meter.advance, hosts, workloads)
+            report = inject_faults(
+                arguments.faults,
+                arguments.seed,
+                Path(scratch),
+                meter.advance,
+                hosts,
+                workloads,
+                durability=arguments.durability,
+                daemons=arguments.daemons,
+            )
         if report.wrong:
             terminal.say(f"The traces, histories and logs are kept in {shutil.copytree(scratch, f'{scratch}-kept')}.")
     _show(report, terminal)

@@ -4,6 +4,9 @@ All members of one group keep a checksum of the uniform ABCASTs so far. Members 
 even one that is killed right afterwards: so no message that was read is lost. The next fault comes when all have
 rejoined. The workloads run beside that group, and may still be recovering then; their histories are checked at the end.
 
+The faults in ``DURABILITY_KINDS`` test the promise of durability. Each waits until the logged services work at all
+nodes, so at most one of the three disks has failed at a time, and no loss or wait is excused.
+
 A long run consists of rounds, each with a new cluster and other variants of the workloads.
 
 Spec: VSProperties. Paper: Birman and Joseph 1987, section 2.1.
@@ -14,6 +17,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import shutil
 import signal
 import time
 from bisect import bisect
@@ -30,7 +34,9 @@ from vsync.jobs.runner import run_seeds
 from vsync.node.net.keys import write_key
 from vsync.testing import History
 from vsync.testing.campaign.workloads import WORKLOADS, Fault, Workload
+from vsync.testing.campaign.workloads.recovery import Logged
 from vsync.testing.cluster import joined_by_run
+from vsync.testing.disks import with_flipped_bit
 from vsync.testing.local import LocalCluster
 from vsync_dev.live import faults_member
 from vsync_dev.live.hosts import Hosts
@@ -54,6 +60,10 @@ KINDS: Final = (
 LASTING: Final = ("cut off", "deaf", "one link cut")
 NETWORK_KINDS: Final = (*LASTING, "cut off briefly", "loss")
 LOSS_PERCENT: Final = 20
+DISK_KINDS: Final = ("disk lost", "bit flipped", "file truncated")
+DURABILITY_KINDS: Final = ("all stopped, two back", "all killed, two back", *DISK_KINDS)
+SLOW_CHAIN_SECONDS: Final = 0.2
+"""The pause between the messages of the chain under those faults, whose gaps have no limit."""
 
 
 @define
@@ -78,19 +88,25 @@ def inject_faults(
     on_fault: Callable[[], None] = lambda: None,
     hosts: Hosts | Proxies | None = None,
     workloads: Sequence[str] = tuple(WORKLOADS),
+    *,
+    durability: bool = False,
+    daemons: bool = False,
 ) -> Report:
     """Inject so many faults into three nodes that run these workloads. With ``hosts``, the network fails, too.
+
+    With ``durability``, the nodes have the faults in ``DURABILITY_KINDS`` instead of those in ``KINDS``.
 
     Each round has its traces, histories and logs in a folder of its own in this empty one. The first violation ends
     the run.
     """
     report, chance = Report(), Random(seed)
-    kinds = KINDS + NETWORK_KINDS if hosts else KINDS
+    kinds = (DURABILITY_KINDS if durability else KINDS) + (NETWORK_KINDS if hosts else ())
     # Each kind comes once before any comes again, so that a short run has them all.
     plan = [kind for _ in range(0, faults, len(kinds)) for kind in chance.sample(kinds, len(kinds))][:faults]
 
     def run_round(first: int) -> list[str]:
-        one_round = _Round(folder / f"round{first // ROUND_FAULTS + 1}", chance, hosts, workloads, report)
+        own = folder / f"round{first // ROUND_FAULTS + 1}"
+        one_round = _Round(own, chance, hosts, workloads, report, durability=durability, daemons=daemons)
         asyncio.run(one_round.run(plan[first : first + ROUND_FAULTS], on_fault))
         one_round.check()
         return report.wrong
@@ -101,7 +117,15 @@ def inject_faults(
 
 class _Round:
     def __init__(
-        self, folder: Path, chance: Random, hosts: Hosts | Proxies | None, names: Sequence[str], report: Report
+        self,
+        folder: Path,
+        chance: Random,
+        hosts: Hosts | Proxies | None,
+        names: Sequence[str],
+        report: Report,
+        *,
+        durability: bool,
+        daemons: bool,
     ) -> None:
         folder.mkdir()
         write_key(folder / "key")
@@ -114,9 +138,15 @@ class _Round:
         settings = {key: str(value) for each in self.workloads.values() for key, value in each.settings.items()}
         settings |= {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
         settings["directory"] = str(folder / "data{number}")
-        self.cluster = LocalCluster([faults_member.__file__, str(folder), str(self.seed), *names], 3, **settings)
+        settings |= {"socket": str(folder / "{number}.sock")} if daemons else {}
+        program = [faults_member.__file__, str(folder), str(self.seed)]
+        pause = [f"--pause={SLOW_CHAIN_SECONDS}"] if durability else []
+        self.cluster = LocalCluster([*program, *names, *pause], 3, **settings)
+        self.daemons = LocalCluster([*program, "--daemon"], 3, **settings) if daemons else None
+        self.parts = [self.cluster, self.daemons] if self.daemons else [self.cluster]  # the last has the sites
+        self.cluster.addresses = self.parts[-1].addresses
         if hosts:
-            hosts.place(self.cluster)
+            hosts.place(self.parts[-1])
         self.total_failures: list[float] = []  # their times; the chain begins again after each
         self.checksums: dict[tuple[int, int], int] = {}  # by the number of total failures, and of messages
         self.last: dict[int, tuple[float, int, int]] = {}  # by node: its last event, with its members and its count
@@ -124,8 +154,8 @@ class _Round:
 
     async def run(self, kinds: Sequence[str], on_fault: Callable[[], None]) -> None:
         try:
-            async with self.cluster:
-                await self.cluster.start()
+            async with self.daemons or contextlib.nullcontext(), self.cluster:
+                await self._start(*self.cluster.addresses)
                 await self._recover()
                 for kind in kinds:
                     if self.report.wrong:
@@ -138,7 +168,7 @@ class _Round:
                 raise
             self.report.wrong.append(str(error))
         finally:
-            self._keep_logs(*self.cluster.errors)
+            self._keep_logs(*self.cluster.addresses)
             for workload in self.workloads.values():
                 workload.history.close()
 
@@ -170,33 +200,66 @@ class _Round:
                 self._signal(victim, signal.SIGSTOP)
                 await asyncio.sleep(self.chance.uniform(*((1.2, 1.6) if kind == "SIGSTOP" else (0.05, 0.5))))
                 self._signal(victim, signal.SIGCONT)
+        elif kind in DURABILITY_KINDS:
+            await self._expect_service(f"before {kind!r}", *self.cluster.addresses)
+            await (self._break_disk if kind in DISK_KINDS else self._bring_two_back)(kind, victim)
         else:
-            await self._kill(kind, victim)
+            await self._crash(kind, victim)
         await self._recover()
         self.report.gaps.setdefault(kind, []).append(gap := max(self.gaps.values()))
-        if gap > GAP_SECONDS_MAX and kind != TOTAL_FAILURE:
+        if gap > GAP_SECONDS_MAX and kind not in (TOTAL_FAILURE, *DURABILITY_KINDS):
             self.report.slow.append(f"{kind}, node {victim}: the others read nothing for {gap:.1f} s")
 
-    async def _kill(self, kind: str, victim: int) -> None:
+    async def _crash(self, kind: str, victim: int) -> None:
         victims = [victim, *self.gaps] if kind == TOTAL_FAILURE else [victim]
         if kind == "two killed":
             del self.gaps[other := self.chance.choice(list(self.gaps))]
             victims.append(other)
         with self._fault("crash", *victims):
-            if kind == "SIGTERM":
-                self._signal(victim, signal.SIGTERM)
-                try:
-                    await asyncio.wait_for(self.cluster.processes[victim].wait(), RECOVERY_SECONDS)
-                except TimeoutError:
-                    self.report.wrong.append(f"node {victim} still runs {RECOVERY_SECONDS} s after SIGTERM")
-            await self.cluster.kill(*victims)
+            await (self._stop(victim) if kind == "SIGTERM" else self._kill(*victims))
             if kind == TOTAL_FAILURE:
                 self.total_failures.append(time.monotonic())
             if kind == "SIGKILL twice":  # the second time, it may be joining
-                await self._restart(victim)
+                await self._start(victim)
                 await asyncio.sleep(self.chance.uniform(0.3, 1.2))
-                await self.cluster.kill(victim)
-            await self._restart(*victims)
+                await self._kill(victim)
+            await self._start(*victims)
+
+    async def _bring_two_back(self, kind: str, victim: int) -> None:
+        """The node that stays away is the last to fail, so it may have the longest log."""
+        others = self.chance.sample(list(self.gaps), 2)
+        with self._fault("crash", *others, victim):
+            await self._fail_all(*others, victim, cleanly=kind.startswith("all stopped"))
+            await self._start(*others)
+            await self._expect_service(f"after {kind!r}", *others)
+            await self._start(victim)
+
+    async def _break_disk(self, kind: str, victim: int) -> None:
+        """The two intact disks have to serve alone; or the oldest log and the broken one get a chance to."""
+        oldest, other = self.chance.sample(list(self.gaps), 2)
+        is_total = self.chance.random() < 0.8
+        with self._fault("crash", victim, *((oldest, other) if is_total else ())):
+            cleanly = self.chance.random() < 0.5
+            await (self._fail_all(oldest, other, victim, cleanly=cleanly) if is_total else self._kill(victim))
+            with self._fault("lost files", victim):
+                _damage(self.folder / f"data{victim}", kind, self.chance)
+            if is_total and self.chance.random() < 0.6:
+                await self._start(oldest, victim)
+                await asyncio.sleep(self.chance.choice((0, 6)))
+                await self._start(other)
+            else:
+                if is_total:
+                    await self._start(oldest, other)
+                await self._expect_service(f"after {kind!r}", oldest, other)
+                await self._start(victim)
+
+    async def _fail_all(self, *numbers: int, cleanly: bool) -> None:
+        """Mostly, those that are left have time for more updates."""
+        seconds = self.chance.choice((0, 1.2, 1.2))
+        for number in numbers:
+            await (self._stop if cleanly else self._kill)(number)
+            await asyncio.sleep(0 if number == numbers[-1] else seconds)
+        self.total_failures.append(time.monotonic())
 
     async def _disturb(self, hosts: Hosts | Proxies, kind: str, victim: int) -> None:
         """A lasting partition ends only after the others have continued: so it shows if they wait for its end."""
@@ -224,20 +287,53 @@ class _Round:
                 recording.enter_context(workload.fault(kind, *nodes))
             yield
 
-    def _signal(self, number: int, which: signal.Signals) -> None:
-        with contextlib.suppress(ProcessLookupError):  # it has ended by itself, which its next line reports
-            self.cluster.processes[number].send_signal(which)
+    # -- Processes ------------------------------------------------------------------------------
 
-    async def _restart(self, *numbers: int) -> None:
+    def _signal(self, number: int, which: signal.Signals, *parts: LocalCluster) -> None:
+        for part in parts or self.parts:
+            with contextlib.suppress(ProcessLookupError):  # it has ended by itself, which its next line reports
+                part.processes[number].send_signal(which)
+
+    async def _stop(self, number: int) -> None:
+        for part in self.parts:
+            self._signal(number, signal.SIGTERM, part)
+            try:
+                await asyncio.wait_for(part.processes[number].wait(), RECOVERY_SECONDS)
+            except TimeoutError:
+                self.report.wrong.append(f"node {number} still runs {RECOVERY_SECONDS} s after SIGTERM")
+        await self._kill(number)
+
+    async def _kill(self, *numbers: int) -> None:
+        await asyncio.gather(*(part.kill(*numbers) for part in self.parts))
+
+    async def _start(self, *numbers: int) -> None:
         self._keep_logs(*numbers)
+        if self.daemons:
+            await self.daemons.start(*numbers)
+            try:
+                for _ in numbers:
+                    await asyncio.wait_for(self.daemons.line(), RECOVERY_SECONDS)
+            except TimeoutError:
+                raise EngineError(f"a daemon does not listen {RECOVERY_SECONDS} s after its start") from None
         await self.cluster.start(*numbers)
 
     def _keep_logs(self, *numbers: int) -> None:
         for number in numbers:
-            with (self.folder / f"node{number}.log").open("ab") as log:
-                log.write(self.cluster.errors[number] + f"-- ended by {time.monotonic():.3f} s\n".encode())
+            if tails := [part.errors.pop(number) for part in self.parts if number in part.errors]:
+                with (self.folder / f"node{number}.log").open("ab") as log:
+                    log.write(b"".join(tails) + f"-- ended by {time.monotonic():.3f} s\n".encode())
 
     # -- Recovery -------------------------------------------------------------------------------
+
+    async def _expect_service(self, when: str, *numbers: int) -> None:
+        """Wait until each logged service has worked at these nodes. Raise ``EngineError`` if one does not."""
+        deadline = time.monotonic() + RECOVERY_SECONDS
+        logged = [name for name, workload in self.workloads.items() if isinstance(workload, Logged)]
+        for name, since in [(name, len(self._logged(name).history)) for name in logged]:
+            while nodes := self._logged(name).unserved(numbers, since):
+                if time.monotonic() > deadline:
+                    raise EngineError(f"{name}: {when}, the nodes {list(numbers)} run, but {nodes} are not served")
+                await asyncio.sleep(0.5)
 
     async def _recover(self) -> None:
         """Read what the nodes print, until all are members and have read messages that came after this call."""
@@ -262,6 +358,11 @@ class _Round:
     def _recorded(self) -> dict[str, Workload]:
         return faults_member.make_workloads(self.workloads, self.seed, self.folder, History.load)
 
+    def _logged(self, name: str) -> Logged:
+        workload = faults_member.make_workloads([name], self.seed, self.folder, History.load)[name]
+        assert isinstance(workload, Logged)
+        return workload
+
     def _note(self, number: int, line: str) -> tuple[float, int]:
         at, members, count, checksum = json.loads(line)
         expected = self.checksums.setdefault((bisect(self.total_failures, at), count), checksum)
@@ -271,3 +372,19 @@ class _Round:
             self.gaps[number] = max(self.gaps[number], at - self.last[number][0])
         self.last[number] = at, members, count
         return at, count
+
+
+def _damage(directory: Path, kind: str, chance: Random) -> None:
+    """Delete a data directory, or damage one file of one of its databases."""
+    if kind == "disk lost":
+        shutil.rmtree(directory)
+        return
+    database = chance.choice(sorted(directory.glob("*.sqlite")))
+    paths = [database, *sorted(directory.glob(f"{database.name}-*"))]
+    files = {path.name: path.read_bytes() for path in paths if path.stat().st_size}
+    if kind == "bit flipped":
+        ((name, data),) = (with_flipped_bit(files, chance.random()) or with_flipped_bit(files, 0)).items()
+    else:
+        name = chance.choice(list(files))
+        data = files[name][: int(chance.random() * len(files[name]))]
+    (directory / name).write_bytes(data)

@@ -1,7 +1,8 @@
 """The program of the nodes under `vsync dev faults`: `python faults_member.py FOLDER SEED [WORKLOAD...]`.
 
 It runs the chain of checksums and each workload as a process of its own at one node. The workloads append their
-histories to files in the folder. It runs until it is killed, or its standard input ends.
+histories to files in the folder. It runs until it is killed, or its standard input ends. With `--daemon`,
+it is the daemon of such a program instead.
 """
 
 from __future__ import annotations
@@ -15,13 +16,15 @@ import signal
 import sys
 import time
 import zlib
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Final
 
 from vsync.node import Message, Node
+from vsync.node.daemon import Daemon
+from vsync.node.host.environment import settings_of
 from vsync.node.running import served
 from vsync.testing import History
 from vsync.testing.campaign.workloads import WORKLOADS, Workload
@@ -44,13 +47,13 @@ class Chain:
         self.count, self.checksum = json.loads(data)
 
 
-async def chain(node: Node) -> None:
+async def chain(pause_seconds: float, node: Node) -> None:
     """Multicast uniform ABCASTs, and print for each event the time, the number of members, and the state."""
 
     async def send() -> None:
         while True:
             await group.abcast(os.urandom(8), uniform=True)
-            await asyncio.sleep(CHAIN_SECONDS)
+            await asyncio.sleep(pause_seconds)
 
     state = Chain()
     async with node.join("g", state=state, messages=bytes) as group, asyncio.TaskGroup() as tasks:
@@ -74,13 +77,22 @@ def make_workloads(
     return workloads
 
 
-async def _serve(workloads: Iterable[Workload]) -> None:
-    task = asyncio.current_task()
-    assert task is not None
-    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+async def _serve(workloads: Iterable[Workload], pause_seconds: float) -> None:
     async with Node() as node, asyncio.TaskGroup() as tasks:
-        for main in (chain, *(workload.main for workload in workloads)):
+        for main in (partial(chain, pause_seconds), *(workload.main for workload in workloads)):
             tasks.create_task(served(main, node.spawn()))
+
+
+async def _serve_as_daemon() -> None:
+    async with Daemon(settings_of({})):
+        sys.stdout.write("listening\n")
+        await asyncio.Event().wait()
+
+
+async def _until_sigterm(work: Awaitable[None]) -> None:
+    task = asyncio.ensure_future(work)
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+    await task
 
 
 def _main() -> None:
@@ -89,11 +101,14 @@ def _main() -> None:
     parser.add_argument("seed", type=int)
     parser.add_argument("workloads", nargs="*")
     parser.add_argument("--proxy", metavar="PORT,NUMBER")
+    parser.add_argument("--pause", type=float, default=CHAIN_SECONDS)
+    parser.add_argument("--daemon", action="store_true")
     given = parser.parse_args()
     end_with_the_parent()
     loop = partial(ProxiedLoop, *map(int, given.proxy.split(","))) if given.proxy else None
     with contextlib.suppress(asyncio.CancelledError), asyncio.Runner(loop_factory=loop) as runner:
-        runner.run(_serve(make_workloads(given.workloads, given.seed, given.folder).values()))
+        workloads = make_workloads(given.workloads, given.seed, given.folder).values()
+        runner.run(_until_sigterm(_serve_as_daemon() if given.daemon else _serve(workloads, given.pause)))
 
 
 if __name__ == "__main__":

@@ -112,18 +112,17 @@ class RecordedClients:
         await within(STALLED_SECONDS, stalled)
 
     async def _expect_service(self, numbers: Collection[int]) -> None:
-        """Wait until a logged service works at these nodes, if it has run and no file was damaged."""
-        workload, began = self.workload, len(self.history)
+        """Wait until a logged service works at these nodes, a majority, if it has run and they have their disks."""
+        if not isinstance(workload := self.workload, Logged):
+            return
+        began = len(self.history)
 
         def stalled() -> str:
-            later = [each for each in list(self.history)[began:] if each.outcome == "ok"]
-            nodes = sorted(set(numbers) - {node_of(each) for each in later if each.action in workload.PROGRESS})
+            nodes = workload.unserved(numbers, began)
             return f"the logged service does not work at the nodes {nodes}, which are a majority" if nodes else ""
 
-        if isinstance(workload, Logged) and not workload.faults("lost files", "outdated files"):
-            writers = {node_of(each) for each in workload.succeeded(*workload.PROGRESS)}
-            if len(writers) == len(self._progress.cluster.numbers):
-                await self._progress.expect("CallTermination", stalled)
+        if workload.succeeded(*workload.PROGRESS) and workload.failed_disks().isdisjoint(numbers):
+            await self._progress.expect("CallTermination", stalled)
 
     async def _force_recovery(self) -> None:
         """Act as the operator. That may lose updates, so it comes after the checks; but the clients have to work."""

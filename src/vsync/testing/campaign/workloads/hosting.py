@@ -56,6 +56,3 @@ class Hosting(Logged, Generic[H]):
         """Wait for one of the next ticks at which the service exists: unknown outcomes make a check expensive."""
         while not (await session.tick() and session.chance.random() < 0.4 and await session.node.lookup(self.SERVICE)):
             pass
-
-    def may_stall(self) -> bool:
-        return bool(self.faults("lost files", "outdated files")) if self.variant["restarts"] else super().may_stall()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator
 from random import Random
-from typing import Any
+from typing import Any, ClassVar, Final
 
 import attrs
 
@@ -15,9 +15,18 @@ from vsync.testing.campaign.workloads.workload import Session, Workload, node_of
 from vsync.testing.histories import Model, Operation, Verdict, check_durable, check_linearizable
 from vsync.tools.members.prefetch import RECORD_BYTES
 
+DAMAGE: Final = ("lost files", "outdated files")
+"""The faults of a disk. A file with a flipped bit, or without its end, counts as lost."""
+
 
 class Logged(Workload):
-    """A workload whose service has a log. It knows which damage to the logs no system could detect."""
+    """A workload whose service has a log. It has to keep the promise of durability.
+
+    A disk has *failed* from the damage to its files until its node has a member again, and its clients work.
+    """
+
+    WRITES: ClassVar[tuple[str, ...]] = ()
+    """The actions that show that the service takes updates, unless those of ``PROGRESS`` do."""
 
     def draw_variant(self, chance: Random) -> dict[str, Any]:
         return {"log_bytes": chance.choice((300, 1 << 20))}
@@ -27,33 +36,48 @@ class Logged(Workload):
         tools.Recovery(service, log_bytes=self.variant["log_bytes"])
         service.on_view(lambda view: session.record("view", [member.site for member in view.members]))
 
+    def unserved(self, numbers: Collection[int], since: int) -> list[int]:
+        """Those of these nodes at which the service has not worked since the history had this length."""
+        later = (each for each in list(self.history)[since:] if each.action in (self.WRITES or self.PROGRESS))
+        return sorted(set(numbers) - {node_of(each) for each in later if each.outcome == "ok"})
+
+    def failed_disks(self) -> set[int]:
+        """The nodes whose disks have not been repaired yet."""
+        return set([{}, *(failed for _, failed in self._with_failed_disks())][-1])
+
     def may_stall(self) -> bool:
-        """The group waits for an operator if files were damaged, and there was an instant without a member."""
-        if not (damage := self.faults("lost files", "outdated files")):
-            return False
-        members = {each.process for each in self.operations("view") if each.precedes(damage[0])}
-        members -= {each.process for each in self.operations("excluded")}
-        starts = {node_of(each): each.process for each in self.operations("start")}
-        return not members & set(starts.values())
+        """The service may wait for an operator only if half of the disks have failed."""
+        return 2 * len(self.failed_disks()) >= self.size()
 
     def checkable(self) -> list[Operation]:
         """The history, up to the first damage that leaves no evidence of itself.
 
-        That is the loss of all nodes' files; or an outdated log when all members of its last view have damaged files.
+        That is the failure of all disks; or of half, with an outdated log and all members of its last view among them.
         """
-        damaged: set[int] = set()
-        outdated: set[int] = set()
         views: dict[int, set[int]] = {}
-        size = next((start.argument for start in self.operations("start")), 0)
-        for index, each in enumerate(operations := list(self.history)):
+        operations, size = list(self.history), self.size()
+        for index, (each, failed) in enumerate(self._with_failed_disks()):
             if each.action == "view":
                 views[node_of(each)] = set(each.argument)
-            elif each.action in ("lost files", "outdated files"):
-                damaged.update(each.argument)
-                outdated.update(each.argument if each.action == "outdated files" else ())
-                if len(damaged) == size or any(view <= damaged and view & outdated for view in views.values()):
+            elif each.action in DAMAGE and 2 * len(failed) >= size:
+                gone = (view for view in views.values() if view <= failed.keys())
+                if len(failed) == size or any(failed[node] == "outdated files" for view in gone for node in view):
                     return [_as_of(earlier, each) for earlier in operations[:index]]
         return operations
+
+    def _with_failed_disks(self) -> Iterator[tuple[Operation, dict[int, str]]]:
+        """Each operation, and what has happened to the disks that have failed by then."""
+        failed: dict[int, str] = {}
+        joined: set[int] = set()
+        for each in self.history:
+            if each.action in DAMAGE:
+                failed = failed | dict.fromkeys(each.argument, each.action)
+                joined.difference_update(each.argument)
+            elif each.action == "view":
+                joined.add(node_of(each))
+            elif each.action in self.PROGRESS and each.outcome == "ok" and node_of(each) in joined:
+                failed = {node: damage for node, damage in failed.items() if node != node_of(each)}
+            yield each, failed
 
 
 def _as_of(operation: Operation, later: Operation) -> Operation:
@@ -91,6 +115,7 @@ class Durability(Logged):
     """Whatever was acknowledged, or returned by a linearizable read, is in every later read, in one order."""
 
     PROGRESS = ("read",)
+    WRITES = ("add",)
 
     def draw_variant(self, chance: Random) -> dict[str, Any]:
         return super().draw_variant(chance) | {"large": chance.random() < 0.4}

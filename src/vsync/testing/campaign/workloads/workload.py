@@ -109,8 +109,11 @@ class Workload(ABC):
         """The nodes that have not completed an operation which started after the last fault."""
         last_fault = max((fault.completed for fault in self.faults()), default=-1)
         working = {node_of(each) for each in self.succeeded(*self.PROGRESS) if each.invoked > last_fault}
-        size = next((start.argument for start in self.operations("start")), 1)
-        return [number for number in range(1, size + 1) if number not in working]
+        return [number for number in range(1, self.size() + 1) if number not in working]
+
+    def size(self) -> int:
+        """How many nodes the cluster began with."""
+        return next((each.argument for each in self.history if each.action == "start"), 1)
 
     def may_stall(self) -> bool:
         """Whether the faults were such that the application has to wait for an operator."""
