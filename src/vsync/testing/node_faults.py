@@ -1,4 +1,4 @@
-"""The faults of whole nodes as values, and the one function that carries them out.
+"""The faults of whole nodes as values, the code that carries them out, and one way to draw them.
 
 Whoever makes random runs draws a list of these, and shrinks a failing run by leaving some out. So each fault makes
 sense in any state of the cluster, unlike the method of ``Cluster`` behind it: a node whose disk is to be lost is
@@ -10,10 +10,12 @@ Spec: the environment of SiteViews, SiteViewsNodes and Recovery.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable
-from typing import Final, assert_never
+from collections.abc import Awaitable, Mapping, Sequence
+from itertools import product
+from random import Random
+from typing import Final, Literal, assert_never
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from vsync.errors import InputError
 from vsync.node import Refused
@@ -22,6 +24,8 @@ from vsync.testing.cluster import Cluster, Part
 
 OPERATOR_SECONDS: Final = 20
 """How long an operator waits for a command."""
+
+Direction = Literal["both", "in", "out"]
 
 
 @frozen
@@ -49,14 +53,46 @@ class Start:
 
 @frozen
 class Partition:
-    """These nodes are partitioned from the others."""
+    """These nodes are partitioned from all others, or only from ``others``. The rest is as for ``Cluster.cut``."""
 
     nodes: tuple[int, ...]
+    others: tuple[int, ...] | None = None
+    direction: Direction = "both"
+    reject: bool = False
+
+    def far_side(self, numbers: Sequence[int]) -> tuple[int, ...]:
+        """Return the nodes from which these are partitioned, in a cluster with these numbers."""
+        return tuple(each for each in numbers if each not in self.nodes) if self.others is None else self.others
 
 
 @frozen
 class Heal:
     """All partitions end."""
+
+
+@frozen
+class Pause:
+    """The node stands still as after SIGSTOP, or it continues."""
+
+    node: int
+    only: Part | None = None
+    is_paused: bool = True
+
+
+@frozen
+class LimitBandwidth:
+    """The node sends no faster than this, or without a limit again."""
+
+    node: int
+    bytes_per_second: float | None
+
+
+@frozen
+class SkewClock:
+    """The wall clock of the node's host is so far ahead."""
+
+    node: int
+    seconds: float
 
 
 @frozen
@@ -68,9 +104,11 @@ class Wait:
 
 @frozen
 class LoseDisk:
-    """The node crashes, and its data directory is emptied."""
+    """The node crashes, and these of its files are deleted, or put back to what they were in a ``Cluster.backup``."""
 
     node: int
+    files: str = "*"
+    backup: Mapping[str, bytes] | None = None
 
 
 @frozen
@@ -131,9 +169,10 @@ class Restore:
     everywhere: bool = False
 
 
+Instant = Crash | Start | Partition | Heal | Pause | LimitBandwidth | SkewClock
 DiskFault = LoseDisk | DamageDisk | HangDisk
 Command = AddNode | RemoveNode | ReplaceNode | ForceQuorum | BackUp | Restore
-Fault = Crash | Stop | Start | Partition | Heal | Wait | DiskFault | Command
+Fault = Instant | Stop | Wait | DiskFault | Command
 
 
 @frozen
@@ -153,21 +192,42 @@ class Outage:
         return Wait(self.duration), Heal(), Start(self.fault.nodes)
 
 
+@frozen
+class Outages:
+    """Random outages. Each has one of the ``kinds`` of fault, at one of the ``nodes``, or as many as one of ``sizes``.
+
+    Each of its two times is drawn from one of several ranges, in seconds, so that short times are not rare.
+    """
+
+    nodes: Sequence[int]
+    kinds: Sequence[Crash | Partition]
+    after: Sequence[tuple[float, float]]
+    duration: Sequence[tuple[float, float]]
+    sizes: Sequence[int] = ()
+
+    def draw(self, chance: Random) -> Outage:
+        """Return one of them."""
+        after, duration = (round(chance.uniform(*chance.choice(ranges)), 3) for ranges in (self.after, self.duration))
+        nodes = tuple(chance.sample(self.nodes, chance.choice(self.sizes) if self.sizes else 1))
+        return Outage(evolve(chance.choice(self.kinds), nodes=nodes), after, duration)
+
+    async def inject(self, cluster: Cluster, times: int = 1) -> None:
+        """Carry out so many, one after the other."""
+        for outage in (self.draw(cluster.chance) for _ in range(times)):
+            await inject(cluster, *outage.beginning(), *outage.end())
+
+
+KILL, POWER_LOSS, PARTITION = Crash(()), Crash((), power=False), Partition(())
+"""Kinds of ``Outages``."""
+
+
 async def inject(cluster: Cluster, *faults: Fault) -> None:
     """Carry out the faults in their order."""
     for fault in faults:
         match fault:
-            case Crash(nodes, power, only):
-                cluster.crash(*nodes, power=power, only=only)
             case Stop(nodes):
                 for node in nodes:
                     await cluster.stop(node)
-            case Start(nodes):
-                cluster.start(*nodes)
-            case Partition(nodes):
-                cluster.cut(*nodes)
-            case Heal():
-                cluster.heal()
             case Wait(seconds):
                 await asyncio.sleep(seconds)
             case LoseDisk() | DamageDisk() | HangDisk():
@@ -175,6 +235,30 @@ async def inject(cluster: Cluster, *faults: Fault) -> None:
                     await _break_disk(cluster, fault)
             case AddNode() | RemoveNode() | ReplaceNode() | ForceQuorum() | BackUp() | Restore():
                 await give(cluster, fault)
+            case _:
+                inject_now(cluster, fault)
+
+
+def inject_now(cluster: Cluster, *faults: Instant) -> None:
+    """Carry out faults that take no time."""
+    for fault in faults:
+        match fault:
+            case Crash(nodes, power, only):
+                cluster.crash(*nodes, power=power, only=only)
+            case Start(nodes):
+                cluster.start(*nodes)
+            case Partition(nodes, _, direction, reject):
+                for p, q in product(nodes, fault.far_side(cluster.numbers)):
+                    source, destination = (q, p) if direction == "in" else (p, q)
+                    cluster.cut_link(source, destination, one_way=direction != "both", reject=reject)
+            case Heal():
+                cluster.heal()
+            case Pause(node, only, is_paused):
+                (cluster.pause if is_paused else cluster.resume)(node, only=only)
+            case LimitBandwidth(node, bytes_per_second):
+                cluster.limit_bandwidth(node, bytes_per_second=bytes_per_second)
+            case SkewClock(node, seconds):
+                cluster.skew_clock(node, seconds)
             case _:
                 assert_never(fault)
 
@@ -215,9 +299,9 @@ def _call(cluster: Cluster, command: Command) -> Awaitable[object]:
 
 async def _break_disk(cluster: Cluster, fault: DiskFault) -> None:
     match fault:
-        case LoseDisk(node):
+        case LoseDisk(node, files, backup):
             cluster.crash(node)
-            await cluster.lose_files(node)
+            await cluster.restore(node, backup or {}, files)
         case DamageDisk(node, files, at):
             await cluster.damage_files(node, files, at=at)
         case HangDisk(node):

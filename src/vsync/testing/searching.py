@@ -27,7 +27,7 @@ from vsync.node.running import Main
 from vsync.node.values.events import Event, Message, State, View
 from vsync.testing.cluster import Cluster
 from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure, without_warnings
-from vsync.testing.node_faults import Crash, Outage, Partition, inject
+from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.service_states import comparable, described_request, differing_part
 from vsync.testing.simulation import Simulated, simulate
 from vsync.testing.states import States, Trail, brief, compare
@@ -81,12 +81,14 @@ def search(
     for name in settings.keys() & {"run", "node", "fault", "second"}:
         raise InputError(f"unknown argument {name!r}. Did you mean '{name}s'?")
     has_compared = False
+    kinds_of_fault = KILL, POWER_LOSS, PARTITION
+    outages = Outages(range(1, nodes + 1), kinds_of_fault, [(0, 0.05), (0, 0.3), (0, 1)], [(0, 0.1), (0, 2), (0, 4)])
 
     def make_run(number: int) -> tuple[_Run, list[Outage], BaseException] | None:
         nonlocal has_compared
         chance = Random(f"faults {number}")
         count = chance.randint(min(1, faults), faults) if nodes > 2 else 0
-        schedule = [_drawn_outage(chance, nodes) for _ in range(count)]
+        schedule = [outages.draw(chance) for _ in range(count)]
         run = _Run(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
         error = run.error_with(schedule)
         has_compared |= run.has_compared
@@ -98,13 +100,6 @@ def search(
     if not has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
-
-
-def _drawn_outage(chance: Random, nodes: int) -> Outage:
-    after, duration = (round(chance.choice(most) * chance.random(), 3) for most in ((0.05, 0.3, 1), (0.1, 2, 4)))
-    victim = (chance.randint(1, nodes),)
-    faults: list[Crash | Partition] = [Crash(victim), Crash(victim, power=False), Partition(victim)]
-    return Outage(chance.choice(faults), after, duration)
 
 
 def _described(outage: Outage) -> str:

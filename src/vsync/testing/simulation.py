@@ -17,7 +17,7 @@ from vsync.check.results import CheckResult
 from vsync.node.running import Main
 from vsync.node.site.recorder import NODE_STEPS
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
-from vsync.testing.node_faults import Crash, Heal, Partition, Start, Wait, inject
+from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outages, inject
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
@@ -177,14 +177,12 @@ def crashes(times: int, *, cuts: bool = False) -> Faults:
     """
 
     async def draw_and_inject(cluster: Cluster) -> None:
-        chance, most = cluster.chance, max(1, (len(cluster.numbers) - 1) // 2)
+        kinds = (KILL, POWER_LOSS, PARTITION, PARTITION) if cuts else (KILL, POWER_LOSS)
+        after, duration = [(0, 0.02), (0, 0.2), (0, 1)], [(0, 0.1), (0, 2), (0, 6)]
         for _ in range(times):
             await cluster.ready()
-            await inject(cluster, Wait(chance.choice((0.02, 0.2, 1)) * chance.random()))
-            victims = tuple(chance.sample(cluster.numbers, chance.randint(1, most)))
-            is_cut = cuts and chance.random() < 0.5
-            await inject(cluster, Partition(victims) if is_cut else Crash(victims, power=chance.random() < 0.5))
-            await inject(cluster, Wait(chance.choice((0.1, 2, 6)) * chance.random()), Heal(), Start(victims))
+            minorities = range(1, (len(cluster.numbers) + 1) // 2)
+            await Outages(cluster.numbers, kinds, after, duration, minorities).inject(cluster)
         await cluster.ready()
 
     return draw_and_inject

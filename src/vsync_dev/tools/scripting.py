@@ -8,6 +8,7 @@ from typing import Final
 
 from vsync.node import Node
 from vsync.testing import Cluster
+from vsync.testing.node_faults import PARTITION, Outages
 
 POLL_SECONDS: Final = 0.01
 
@@ -35,9 +36,5 @@ async def wait_for_members(node: Node, name: str, count: int) -> None:
 
 async def partition_nodes(cluster: Cluster, numbers: Sequence[int], times: int, max_interval: float) -> None:
     """Partition one of these nodes from the rest, so many times, often until it is excluded without knowing it."""
-    for _ in range(times):
-        await asyncio.sleep(max_interval * cluster.chance.random())
-        cluster.cut(cluster.chance.choice(numbers))
-        await asyncio.sleep(cluster.chance.uniform(0.5, 3))
-        cluster.heal()
+    await Outages(numbers, [PARTITION], [(0, max_interval)], [(0.5, 3)]).inject(cluster, times)
     await asyncio.sleep(1)  # the excluded nodes learn of it

@@ -13,12 +13,12 @@ import io
 import json
 import logging
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import cycle
 from pathlib import Path
 from random import Random
 from types import ModuleType
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import attrs
 import msgspec
@@ -28,7 +28,7 @@ from vsync.learn.course.stages import StoreFault, StoreRuns
 from vsync.learn.course.store_module import described, loaded
 from vsync.testing import Cluster, History, Model, check_linearizable, simulate
 from vsync.testing.hosts import address_of
-from vsync.testing.node_faults import Crash, Outage, Partition, inject
+from vsync.testing.node_faults import PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.tools import CallFailed
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.cohorts import coordinator_order
@@ -70,31 +70,15 @@ def _step(value: str, action: str, argument: Any) -> tuple[str, str | None]:
 STORE_MODEL: Final = Model("", _step)
 
 
-class Fault(NamedTuple):
-    """A fault that begins `after` seconds into a burst of calls, and has a `duration`."""
+Fault = Outage | StoreFault
+"""An outage that begins during a burst of calls, or the name of a directed fault."""
 
-    how: str
-    nodes: tuple[int, ...]
-    after: float
-    duration: float
-
-    def outage(self) -> Outage:
-        """Return what happens to the nodes, unless the fault is one of the two directed ones."""
-        strikes: dict[str, Crash | Partition] = {
-            "partitioned": Partition(self.nodes),
-            "killed": Crash(self.nodes, only="application"),
-            "without power": Crash(self.nodes, power=False),
-        }
-        return Outage(strikes[self.how], self.after, self.duration)
-
-
-_HOW: Final[dict[StoreFault, tuple[str, ...]]] = {
-    "crash": ("killed", "without power"),
-    "partition": ("partitioned",),
-    "client partition": ("partitioned",),
-    "total failure": ("without power",),
-    "lost answer": ("lost answer",),
-    "lost update": ("lost update",),
+_TIMES: Final = [(0.01, 0.04)], [(0.2, 0.2), (2, 2), (2, 2)]
+_OUTAGES: Final = {
+    "crash": Outages(SERVERS, [Crash((), only="application"), POWER_LOSS], *_TIMES),
+    "partition": Outages(SERVERS, [PARTITION], *_TIMES),
+    "client partition": Outages(CLIENT_NODES, [PARTITION], *_TIMES),
+    "total failure": Outages(SERVERS, [POWER_LOSS], *_TIMES, sizes=[len(SERVERS)]),
 }
 
 
@@ -130,35 +114,27 @@ _LAST_WARNINGS: Final = _LastWarnings()
 def first_store_failure(store: Path, test: StoreRuns, seed: int) -> StoreFailure | None:
     """Make the runs of a stage, and return the first that fails; with only its last fault, if that is enough."""
     logging.getLogger("vsync").addHandler(_LAST_WARNINGS)
-    chances = [Random(f"store {seed} {number}") for number in range(test.runs)]
-    drawn = [(chance.getrandbits(32), _drawn_faults(test.faults, chance)) for chance in chances]
-    for run_seed, faults in [(0, _scripted_faults(test.faults)), *drawn]:
+    runs = [(0, [*_scripted_faults(test.faults)])]
+    for chance in (Random(f"store {seed} {number}") for number in range(test.runs)):
+        run_seed, kinds = chance.getrandbits(32), chance.sample(test.faults, len(test.faults) // 2)
+        runs.append((run_seed, [_OUTAGES[kind].draw(chance) if kind in _OUTAGES else kind for kind in kinds]))
+    for run_seed, faults in runs:
         if failure := (run := _Run(store, test, run_seed)).failure_with(faults):
             alone = _Run(store, test, run_seed).failure_with(run.faults[-1:]) if len(run.faults) > 1 else None
             return alone or failure
     return None
 
 
-def _scripted_faults(kinds: Sequence[StoreFault]) -> list[Fault]:
-    """Return each form of these faults. The servers take turns, and a partition lasts until its node is excluded."""
+def _scripted_faults(kinds: Sequence[StoreFault]) -> Iterator[Fault]:
+    """Yield each form of these faults. The servers take turns, and a partition lasts until its node is excluded."""
     servers, nodes = cycle(SERVERS), {"client partition": CLIENT_NODES[:1], "total failure": SERVERS}
-    return [
-        Fault(how, nodes.get(kind) or (next(servers),), 0.02, 2 if how == "partitioned" else 0.2)
-        for kind in kinds
-        for how in _HOW[kind]
-    ]
-
-
-def _drawn_faults(kinds: Sequence[StoreFault], chance: Random) -> list[Fault]:
-    faults = []
-    for kind in chance.sample(kinds, len(kinds) // 2):
-        candidates = CLIENT_NODES if kind == "client partition" else SERVERS
-        nodes = SERVERS if kind == "total failure" else (chance.choice(candidates),)
-        after = round(chance.uniform(0.01, 0.04), 3)
-        how = chance.choice(_HOW[kind])
-        duration = 0.2 if how == "killed" else chance.choice((0.2, 2, 2))
-        faults.append(Fault(how, nodes, after, duration))
-    return faults
+    for kind in kinds:
+        if kind not in _OUTAGES:
+            yield kind
+            continue
+        for form in _OUTAGES[kind].kinds:
+            fault = attrs.evolve(form, nodes=nodes.get(kind) or (next(servers),))
+            yield Outage(fault, 0.02, 2 if form == PARTITION else 0.2)
 
 
 class _Run:
@@ -224,8 +200,8 @@ class _Run:
         for fault in faults:
             self._check_history()
             self.faults.append(fault)
-            directed = {"lost answer": self._lose_answers, "lost update": self._lose_updates}.get(fault.how)
-            await (directed(cluster) if directed else self._strike(cluster, fault))
+            directed = {"lost answer": self._lose_answers, "lost update": self._lose_updates}
+            await (self._strike(cluster, fault) if isinstance(fault, Outage) else directed[fault](cluster))
         if self._test.state_bytes:
             await self._check_state(cluster, self._test.state_bytes)
         await self._finish(
@@ -253,14 +229,15 @@ class _Run:
             raise _Broken(f"the servers are not ready after {PATIENCE_SECONDS} s without a fault", *warnings) from None
         await asyncio.sleep(seconds)
 
-    async def _strike(self, cluster: Cluster, fault: Fault) -> None:
-        working = self._burst(cluster, str(fault), BURST_CALLS, _TELLING_ACTIONS)
-        outage = fault.outage()
+    async def _strike(self, cluster: Cluster, outage: Outage) -> None:
+        fault = outage.fault
+        how = "partitioned" if isinstance(fault, Partition) else "killed" if fault.power else "without power"
+        working = self._burst(cluster, f"{how} {fault.nodes} {outage.after}", BURST_CALLS, _TELLING_ACTIONS)
         await inject(cluster, *outage.beginning())
         one = fault.nodes[0]
-        who = "all servers are" if fault.nodes == SERVERS else f"{'server' if one in SERVERS else 'node'} {one} is"
+        who = "all servers are" if fault.nodes[1:] else f"{'server' if one in SERVERS else 'node'} {one} is"
         clients = " and ".join(name for name, (number, _) in self._clients.items() if number == one)
-        self._note(f"{who} {fault.how} for {fault.duration:g} s" + (f", with the clients {clients}" if clients else ""))
+        self._note(f"{who} {how} for {outage.duration:g} s" + (f", with the clients {clients}" if clients else ""))
         if self._test.kills_clients:
             self._note("all clients are killed, and new ones will take their places")
             cluster.crash(*CLIENT_NODES, only="application")

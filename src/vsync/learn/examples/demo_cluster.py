@@ -13,6 +13,7 @@ from vsync.node.running import Main
 from vsync.node.values.settings import Settings
 from vsync.testing import Cluster, simulate
 from vsync.testing.local import LocalCluster
+from vsync.testing.node_faults import KILL, Outages
 from vsync.tools.rpc.background import in_background
 
 EXAMPLE: Final = ("-m", "vsync.learn.examples.nodes")
@@ -43,12 +44,7 @@ def simulated_cluster(
 
 async def crash_nodes(cluster: Cluster, numbers: Sequence[int], times: int, max_interval: float) -> None:
     """Crash and restart one or more of these nodes repeatedly, at random intervals."""
-    for _ in range(times):
-        await asyncio.sleep(max_interval * cluster.chance.random())
-        victims = cluster.chance.sample(numbers, cluster.chance.choice((1, 1, 2, len(numbers))))
-        cluster.crash(*victims)
-        await asyncio.sleep(0.05 * cluster.chance.random())
-        cluster.start(*victims)
+    await Outages(numbers, [KILL], [(0, max_interval)], [(0, 0.05)], (1, 1, 2, len(numbers))).inject(cluster, times)
 
 
 @contextlib.asynccontextmanager

@@ -17,7 +17,7 @@ The load:
 
 The faults:
 
-- ``injector`` has the basic steps: kill and start nodes, cut links, let the cluster recover.
+- ``injector`` injects the values of ``vsync.testing.node_faults``, keeps the books, and lets the cluster recover.
 - ``faults`` builds the random faults from them, and ``node_changes`` those that change the node list.
 - ``scenarios`` has scripted faults of several steps, which chance would rarely produce. (They are Python code, and
   unrelated to the scenario files of ``vsync.sim``.)

@@ -1,6 +1,6 @@
-"""The faults of a run on whole nodes. Each is a method that picks its victims, lasts for a while, and ends.
+"""The random faults of a run. Each is a method that draws its victims and times, and injects some ``node_faults``.
 
-Each also records its victims in the premises. Most faults overlap with others; those in ``EXCLUSIVE`` do not.
+Most faults overlap with others; those in ``EXCLUSIVE`` do not.
 
 Spec: the environment of Flush, SiteViews and Groups (Crash, Lose, Suspect).
 Paper: Birman and Joseph 1987, section 2.1.
@@ -9,14 +9,15 @@ Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable, Sequence
-from itertools import permutations
+import contextlib
+from collections.abc import Callable, Sequence
 from typing import Final
 
-from vsync.testing.campaign.injector import Injector, Link
+from vsync.testing.campaign.injector import Injector
 from vsync.testing.campaign.node_changes import NODE_CHANGES, NodeChanges
-from vsync.testing.campaign.progress import Progress
+from vsync.testing.campaign.progress import Progress, within
 from vsync.testing.cluster import Part
+from vsync.testing.node_faults import DamageDisk, Direction, LoseDisk, Partition, SkewClock, inject, inject_now
 from vsync.testing.virtual_loop import block
 from vsync.types import SITE_MAX
 
@@ -40,7 +41,7 @@ OVERLAPPING: Final = (
 )
 DAEMON_FAULTS: Final = ("application_crash", "daemon_crash", "application_pause", "daemon_pause")
 EXCLUSIVE: Final = ("total_failure", "blackout", "majority_restart", "rolling_restart")
-FILE_FAULTS: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory")
+FILE_FAULTS: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory", "flipped_bit")
 """These hit one node during a total failure, in which the logs of the nodes differ."""
 
 LOGS: Final = "*.log.sqlite*"
@@ -119,12 +120,13 @@ class Faults(Injector):
             return
         self.count("blackouts that only a majority survives")
         back = sorted(self._some(len(self.numbers) // 2 + 1))
-        others = [number for number in self.numbers if number not in back]
-        links = [link for p in back for q in others for link in ((p, q), (q, p))]
-        with self.cut(links if (is_partition := self.chance.random() < 0.4) else ()):
+        others = tuple(number for number in self.numbers if number not in back)
+        is_partition = self.chance.random() < 0.4
+        with self.partitioned(Partition(others)) if is_partition else contextlib.nullcontext():
             if is_partition:
-                self.premises.slow(others)
                 self.kill(*back, power=False)
+            elif self.has_logged_service():  # then it does not matter how far the view has shrunk
+                await self._fail_in_turn([*back, *others])
             else:
                 await self._fail_all(early_max=1)
             await self._start_all(back)
@@ -152,9 +154,7 @@ class Faults(Injector):
         if moment.done():
             self.count("faults at a bad moment")
             victim = moment.result()
-            await (
-                self._restart(victim, power=False) if self.chance.random() < 0.5 else self._separate([victim], "a site")
-            )
+            await (self._restart(victim, power=False) if self.chance.random() < 0.5 else self._separate(victim))
 
     def on_critical_moment(self, number: int, name: str) -> None:
         """Called by the application of a node when a fault would do most harm now."""
@@ -166,7 +166,7 @@ class Faults(Injector):
 
     async def lost_log(self) -> None:
         """One node has lost its logs after a total failure."""
-        await self._damage("lost logs", LOGS, is_outdated=False)
+        await self._damage("lost logs", LOGS)
 
     async def outdated_log(self) -> None:
         """The logs of one node come from a backup."""
@@ -174,11 +174,15 @@ class Faults(Injector):
 
     async def lost_directory(self) -> None:
         """One node has lost its whole data directory."""
-        await self._damage("lost directories", "*", is_outdated=False)
+        await self._damage("lost directories", "*")
 
     async def outdated_directory(self) -> None:
         """The data directory of one node comes from a backup."""
         await self._damage("outdated directories", "*", is_outdated=True)
+
+    async def flipped_bit(self) -> None:
+        """A bit has flipped in a file of one node."""
+        await self._damage("flipped bits", self.chance.choice((LOGS, "memory.*")), flips=True)
 
     # -- Processes that run, but too slowly -----------------------------------------------------
 
@@ -208,13 +212,8 @@ class Faults(Injector):
 
     async def low_bandwidth(self) -> None:
         """A node sends at a few kilobytes, or a few megabits, per second."""
-        victim, rate = self._victim(), self.chance.choice((3_000, 30_000, 250_000))
-        self.count("limits of bandwidth", f"node {victim}, {rate} B/s")
-        self.premises.slow([victim])
-        with self._lasting("partition", [victim]):
-            self.cluster.limit_bandwidth(victim, bytes_per_second=rate)
+        with self.throttled(self._victim(), self.chance.choice((3_000, 30_000, 250_000))):
             await asyncio.sleep(self._seconds())
-            self.cluster.limit_bandwidth(victim, bytes_per_second=None)
 
     async def clock_skew(self) -> None:
         """The wall clock of a host jumps, and stays wrong."""
@@ -224,50 +223,39 @@ class Faults(Injector):
 
     async def isolation(self) -> None:
         """One node is partitioned from all others, in one direction or both."""
-        await self._separate([self._victim()], "a site")
+        await self._separate(self._victim())
 
     async def partition(self) -> None:
         """The nodes are partitioned into two sides, or three."""
         if len(self._targets) > 1 and self.chance.random() < 0.3:
             first, second = self.chance.sample(self._targets, 2)
-            self.count("partitions into three sides", f"nodes {first} and {second} alone")
-            self.premises.slow([first, second])
-            await self._cut_for([link for link in permutations(self.numbers, 2) if first in link or second in link])
+            await self._cut_for(Partition((first,)), Partition((second,)), name="partitions into three sides")
         else:
             size = min(len(self._targets), (len(self.numbers) - 1) // 2)  # nodes may have been added since
-            await self._separate(self.chance.sample(self._targets, size), "two sides")
+            await self._separate(*self.chance.sample(self._targets, size))
 
     async def bridge(self) -> None:
         """Two sides reach each other only through one node."""
-        middle, *others = self._some(len(self.numbers))
-        left, right = others[::2], others[1::2]
-        self.count("partitions with a bridge", f"{left} and {right}, through node {middle}")
-        self.premises.link_ends.update(others)
-        await self._cut_for([link for p in left for q in right for link in ((p, q), (q, p))])
+        _, *others = self._some(len(self.numbers))
+        await self._cut_for(Partition(tuple(others[::2]), tuple(others[1::2])), name="partitions with a bridge")
 
     async def link_cut(self) -> None:
         """One link fails, in one direction or both."""
         p, q = self._some(2)
-        links = [(p, q), (q, p)][: self.chance.randint(1, 2)]
-        self.count(f"cuts of a link, {'both ways' if links[1:] else 'one way'}", f"from node {p} to node {q}")
-        self.premises.link_ends.update((p, q))
-        await self._cut_for(links)
+        await self._cut_for(Partition((p,), (q,), self.chance.choice(("out", "both"))))
 
     async def firewall(self) -> None:
         """A firewall refuses and resets all connections to a node that runs. Those from it, it may drop in silence."""
-        victim, is_silent = self._victim(), self.chance.random() < 0.6
-        others = [number for number in self.numbers if number != victim]
-        self.count("firewalls that refuse connections", f"node {victim}")
-        self.premises.slow([victim])
-        with self.cut([(victim, other) for other in others], reject=not is_silent):
-            await self._cut_for([(other, victim) for other in others], reject=True)
+        victim = (self._victim(),)
+        out = Partition(victim, direction="out", reject=self.chance.random() >= 0.6)
+        await self._cut_for(
+            out, Partition(victim, direction="in", reject=True), name="firewalls that refuse connections"
+        )
 
     async def connection_resets(self) -> None:
         """The connections of a link are reset, with whatever was in flight."""
         p, q = self._some(2)
-        self.count("connection resets", f"between nodes {p} and {q}")
-        self.premises.link_ends.update((p, q))
-        with self.cut([(p, q), (q, p)], reject=True):
+        with self.partitioned(Partition((p,), (q,), reject=True), name="connection resets"):
             await asyncio.sleep(self.chance.uniform(0.02, 0.3))
 
     async def outage(self) -> None:
@@ -305,10 +293,20 @@ class Faults(Injector):
         self.kill(*order[early:], power=self.chance.random() < 0.7)
         self.premises.has_lost_votes = False  # a cluster begins again when all nodes are new
 
+    async def _fail_in_turn(self, numbers: Sequence[int]) -> None:
+        """Stop or kill all nodes in this order, mostly with time for more updates in between."""
+        self.count("total failures")
+        cleanly, seconds = self.chance.random() < 0.6, self.chance.choice((0, 0.7, 0.7))
+        for number in numbers:
+            if cleanly:
+                await self.stop(number)
+            self.kill(number, power=self.chance.random() < 0.7)
+            await asyncio.sleep(seconds)
+
     def _skew(self, number: int, seconds: int) -> None:
         if self.may_skew_clocks:
             self.count("skewed clocks", f"node {number}, {seconds:+} s")
-            self.cluster.skew_clock(number, seconds)
+            inject_now(self.cluster, SkewClock(number, seconds))
 
     async def _start_all(self, numbers: Sequence[int] = ()) -> None:
         has_lost_the_time, numbers = self.chance.random() < 0.3, numbers or self.numbers
@@ -318,12 +316,14 @@ class Faults(Injector):
                 self._skew(number, -86_400)
             self.start(number)
 
-    async def _damage(self, name: str, files: str, *, is_outdated: bool) -> None:
+    async def _damage(self, name: str, files: str, *, is_outdated: bool = False, flips: bool = False) -> None:
         """Let all nodes fail, and damage the files of one of the last.
 
         Mostly, the applications take turns before: the oldest log then names only its own node and the victim, and the
         nodes that have the other good logs start their applications late.
         """
+        if self.chance.random() < 0.8:  # else the service may still wait for its first start
+            await within(2, lambda: "" if self.has_logged_service() else "no log yet")
         early, victim, *late = self._some(len(self.numbers))
         take_turns = self.chance.random() < 0.7
         if take_turns:
@@ -337,11 +337,14 @@ class Faults(Injector):
             self.count("total failures")
             self.kill(*self.numbers)
             self.held = set(late)
+        elif self.has_logged_service():
+            await self._fail_in_turn([early, *late, victim])
         else:
             await self._fail_all(last=victim)
         self.count(name, f"node {victim}")
         with self._lasting("outdated files" if is_outdated else "lost files", [victim]):
-            await self.cluster.restore(victim, backup, files)
+            fault = DamageDisk(victim, files, self.chance.random()) if flips else LoseDisk(victim, files, backup)
+            await inject(self.cluster, fault)
         await self._start_all()
         await asyncio.sleep(self.chance.uniform(1, 2) if take_turns else 0)
         self._release(*late)
@@ -360,26 +363,14 @@ class Faults(Injector):
         seconds = self._seconds()
         if only == "application":
             seconds *= self.chance.choice((1, 3))  # a daemon is more patient than other nodes are
-            self.count("pauses of a process at a daemon", f"node {number}, {seconds:.2f} s")
-            self.premises.app_faults.add(number)
-        else:
-            self.count("pauses of a site", f"node {number}, {seconds:.2f} s")
-            self.premises.slow([number])
-        with self._lasting("hang" if only == "application" else "pause", [number]):
-            self.cluster.pause(number, only=only)
+        with self.paused(number, only):
             await asyncio.sleep(seconds)
-            self.cluster.resume(number, only=only)
 
-    async def _separate(self, side: Collection[int], what: str) -> None:
-        out = [(p, q) for p in side for q in self.numbers if q not in side]
-        back = [(q, p) for p, q in out]
-        direction, links = self.chance.choice((("out", out), ("in", back), ("", out + back), ("", out + back)))
-        name = f"cuts {'of' if what == 'a site' else 'between'} {what}, {'one way' if direction else 'both ways'}"
-        self.count(name, f"nodes {list(side)} {direction}".strip())
-        self.premises.slow(side)
-        await self._cut_for(links)
+    async def _separate(self, *side: int) -> None:
+        directions: list[Direction] = ["out", "in", "both", "both"]
+        await self._cut_for(Partition(side, direction=self.chance.choice(directions)))
 
-    async def _cut_for(self, links: Iterable[Link], *, reject: bool = False) -> None:
+    async def _cut_for(self, *partitions: Partition, name: str = "") -> None:
         self.premises.was_ever_slow = True
-        with self.cut(links, reject=reject):
+        with self.partitioned(*partitions, name=name):
             await asyncio.sleep(self._seconds())

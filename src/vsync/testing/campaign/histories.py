@@ -49,6 +49,7 @@ class RecordedClients:
         faults.on_fault = lambda kind, numbers: self.workload.fault(kind, *numbers).ok
         self._calm = faults.calm
         faults.expect_service, faults.expect_client = self._expect_service, self._expect_client
+        faults.has_logged_service = self._has_logged_service
         faults.note(f"workload {name}: {self.workload.variant}")
 
     async def main(self, node: Node) -> None:
@@ -111,6 +112,9 @@ class RecordedClients:
 
         await within(STALLED_SECONDS, stalled)
 
+    def _has_logged_service(self) -> bool:
+        return isinstance(self.workload, Logged) and bool(self.workload.succeeded(*self.workload.PROGRESS))
+
     async def _expect_service(self, numbers: Collection[int]) -> None:
         """Wait until a logged service works at these nodes, a majority, if it has run and they have their disks."""
         if not isinstance(workload := self.workload, Logged):
@@ -121,7 +125,7 @@ class RecordedClients:
             nodes = workload.unserved(numbers, began)
             return f"the logged service does not work at the nodes {nodes}, which are a majority" if nodes else ""
 
-        if workload.succeeded(*workload.PROGRESS) and workload.failed_disks().isdisjoint(numbers):
+        if self._has_logged_service() and workload.failed_disks().isdisjoint(numbers):
             await self._progress.expect("CallTermination", stalled)
 
     async def _force_recovery(self) -> None:

@@ -1,6 +1,6 @@
-"""The steps of which faults and scenarios consist: kill and start nodes, cut links, and let the cluster recover.
+"""Injects the faults of ``vsync.testing.node_faults`` into a run of the campaign, and lets the cluster recover.
 
-Each step is counted, noted in the timeline, recorded in the premises, and told to the workload.
+Each is counted, noted in the timeline, recorded in the premises, and told to the workload.
 """
 
 from __future__ import annotations
@@ -8,16 +8,17 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
-from itertools import permutations
+from collections.abc import Awaitable, Callable, Collection, Iterator
+from itertools import combinations
 from typing import Final
+
+from attrs import evolve
 
 from vsync.sim.environment.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
 from vsync.testing.campaign.progress import Progress, now
 from vsync.testing.campaign.workloads import Fault
 from vsync.testing.cluster import Part
-
-Link = tuple[int, int]
+from vsync.testing.node_faults import Crash, Heal, LimitBandwidth, Partition, Pause, Start, Stop, inject, inject_now
 
 _CRASH_POINTS: Final = {
     FLUSH: "crashes in the middle of a flush",
@@ -55,6 +56,7 @@ COUNTED: Final = (
     "outdated logs",
     "lost directories",
     "outdated directories",
+    "flipped bits",
     "clean stops",
     "added nodes",
     "removed nodes",
@@ -85,11 +87,12 @@ class Injector:
         self.note = note
         self.held: set[int] = set()  # the nodes whose applications do not begin yet
         self.calm: list[tuple[float, float]] = []  # from when to when the operator has made changes without a fault
-        self._cuts: list[tuple[Sequence[Link], bool]] = []
+        self._cuts: list[Partition] = []
         self._down: dict[int, Callable[[], object]] = {}  # what ends the crash of each node
         self.on_fault: Callable[[Fault, Collection[int]], Callable[[], object]] = lambda kind, numbers: lambda: None
         self.expect_service: Callable[[Collection[int]], Awaitable[object]] = lambda numbers: asyncio.sleep(0)
         self.expect_client: Callable[[int], Awaitable[object]] = lambda number: asyncio.sleep(0)
+        self.has_logged_service: Callable[[], bool] = lambda: False
         self.cluster.on_block = self._blocked
 
     async def recover(self) -> None:
@@ -125,16 +128,24 @@ class Injector:
                     self.counts.update(_CRASH_POINTS[what] for what in operations_in_progress(driver.site))
                 self.premises.failed.add(number)
                 self.premises.has_lost_votes |= not self.cluster.has_directories
-            if number not in self._down:
-                self._down[number] = self.on_fault("crash", [number])
-            self.cluster.crash(number, power=power, only=only)
+            self._note_down(number)
+            inject_now(self.cluster, Crash((number,), power, only))
+
+    async def stop(self, *numbers: int) -> None:
+        """Stop these nodes cleanly, one after the other."""
+        for number in numbers:
+            self.count("clean stops", f"node {number}")
+            self.premises.failed.add(number)
+            with self._lasting("crash", [number]):  # another fault may start the node meanwhile
+                await inject(self.cluster, Stop((number,)))
+                self._note_down(number)
 
     def start(self, *numbers: int) -> None:
         """Start whatever does not run of these nodes."""
         listed = [number for number in numbers if number in self.cluster.numbers]
         if down := [n for n in listed if n not in self.cluster.nodes or n not in self.cluster.sites]:
             self.note(f"start: nodes {down}")
-            self.cluster.start(*down)
+            inject_now(self.cluster, Start(tuple(down)))
         for number in sorted((self._down.keys() & numbers) - self.held):
             self._down.pop(number)()
 
@@ -143,27 +154,58 @@ class Injector:
         self.numbers = list(self.cluster.numbers)
         self.premises.link_ends.update(self.numbers if self._cuts else ())
 
+    def partitioned(self, *partitions: Partition, name: str = "") -> contextlib.AbstractContextManager[None]:
+        """Cut links for a block. Nodes that lose all others have failed; else either end of a link may be excluded."""
+        first = partitions[0]
+        what = "of a link" if first.others else "between two sides" if first.nodes[1:] else "of a site"
+        self.count(name or f"cuts {what}, {'both ways' if first.direction == 'both' else 'one way'}", str(partitions))
+        for each in partitions:
+            if each.others is None:
+                self.premises.slow(each.nodes)
+            else:
+                self.premises.link_ends.update(each.nodes, each.others)
+        return self.cut(*partitions)
+
     @contextlib.contextmanager
-    def cut(self, links: Iterable[Link], *, reject: bool = False) -> Iterator[None]:
-        """Let nothing pass from the first to the second node of these links, while the block lasts."""
-        cut = list(links), reject
-        ends = sorted({number for link in cut[0] for number in link})
+    def cut(self, *partitions: Partition) -> Iterator[None]:
+        """Cut links while the block lasts, without counting that or excusing an exclusion."""
+        cuts = [evolve(each, others=each.far_side(self.numbers)) for each in partitions]
+        ends = sorted({number for each in cuts for number in each.nodes + each.far_side(self.numbers)})
         self.premises.partitioned.update(ends)
-        self._cuts.append(cut)
-        self._rewire()
-        try:
-            with self._lasting("partition", ends):
-                yield
-        finally:
-            self._cuts.remove(cut)
-            self._rewire()
-            self.note(f"healed: {cut[0]}")
+        self._cuts += cuts
+        inject_now(self.cluster, *cuts)
+        with self._lasting("partition", ends):
+            yield
+        for each in cuts:
+            self._cuts.remove(each)
+        inject_now(self.cluster, Heal(), *self._cuts)
+        self.note(f"healed: {partitions}")
 
     def network_down(self) -> contextlib.AbstractContextManager[None]:
         """Cut all links. TCP brings them back at different times, so any node may be the one that is missed."""
-        self.count("outages of the whole network")
-        self.premises.link_ends.update(self.numbers)
-        return self.cut(permutations(self.numbers, 2))
+        links = (Partition((p,), (q,)) for p, q in combinations(self.numbers, 2))
+        return self.partitioned(*links, name="outages of the whole network")
+
+    @contextlib.contextmanager
+    def paused(self, number: int, only: Part | None = None) -> Iterator[None]:
+        """Pause a node while the block lasts."""
+        self.count("pauses of a process at a daemon" if only == "application" else "pauses of a site", f"node {number}")
+        (self.premises.app_faults.update if only == "application" else self.premises.slow)([number])
+        with self._lasting("hang" if only == "application" else "pause", [number]):
+            inject_now(self.cluster, Pause(number, only))
+            yield
+            inject_now(self.cluster, Pause(number, only, is_paused=False))
+        self.note(f"continues: node {number}")
+
+    @contextlib.contextmanager
+    def throttled(self, number: int, bytes_per_second: int) -> Iterator[None]:
+        """Limit what a node sends while the block lasts."""
+        self.count("limits of bandwidth", f"node {number}, {bytes_per_second} B/s")
+        self.premises.slow([number])
+        with self._lasting("partition", [number]):
+            inject_now(self.cluster, LimitBandwidth(number, bytes_per_second))
+            yield
+            inject_now(self.cluster, LimitBandwidth(number, None))
 
     @contextlib.contextmanager
     def _lasting(self, kind: Fault, numbers: Collection[int]) -> Iterator[None]:
@@ -171,11 +213,9 @@ class Injector:
         yield
         end()
 
-    def _rewire(self) -> None:
-        self.cluster.heal()
-        for links, reject in self._cuts:
-            for source, destination in links:
-                self.cluster.cut_link(source, destination, one_way=True, reject=reject)
+    def _note_down(self, number: int) -> None:
+        if number not in self._down:
+            self._down[number] = self.on_fault("crash", [number])
 
     def _blocked(self, number: int, seconds: float) -> None:
         self.count("slow callbacks", f"node {number}, {seconds:.2f} s until {now():.3f} s")

@@ -27,6 +27,7 @@ from vsync.tools.data.queue_data import QueueData
 from vsync.tools.data.replicated import Replicated
 from vsync.tools.locking.semaphores import Semaphores
 from vsync.tools.logs import restart
+from vsync.tools.logs.marks import Mark
 from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.service import Service
 from vsync.tools.rpc import caller
@@ -106,9 +107,15 @@ def excludes_the_last_holder(plant: Planting) -> None:
 
 @_mutant("Recovery loses what was seen", "durability|serializability")
 def restarts_from_any_log(plant: Planting) -> None:
-    """An empty or outdated log counts as a witness, and a joiner never compares its log with the group's."""
-    plant.setattr(restart, "may_be_behind", lambda *_: "")
+    """The farthest log restarts the group, whatever the watermark says, and a joiner never compares its log."""
+    for rule in ("by_the_watermark", "by_the_logs"):
+        plant.setattr(restart, rule, lambda marks, _, nodes, *more, **named: _by_the_last_view(marks, nodes))
     plant.setattr(restart, "is_ahead", lambda *_: False)
+
+
+def _by_the_last_view(marks: dict[str, Mark], nodes: list[str]) -> restart.Verdict:
+    first, missing = restart.last_to_fail(marks, nodes)
+    return restart.Verdict("" if missing else first, missing)
 
 
 @_mutant("Order ends at the group", "delivery order")

@@ -40,12 +40,9 @@ class NodeChanges:
         """Up to all nodes but one stop cleanly, at once or in turn, and start again."""
         faults, numbers = self.faults, self.cluster.numbers
         stopping = self.chance.sample(numbers, self.chance.randint(1, len(numbers) - 1))
-        end = self._disturb("clean stops", *stopping)
-        for some in [stopping] if self.chance.random() < 0.5 else [[number] for number in stopping]:
-            await self.cluster.stop(*some)
+        await (asyncio.gather(*map(faults.stop, stopping)) if self.chance.random() < 0.5 else faults.stop(*stopping))
         await asyncio.sleep(self.chance.uniform(0.1, 1.5))
         faults.start(*stopping)
-        end()
 
     async def replacement(self) -> None:
         """A node is replaced by one on a new host."""

@@ -18,9 +18,9 @@ from vsync.node import Excluded, Group, Node, Refused
 from vsync.node.net.network import DIAL_SECONDS
 from vsync.protocols.failure_detector import Pace
 from vsync.testing.campaign.faults import Faults
-from vsync.testing.campaign.injector import Link
 from vsync.testing.campaign.premises import RECOVERY_SECONDS
 from vsync.testing.campaign.progress import now, within
+from vsync.testing.node_faults import Partition
 from vsync.testing.virtual_loop import block
 
 SCENARIOS: Final = (
@@ -142,7 +142,7 @@ class Scenarios:
     async def upgrade(self, numbers: list[int]) -> None:
         """One node is partitioned while all others restart in turn: no site is left that knew it."""
         left, *others = numbers
-        with self._isolated(left):
+        with self.faults.partitioned(Partition((left,))):
             await self._restart_in_turn(others)
 
     async def upgrade_during_a_join(self, numbers: list[int]) -> None:
@@ -154,26 +154,21 @@ class Scenarios:
         supervisor, ends = self.cluster.sites[left].supervisor, now() + RECOVERY_SECONDS
         while not supervisor.driver and now() < ends:
             await asyncio.sleep(0.001)
-        with self._isolated(left):
+        with self.faults.partitioned(Partition((left,))):
             await self._restart_in_turn(others)
 
     async def lasting_cut(self, numbers: list[int]) -> None:
         """Two nodes do not hear each other, or one does not hear the other, until one of them is excluded."""
         p, q, witness = numbers[:3]
-        links = [(p, q), (q, p)][: self.chance.randint(1, 2)]
-        self.faults.count(f"cuts of a link, {'both ways' if links[1:] else 'one way'}", f"from node {p} to node {q}")
-        self.premises.link_ends.update((p, q))
-        with self.faults.cut(links):
+        with self.faults.partitioned(Partition((p,), (q,), self.chance.choice(("out", "both")))):
             await self._one_is_excluded([p, q], witness, RECOVERY_SECONDS + len(numbers))
 
     async def deafness(self, numbers: list[int]) -> None:
         """A node hears nobody, although all hear it. It misses one node a moment before the others."""
         unreached, *others = numbers
-        self.faults.count("cuts of a site, one way", f"node {unreached} in")
-        self.premises.slow([unreached])
-        with self.faults.cut([(others[0], unreached)]):
+        with self.faults.cut(Partition((unreached,), (others[0],), "in")):
             await asyncio.sleep(self.chance.uniform(0, Pace().floor_ms / 2000))
-            with self.faults.cut((other, unreached) for other in others):
+            with self.faults.partitioned(Partition((unreached,), direction="in")):
                 await self._one_is_excluded([unreached], others[1], RECOVERY_SECONDS + len(numbers))
 
     async def crash_after_an_outage(self, numbers: list[int]) -> None:
@@ -190,8 +185,7 @@ class Scenarios:
         """One port of a switch fails a moment before all others. In the outage, all but a bare majority crash."""
         first, *others = numbers
         crashing, pace = others[: len(others) // 2], Pace()
-        links = [(first, other) for other in others]
-        with self.faults.cut(links + [(other, first) for other in others] * (self.chance.random() < 0.3)):
+        with self.faults.cut(Partition((first,), direction="both" if self.chance.random() < 0.3 else "out")):
             await asyncio.sleep((pace.floor_ms - 1.5 * pace.period_ms) / 1000)  # its timeout ends just in the outage
             with self.faults.network_down():
                 self.faults.kill(*crashing, power=False)
@@ -207,13 +201,10 @@ class Scenarios:
         data = self.chance.randbytes(self.chance.choice((40_000, 300_000, 1_500_000)))
         await self._joined("large state", [donor], lambda: State(data))
         await self._joined("large state", others, State, members=len(numbers) - 1)
-        self.faults.count("limits of bandwidth", f"node {donor}")
-        self.premises.slow([donor])
-        self.cluster.limit_bandwidth(donor, bytes_per_second=len(data) * 2)
-        member = self._join(joiner, "large state", State())
-        await asyncio.sleep(self.chance.uniform(0.1, 0.6))
-        self.faults.kill(donor, power=self.chance.random() < 0.7)
-        self.cluster.limit_bandwidth(donor, bytes_per_second=None)
+        with self.faults.throttled(donor, len(data) * 2):
+            member = self._join(joiner, "large state", State())
+            await asyncio.sleep(self.chance.uniform(0.1, 0.6))
+            self.faults.kill(donor, power=self.chance.random() < 0.7)
         await self._have([member], data, members=len(numbers) - 1)
 
     async def slow_save(self, numbers: list[int]) -> None:
@@ -236,33 +227,24 @@ class Scenarios:
         hung, sender, other = numbers[:3]
         _, source = await self._joined("hot", [hung, sender])
         bystander, _ = await self._joined("cold", [sender, other])
-        self.faults.count("pauses of a process at a daemon", f"node {hung}")
-        self.premises.app_faults.add(hung)
-        self.cluster.pause(hung, only="application")
-        flood = self._call(source, _flood if self.chance.random() < 0.7 else _multicast_and_flush)
         seconds = self.cluster.sites[hung].settings.unread_seconds_max + PROMPT_SECONDS
         ends = now() + seconds
-        while source.lacks(1) and now() < ends:
-            call = self._call(bystander, _multicast_and_flush)
-            await asyncio.wait([call], timeout=BYSTANDER_SECONDS)
-            stalled = f"a group stands still for {BYSTANDER_SECONDS} s while a process hangs that is no member of it"
-            self.progress.check("FaultIsolation", "" if call.done() else stalled)
-            await asyncio.sleep(0.3)
-        late = f"a process at node {hung} has hung for {seconds:g} s, and is still a member"
-        self.progress.check("TimelyExclusion", late if source.lacks(1) else "")
-        flood.cancel()
-        self.cluster.resume(hung)
+        stalled = f"a group stands still for {BYSTANDER_SECONDS} s while a process hangs that is no member of it"
+        with self.faults.paused(hung, "application"):
+            flood = self._call(source, _flood if self.chance.random() < 0.7 else _multicast_and_flush)
+            while source.lacks(1) and now() < ends:
+                call = self._call(bystander, _multicast_and_flush)
+                await asyncio.wait([call], timeout=BYSTANDER_SECONDS)
+                self.progress.check("FaultIsolation", "" if call.done() else stalled)
+                await asyncio.sleep(0.3)
+            late = f"a process at node {hung} has hung for {seconds:g} s, and is still a member"
+            self.progress.check("TimelyExclusion", late if source.lacks(1) else "")
+            flood.cancel()
 
     # -- Helpers --------------------------------------------------------------------------------
 
     def _sites(self) -> list[str]:
         return [site.status()["site"] for site in self.cluster.sites.values()]
-
-    def _isolated(self, number: int) -> contextlib.AbstractContextManager[None]:
-        self.faults.count("cuts of a site, both ways", f"node {number}")
-        self.premises.slow([number])
-        links: Iterable[Link] = (link for other in self.faults.numbers for link in ((number, other), (other, number)))
-        return self.faults.cut(link for link in links if link[0] != link[1])
 
     async def _restart_in_turn(self, numbers: list[int]) -> None:
         self.faults.count("rolling restarts")

@@ -138,6 +138,9 @@ class Durability(Logged):
     def check_safety(self) -> list[Verdict]:
         operations = self.checkable()
         calls = [each for each in operations if each.action in ("add", "read")]
+        # An unknown add that no read shows need not have happened, and would only multiply the orders to try.
+        shown = {element for each in calls if each.action == "read" for element in each.result or ()}
+        calls = [each for each in calls if each.outcome == "ok" or each.argument in shown]
         return [*unless_unread(check_durable(operations)), check_linearizable(calls, Model((), _step))]
 
 
