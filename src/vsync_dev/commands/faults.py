@@ -88,7 +88,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 daemons=arguments.daemons,
             )
         if report.wrong:
-            terminal.say(f"The traces, histories and logs are kept in {shutil.copytree(scratch, f'{scratch}-kept')}.")
+            kept = shutil.copytree(scratch, f"{scratch}-kept", ignore=shutil.ignore_patterns("*.sock"))
+            terminal.say(f"The traces, histories and logs are kept in {kept}.")
     _show(report, terminal)
     network = hosts and ("namespaces" if isinstance(hosts, Hosts) else "proxies")
     fields = attrs.asdict(report) | {"network": network}

@@ -5,6 +5,7 @@ import contextlib
 import json
 import socket
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -35,6 +36,23 @@ def test_every_kind_of_fault_hits_all_workloads(monkeypatch, capsys):
     assert all(any(map(report["operations"][name].get, WORKLOADS[name].PROGRESS)) for name in WORKLOADS)
     assert (code, report["network"]) == (1, "proxies")  # every gap is too long for this test
     assert sum("read nothing" in each for each in report["slow"]) == len(kinds) - 1  # all but the total failure
+
+
+@pytest.mark.parametrize(("kind", "flags"), [("all stopped, two back", []), ("bit flipped", ["--daemons"])])
+def test_the_promise_of_durability_holds(kind, flags, monkeypatch, capsys):
+    """Two intact disks serve, with every update, and the third node rejoins."""
+    monkeypatch.setattr(faults, "DURABILITY_KINDS", (kind,))
+    code = main(["dev", "faults", "--durability", *flags, "--faults", "1", "--workload", "recovery", "--json"])
+    report = json.loads(capsys.readouterr().out)
+    assert (code, report["wrong"], list(report["gaps"])) == (0, [], [kind])
+
+
+@pytest.mark.parametrize("kind", faults.DISK_KINDS)
+def test_each_fault_of_a_disk_changes_it(kind, tmp_path):
+    """Even if a file is mostly unused."""
+    (path := tmp_path / "memory.sqlite").write_bytes(data := b"x" + bytes(100))
+    faults._damage(tmp_path, kind, Random(0))
+    assert not tmp_path.exists() if kind == "disk lost" else path.read_bytes() != data
 
 
 def test_partitions_between_namespaces(tmp_path, monkeypatch):

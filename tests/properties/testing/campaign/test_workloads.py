@@ -81,7 +81,18 @@ CREATED, SAVE, LOST = (
 )
 RESTART = (9, 10, "driver", "crash", [2, 3], None)
 LOGGED = [(1, 1, "n1/0", "view", [1, 2], None), (1, 2, "n1/0", "add", "x", None), (3, 4, "n1/0", "read", None, ["x"])]
+UNKNOWN = [(5, None, f"n2/{n}", "add", f"y{n}", None) for n in range(30)]
 EMPTY = (9, 10, "n1/1", "read", None, [])
+
+
+def lost(time, node):
+    return time, time, "driver", "lost files", [node], None
+
+
+def repaired(time, node):
+    return (time, time, f"n{node}/1", "view", [1, 2, 3], None), (time, time, f"n{node}/1", "read", None, ["x"])
+
+
 HANG = (10, 20, "driver", "hang", [3], None)
 READS = [(5, 6, f"n{number}/0", "read", None, 0, "counter g") for number in (1, 2, 3)]
 
@@ -149,6 +160,24 @@ CASES = {
         "durability",
         [*LOGGED, (5, 6, "driver", "lost files", [1], None), (7, 8, "driver", "outdated files", [2], None), EMPTY],
         [*LOGGED, (5, 6, "driver", "lost files", [1], None), (7, 8, "driver", "outdated files", [3], None), EMPTY],
+    ),
+    "a service waits although most disks are intact": (
+        "recovery",
+        "progress",
+        [*LOGGED, lost(5, 1), lost(7, 2)],
+        [*LOGGED, lost(5, 1), *repaired(6, 1), lost(7, 2)],
+    ),
+    "loss although a disk was repaired in time": (
+        "recovery",
+        "durability",
+        [*LOGGED, lost(5, 1), lost(7, 2), lost(8, 3), EMPTY],
+        [*LOGGED, lost(5, 1), *repaired(6, 1), lost(7, 2), lost(8, 3), EMPTY],
+    ),
+    "order changes among many unknown adds": (
+        "recovery",
+        "linearizability",
+        [*LOGGED, *UNKNOWN, (9, 10, "n1/0", "read", None, ["x", "y29"])],
+        [*LOGGED, *UNKNOWN, (9, 10, "n1/0", "read", None, ["y29", "x"])],
     ),
     "replicas differ": (
         "replicas",
