@@ -79,8 +79,9 @@ def make_workloads(
 
 async def _serve(workloads: Iterable[Workload], pause_seconds: float) -> None:
     async with Node() as node, asyncio.TaskGroup() as tasks:
-        for main in (partial(chain, pause_seconds), *(workload.main for workload in workloads)):
-            tasks.create_task(served(main, node.spawn()))
+        tasks.create_task(served(partial(chain, pause_seconds), node.spawn()))
+        for workload in workloads:
+            tasks.create_task(served(workload.main, node.spawn()))
 
 
 async def _serve_as_daemon() -> None:
