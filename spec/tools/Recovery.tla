@@ -3,34 +3,36 @@
 (* Logs, and the restart of a group after all its members have failed.      *)
 (*                                                                          *)
 (* Each member logs views and updates, in their order and at its own pace.  *)
-(* A joiner writes nothing until an older member has logged a view with it. *)
-(* An update is acknowledged when all members of some view have logged it.  *)
+(* The holders are the nodes that the first start has waited for, and those *)
+(* that have had a member since. A view is covered in three steps: its      *)
+(* members are at least half of the holders; all of them have logged it;    *)
+(* and only then a watermark, which is kept outside the logs (see           *)
+(* Watermarks), is raised to it. An update is acknowledged when all members *)
+(* of a covered view have logged it.                                        *)
 (*                                                                          *)
-(* Each logged view therefore leads to the members that may have logged the *)
-(* next. If all members of the latest view that anybody shows are back,     *)
-(* nobody has a later one: they were the last to fail. The one with the     *)
-(* longest log restarts the group; of several, the oldest.                  *)
+(* So a log that reaches the watermark has every acknowledged update, and   *)
+(* every majority of the holders has such a log. It restarts the group. A   *)
+(* damaged log counts as lost. A second watermark numbers the restarts, so  *)
+(* that no two get the same number.                                         *)
 (*                                                                          *)
-(* That argument fails if a log is lost, or replaced by an older copy. So   *)
-(* two watermarks are kept outside the logs, at all nodes (see Watermarks). *)
-(* One is raised to each view that is logged, before anything is            *)
-(* acknowledged in it; a log that does not reach it is behind, and only an  *)
-(* operator restarts from it. The other numbers the restarts, so that no    *)
-(* two get the same number, even if the first has left no trace in any log  *)
-(* that is back.                                                            *)
-(*                                                                          *)
-(* Conversely, a log that reaches the watermark has every acknowledged      *)
-(* update. So the group need not wait for members whose nodes are down.     *)
+(* If the watermarks are lost or in doubt, the logs have to vouch for each  *)
+(* other. A joiner writes nothing until an older member has logged a view   *)
+(* with it, so each logged view leads to the members that may have logged   *)
+(* the next. The farthest log restarts the group when all members of its    *)
+(* view are back, and more than half of the holders have intact logs.       *)
 (*                                                                          *)
 (* The state of the group lists the logs that it was restarted from. By     *)
 (* that list a joiner sees whether its own log has updates that the group   *)
-(* lacks. If so, it writes nothing and fails, unless the group was          *)
-(* restarted by the watermark: then those updates were never acknowledged.  *)
+(* lacks. If they were never acknowledged, it keeps a copy and continues.   *)
+(* Otherwise it writes nothing, and fails.                                  *)
+(*                                                                          *)
+(* Not specified here: holders that are removed from the list of nodes, and *)
+(* evicted nodes that keep running after a forced quorum.                   *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
 (* Python: src/vsync/tools/durability/recovery.py, log_writer.py,           *)
-(* src/vsync/tools/logs/log.py                                              *)
+(* coverage.py, lobby.py, src/vsync/tools/logs/log.py, restart.py           *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 
@@ -42,18 +44,27 @@ VARIABLES
     joined,        \* the position at which its member has joined; 0 if none runs
     watermark,     \* the latest <<starts, view>> to which a raise is complete
     started,       \* the second watermark: the number of the latest restart
+    doubted,       \* whether the watermarks are known to be possibly stale
     acknowledged,  \* the updates whose callers have their answer: seen by no node
-    damaged        \* the nodes whose logs are lost or outdated: seen by no node
+    damaged,       \* the nodes whose logs are lost or outdated: seen by no node
+    putBack        \* those of them whose logs are older copies: seen by no node
 
-marks == <<watermark, started>>
-vars  == <<history, logged, joined, marks, acknowledged, damaged>>
+marks == <<watermark, started, doubted>>
+disks == <<logged, damaged, putBack>>
+vars  == <<history, disks, joined, marks, acknowledged>>
+
+(* The nodes that are listed at the first start. Others are added later.    *)
+Founders == Node
 
 (* A state has the number of its restart; its view, counted from that       *)
-(* restart; the members, oldest first; the updates; and for each restart so *)
-(* far, the starts and the number of updates of the log that it came from.  *)
-Empty == [starts |-> 0, view |-> 0, members |-> <<>>, updates |-> {}, sources |-> {}]
+(* restart; the members, oldest first; the holders; the updates; for each   *)
+(* restart so far, the starts and the number of updates of the log that it  *)
+(* came from; and the starts whose further updates may be discarded.        *)
+Empty == [starts |-> 0, view |-> 0, members |-> <<>>, holders |-> Founders,
+          updates |-> {}, sources |-> {}, discarded |-> {}]
 
 Now        == history[Len(history)]
+States     == {history[i] : i \in DOMAIN history}
 Log(n)     == IF logged[n] = 0 THEN Empty ELSE history[logged[n]]
 Members(s) == {s.members[i] : i \in DOMAIN s.members}
 Rank(s, n) == CHOOSE i \in DOMAIN s.members : s.members[i] = n
@@ -62,12 +73,18 @@ ViewOf(s)  == <<s.starts, s.view>>
 Max(a, b)  == IF a < b THEN b ELSE a
 Before(v, w) == v[1] < w[1] \/ (v[1] = w[1] /\ v[2] < w[2])
 
+IsHalf(Q, H)     == 2 * Cardinality(Q \cap H) >= Cardinality(H)
+IsMajority(Q, H) == 2 * Cardinality(Q \cap H) > Cardinality(H)
+
 (****************************************************************************)
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The watermark has reached the view of this state.                        *)
-Covered(s) == ~ Before(watermark, ViewOf(s))
+(* The three steps by which the view of a state is covered. The setting     *)
+(* prefer_availability leaves out the first.                                *)
+HasHalf(s)    == IsHalf(Members(s), s.holders)
+ViewLogged(s) == \A n \in Members(s) : ~ Before(ViewOf(Log(n)), ViewOf(s))
+Covered(s)    == ~ Before(watermark, ViewOf(s))
 
 (* n has restarted the group, or somebody has logged a view with it.        *)
 MayWrite(n) == history[joined[n]].members = <<n>> \/ \E m \in Node : logged[m] >= joined[n]
@@ -91,18 +108,41 @@ Restarts(n, Q) ==
 
 Reaches(n) == ~ Before(ViewOf(Log(n)), watermark)
 Known      == started > 0
+Trusted    == Known /\ ~ doubted
 
-(* A member with an empty log may have lost it, and then only the watermark *)
-(* and the logs of all others can tell how far it went.                     *)
-Unwitnessed(n, Q) == (\E m \in Members(Log(n)) : logged[m] = 0) /\ ~ (Q = Node /\ Known)
+(* The watermark shows that the log of n has every acknowledged update.     *)
+Suffices(n) == Trusted /\ Reaches(n)
+
+(* The service is new, or has failed as it began.                           *)
+IsNew(s) == Before(ViewOf(s), <<1, 2>>) /\ s.updates = {}
+
+(* Any node without an intact log here may have become a holder since.      *)
+Intact(Q)             == {m \in Q : logged[m] > 0}
+PossibleHolders(n, Q) == Log(n).holders \cup (Node \ Intact(Q))
+
+(* Half of the holders may have gone farther than these logs show.          *)
+Unwitnessed(n, Q) ==
+    IF IsNew(Log(n)) /\ ~ Known THEN Q # Node ELSE ~ IsMajority(Intact(Q), PossibleHolders(n, Q))
 
 (* The log of n may lack acknowledged updates, so n waits.                  *)
-MayBeBehind(n, Q) == ~ Reaches(n) \/ Unwitnessed(n, Q)
+MayBeBehind(n, Q) == ~ Reaches(n) \/ (~ Trusted /\ Unwitnessed(n, Q))
 
-NextStarts(n) == Max(Log(n).starts, started) + 1
+(* Assumption. An era is taken from the clock, and exceeds the number of    *)
+(* every start so far, even of one that nobody present knows of.            *)
+Era == 1 + CHOOSE k \in {s.starts : s \in States} : \A s \in States : s.starts <= k
 
-(* The log may be from a time without watermarks, which now become known.   *)
-RaisedAtRestart(n) == IF Covered(Log(n)) THEN watermark ELSE ViewOf(Log(n))
+(* Without a trusted watermark, an absent log may have the next number.     *)
+NeedsEra(n) == ~ Trusted /\ logged[n] > 0
+
+NextStarts(n, jumps) == Max(Max(Log(n).starts, started) + 1, IF jumps THEN Era ELSE 0)
+
+(* Lost watermarks become known by a restart, so that of the views has to   *)
+(* cover the log. Otherwise it stays: that view may be in this log only.    *)
+RaisedAtRestart(n) == IF Known THEN watermark ELSE ViewOf(Log(n))
+
+(* Whatever other logs have of these starts, beyond a log that suffices,    *)
+(* was not acknowledged.                                                    *)
+Unacknowledged(n) == IF Trusted THEN Log(n).starts..(NextStarts(n, FALSE) - 1) ELSE {}
 
 (* This log may have updates that are not in this state of the group.       *)
 IsAhead(log, state) ==
@@ -110,8 +150,10 @@ IsAhead(log, state) ==
       \/ log.starts = state.starts /\ Count(log) <= Count(state)
       \/ \E source \in state.sources : source[1] = log.starts /\ Count(log) <= source[2]
 
-(* The member at n has not written yet, and never will.                     *)
-Refused(n) == logged[n] < joined[n] /\ IsAhead(Log(n), history[joined[n]])
+(* The member at n has not written yet, and its log is not to be lost. It   *)
+(* keeps a copy before it writes; or it is refused, and never writes.       *)
+Preserves(n) == logged[n] < joined[n] /\ IsAhead(Log(n), history[joined[n]])
+Refused(n)   == Preserves(n) /\ Log(n).starts \notin history[joined[n]].discarded
 
 (****************************************************************************)
 (* Actions                                                                  *)
@@ -119,79 +161,85 @@ Refused(n) == logged[n] < joined[n] /\ IsAhead(Log(n), history[joined[n]])
 RecoveryInit ==
     /\ history = <<Empty>>
     /\ logged = [n \in Node |-> 0] /\ joined = [n \in Node |-> 0]
-    /\ watermark = <<0, 0>> /\ started = 0
-    /\ acknowledged = {} /\ damaged = {}
+    /\ watermark = <<0, 0>> /\ started = 0 /\ doubted = FALSE
+    /\ acknowledged = {} /\ damaged = {} /\ putBack = {}
 
 Enter(n, state) ==
     /\ history' = Append(history, state)
     /\ joined' = [joined EXCEPT ![n] = Len(history')]
-    /\ UNCHANGED <<logged, damaged>>
+    /\ UNCHANGED disks
 
-(* Both watermarks are raised completely before the group exists.           *)
-ReloadWith(n, sources) ==
+Continued(s, starts, holders, discarded) ==
+    [s EXCEPT !.starts = starts, !.holders = holders,
+              !.sources = @ \cup {<<s.starts, Count(s)>>}, !.discarded = @ \cup discarded]
+
+(* The watermarks are raised completely before anything is logged.          *)
+ReloadWith(n, starts, holders, discarded) ==
     /\ Now.members = <<>>
-    /\ started' = NextStarts(n) /\ watermark' = RaisedAtRestart(n)
-    /\ Enter(n, [Log(n) EXCEPT !.starts = NextStarts(n), !.view = 1, !.members = <<n>>,
-                               !.sources = @ \cup sources])
+    /\ started' = starts /\ watermark' = RaisedAtRestart(n) /\ UNCHANGED doubted
+    /\ Enter(n, [Continued(Log(n), starts, holders \cup {n}, discarded) EXCEPT !.view = 1, !.members = <<n>>])
 
-Reload(n) == ReloadWith(n, {<<Log(n).starts, Count(Log(n))>>})
+Reload(n) ==
+    ReloadWith(n, NextStarts(n, NeedsEra(n)), Log(n).holders, Unacknowledged(n)) /\ UNCHANGED acknowledged
 
 MayRestart(n) == \E Q \in SUBSET Node : Restarts(n, Q) /\ ~ MayBeBehind(n, Q)
 
-Restart(n) == MayRestart(n) /\ Reload(n) /\ UNCHANGED acknowledged
+Restart(n) == MayRestart(n) /\ Reload(n)
 
 (* Assumption. The log was not put back within the view of the watermark.   *)
 (* Only the log of another member could show that.                          *)
-NotPutBack(n) == n \notin damaged \/ ViewOf(Log(n)) # watermark
+NotPutBack(n) == n \notin putBack \/ ViewOf(Log(n)) # watermark
 
-(* The watermark shows that the log of n has every acknowledged update.     *)
-Suffices(n) == Known /\ logged[n] > 0 /\ Reaches(n)
+RestartWithoutOthers(n) == Suffices(n) /\ NotPutBack(n) /\ Reload(n)
 
-(* Whatever the absent logs have beyond it was not acknowledged. No log has *)
-(* as many updates as the history has states.                               *)
-Unacknowledged(n) == {<<starts, Len(history)>> : starts \in Log(n).starts..(NextStarts(n) - 1)}
+(* A forced recovery or a restore: the operator restarts the group from any *)
+(* log, and gives up what it lacks. That begins an era, with new holders.   *)
+Force(n) ==
+    /\ ReloadWith(n, NextStarts(n, TRUE), {}, {})
+    /\ acknowledged' = acknowledged \cap Log(n).updates
 
-RestartWithoutOthers(n) ==
-    /\ Suffices(n) /\ NotPutBack(n)
-    /\ ReloadWith(n, Unacknowledged(n))
-    /\ UNCHANGED acknowledged
-
-(* The operator restarts the group from any log, and gives up what it       *)
-(* lacks.                                                                   *)
-Force(n) == Reload(n) /\ acknowledged' = acknowledged \cap Log(n).updates
+(* A forced quorum begins an era in the running group. The evicted nodes no *)
+(* longer count as holders.                                                 *)
+ForceQuorum ==
+    /\ Now.members # <<>>
+    /\ history' = Append(history, Continued(Now, Era, Members(Now), Now.starts..(Era - 1)))
+    /\ started' = Era
+    /\ UNCHANGED <<disks, joined, watermark, doubted, acknowledged>>
 
 Join(n) ==
     /\ Now.members # <<>> /\ n \notin Members(Now)
-    /\ Enter(n, [Now EXCEPT !.view = @ + 1, !.members = Append(@, n)])
+    /\ Enter(n, [Now EXCEPT !.view = @ + 1, !.members = Append(@, n), !.holders = @ \cup {n}])
     /\ UNCHANGED <<marks, acknowledged>>
 
 Update ==
     /\ Now.members # <<>>
     /\ history' = Append(history, [Now EXCEPT !.updates = @ \cup {Len(history)}])
-    /\ UNCHANGED <<logged, joined, marks, acknowledged, damaged>>
+    /\ UNCHANGED <<disks, joined, marks, acknowledged>>
 
 Write(n) ==
     /\ joined[n] > 0 /\ MayWrite(n) /\ ~ Refused(n)
     /\ \E i \in joined[n]..Len(history) : i > logged[n] /\ logged' = [logged EXCEPT ![n] = i]
-    /\ damaged' = damaged \ {n}
+    /\ damaged' = damaged \ {n} /\ putBack' = putBack \ {n}
     /\ UNCHANGED <<history, joined, marks, acknowledged>>
 
 Raise(n) ==
     /\ joined[n] > 0 /\ logged[n] >= joined[n] /\ Before(watermark, ViewOf(Log(n)))
-    /\ watermark' = ViewOf(Log(n))
-    /\ UNCHANGED <<history, logged, joined, started, acknowledged, damaged>>
+    /\ HasHalf(Log(n)) /\ ViewLogged(Log(n))
+    /\ watermark' = ViewOf(Log(n)) /\ doubted' = FALSE
+    /\ UNCHANGED <<history, disks, joined, started, acknowledged>>
 
 Acknowledge ==
     /\ Now.members # <<>> /\ AllLogged(Len(history)) /\ Covered(Now)
     /\ acknowledged' = acknowledged \cup Now.updates
-    /\ UNCHANGED <<history, logged, joined, marks, damaged>>
+    /\ UNCHANGED <<history, disks, joined, marks>>
 
+(* Members crash, stop, or leave because their disks hang.                  *)
 Fail(Q) ==
     /\ Q # {} /\ Q \subseteq Members(Now)
     /\ history' = Append(history,
             [Now EXCEPT !.view = @ + 1, !.members = SelectSeq(@, LAMBDA n : n \notin Q)])
     /\ joined' = [n \in Node |-> IF n \in Q THEN 0 ELSE joined[n]]
-    /\ UNCHANGED <<logged, marks, acknowledged, damaged>>
+    /\ UNCHANGED <<disks, marks, acknowledged>>
 
 (****************************************************************************)
 (* Faults of storage                                                        *)
@@ -202,12 +250,12 @@ Fail(Q) ==
 (* member of that view has to keep its log. Nothing can detect it           *)
 (* otherwise, for instance if that view has only one member.                *)
 OneLogIntact ==
-    \A n \in damaged : logged[n] > 0 /\ ViewOf(Log(n)) = watermark =>
-        Members(Log(n)) \ damaged # {}
+    \A n \in putBack : ViewOf(Log(n)) = watermark => Members(Log(n)) \ damaged # {}
 
-(* Assumption. If the watermarks are lost, then no log is put back, and     *)
-(* some log is left. Otherwise the group looks like a new one.              *)
-SomethingLeft == started > 0 \/ damaged = {} \/ \E n \in Node : logged[n] > 0
+(* Assumption. If the watermarks are lost, some log shows that the group is *)
+(* not new. Nor does a model combine lost or doubted watermarks with logs   *)
+(* that are put back, or are from before a forced start.                    *)
+SomethingLeft == started > 0 \/ damaged = {} \/ \E n \in Node : ~ IsNew(Log(n))
 
 Damage(n, i) ==
     /\ joined[n] = 0 /\ i < logged[n]
@@ -215,15 +263,28 @@ Damage(n, i) ==
     /\ UNCHANGED <<history, joined, marks, acknowledged>>
     /\ OneLogIntact' /\ SomethingLeft'
 
-Lose(n)    == Damage(n, 0)
-PutBack(n) == \E i \in DOMAIN history : n \in Members(history[i]) /\ Damage(n, i)
+Positions(n) == {i \in DOMAIN history : n \in Members(history[i])}
+
+(* What a damaged or truncated log is read as: it is noticed and set aside. *)
+Remains(n) == {0}
+
+Lose(n)    == putBack' = putBack \ {n} /\ \E i \in Remains(n) : Damage(n, i)
+PutBack(n) == putBack' = putBack \cup {n} /\ \E i \in Positions(n) : Damage(n, i)
 
 (* A cluster without data directories restarts.                             *)
 LoseWatermarks ==
     /\ Now.members = <<>> /\ started > 0
-    /\ watermark' = <<0, 0>> /\ started' = 0
-    /\ UNCHANGED <<history, logged, joined, acknowledged, damaged>>
+    /\ watermark' = <<0, 0>> /\ started' = 0 /\ doubted' = FALSE
+    /\ UNCHANGED <<history, disks, joined, acknowledged>>
     /\ SomethingLeft'
+
+(* All nodes restart, but too few have their disks. They know that their    *)
+(* watermarks may be those of any earlier time.                             *)
+DoubtWatermarks ==
+    /\ Now.members = <<>>
+    /\ \E s \in States \ {Empty} : Covered(s) /\ watermark' = ViewOf(s) /\ started' = s.starts
+    /\ doubted' = TRUE
+    /\ UNCHANGED <<history, disks, joined, acknowledged>>
 
 (****************************************************************************)
 (* Guarantees                                                               *)
@@ -233,18 +294,32 @@ LoseWatermarks ==
 (* those that an operator gave up by forcing a restart.                     *)
 DurableInv == acknowledged \subseteq Now.updates
 
-(* No Overwriting. A member that may write has all the updates of its log.  *)
-(* (RestartWithoutOthers gives that up for unacknowledged updates.)         *)
+(* No Overwriting. A member that replaces its log without keeping a copy    *)
+(* has all the updates of that log.                                         *)
 NoOverwritingInv ==
-    \A n \in Node : joined[n] > 0 /\ ~ Refused(n) => Log(n).updates \subseteq Now.updates
+    \A n \in Node : joined[n] > 0 /\ ~ Preserves(n) => Log(n).updates \subseteq Now.updates
 
-(* The next two hold if storage never fails and no restart is forced.       *)
-(*                                                                          *)
-(* One Restart. Whoever is back, the same node restarts the group; and one  *)
-(* does when all are back, without an operator. (It speaks of Restart; the  *)
-(* name of a group lets only one of several others succeed.)                *)
+(* The next two hold while the watermarks are kept. They speak of the       *)
+(* holders of the last covered view.                                        *)
+Holders == (CHOOSE s \in States : ViewOf(s) = watermark).holders
+
+(* On Half. At least half of the holders have all acknowledged updates in   *)
+(* their logs, or had them until those were damaged.                        *)
+OnHalfInv == IsHalf({n \in Node : acknowledged \subseteq Log(n).updates} \cup damaged, Holders)
+
+(* Majority Restarts. After the first start, any majority of the holders    *)
+(* with intact logs can restart the group, without an operator.             *)
+MajorityRestartsInv ==
+    started > 0 /\ Now.members = <<>> =>
+        \A Q \in SUBSET (Holders \ damaged) :
+            IsMajority(Q, Holders) => \A n \in Farthest(Q) : ENABLED RestartWithoutOthers(n)
+
+(* One Restart. If storage never fails and no restart is forced, the same   *)
+(* node restarts the group whoever is back; and one does when all are back. *)
+(* (It speaks of Restart; the name of a group lets only one of several      *)
+(* others succeed.)                                                         *)
 OneRestartInv == Now.members = <<>> => Cardinality({n \in Node : MayRestart(n)}) = 1
 
-(* No joiner is refused.                                                    *)
+(* No joiner is refused, unless a restart was forced or without watermarks. *)
 NoRefusalInv == \A n \in Node : ~ Refused(n)
 =============================================================================

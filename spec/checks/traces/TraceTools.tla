@@ -43,7 +43,8 @@ R(a) == INSTANCE Recovery WITH
     Node <- DOMAIN a.nodes, logged <- state.logged,
     history <- [i \in DOMAIN state.history |->
                 [starts |-> 1, view |-> i, members |-> state.history[i].members, updates |-> {}]],
-    joined <- <<>>, watermark <- <<0, 0>>, started <- 0, acknowledged <- {}, damaged <- {}
+    joined <- <<>>, watermark <- <<0, 0>>, started <- 0, doubted <- FALSE,
+    acknowledged <- {}, damaged <- {}, putBack <- {}
 
 Allowed(action, a) ==
     CASE action = "Semaphores!P"        -> S(a)!P(a.o, a.s, a.frees)

@@ -35,7 +35,7 @@ ComparesUpdatesOnly(log, state) == Count(log) > Count(state)
 
 (* A restart takes its number from the watermark of the views, which an     *)
 (* earlier restart may not have raised yet.                                 *)
-ReusesStarts(n) == Max(Log(n).starts, watermark[1]) + 1
+ReusesStarts(n, jumps) == Max(Log(n).starts, watermark[1]) + 1
 
 (* The watermark counts as known only once a view has raised it.            *)
 KnownByViews == watermark # <<0, 0>>
@@ -50,7 +50,22 @@ AnyLogSuffices(n) == logged[n] > 0
 TrustsLostWatermarks(n) == logged[n] > 0 /\ Reaches(n)
 
 (* A member that was absent is refused for its unacknowledged updates.      *)
-RefusesTheAbsent(n) == {<<Log(n).starts, Count(Log(n))>>}
+RefusesTheAbsent(n) == {}
+
+(* A view is covered with fewer than half of the holders.                   *)
+TooFew(s) == TRUE
+
+(* A member raises the watermark as soon as it has logged the view itself.  *)
+RaisesEarly(s) == TRUE
+
+(* Each restart raises the watermark to its log, which no other may reach.  *)
+RaisesAtRestart(n) == ViewOf(Log(n))
+
+(* A truncated log is read as the shorter log that it once was.             *)
+TruncationUnnoticed(n) == Positions(n)
+
+(* The group restarts by a watermark that is in doubt.                      *)
+IgnoresDoubt == Known
 
 (* The assumption is dropped: all logs of the last view may be damaged.     *)
 AllLogsDamaged == TRUE

@@ -8,12 +8,14 @@ EXTENDS Recovery, TLC
 CONSTANTS
     MaxStates,
     MaxUpdates,
-    Faults,        \* of "lose", "put back", "force", "watermarks" and "absent"
+    Faults,        \* of "lose", "put back", "force", "quorum", "watermarks", "doubt" and "absent"
     MaxFaults
 
 VARIABLE faults
 
 Grows == Len(history) <= MaxStates
+
+AllButLast == 1..(Cardinality(Node) - 1)
 
 Works ==
     \/ Acknowledge \/ \E n \in Node : Write(n) \/ Raise(n)
@@ -26,6 +28,8 @@ Works ==
 Fault ==
     /\ Grows /\ faults < MaxFaults
     /\ \/ "watermarks" \in Faults /\ LoseWatermarks
+       \/ "doubt" \in Faults /\ DoubtWatermarks
+       \/ "quorum" \in Faults /\ ForceQuorum
        \/ \E n \in Node :
             \/ "lose" \in Faults /\ Lose(n)
             \/ "put back" \in Faults /\ PutBack(n)
@@ -39,8 +43,9 @@ Spec == RecoveryInit /\ faults = 0 /\ [][Next]_<<vars, faults>>
 SometimesJoinerRestartsInv ==
     ~ (acknowledged # {} /\ Now.members = <<2>> /\ history[Len(history) - 1].members = <<>>)
 SometimesNeedsOperatorInv == Now.members = <<>> => \E n \in Node : MayRestart(n)
-SometimesDropsUpdatesInv  == NoOverwritingInv
+SometimesDropsUpdatesInv  == \A n \in Members(Now) : Log(n).updates \subseteq Now.updates
 SometimesRefusedInv       == NoRefusalInv
 SometimesSurvivesDamageStep == ~ (damaged # {} /\ acknowledged # {} /\ started' > started)
+SometimesSurvivesDoubtStep  == ~ (doubted /\ acknowledged # {} /\ started' > started)
 SometimesGivesUpStep        == acknowledged \subseteq acknowledged'
 =============================================================================
