@@ -8,6 +8,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
 from vsync.node.values.eras import EPOCH_SECONDS, SECONDS_MAX
+from vsync.testing import SteppedCluster
 from vsync.tools.locking import semaphores
 from vsync.tools.members import prefetch, tokens
 
@@ -134,3 +135,25 @@ async def check_tokens(live: Live, *, has_older_member: bool) -> None:
             assert token > (begun := (EPOCH_SECONDS + ERA) * 10**6)
     assert [token > begun for token in set(await waiting)] == [not has_older_member] * 3
     assert a.tool._replica.machine.tokens == b.tool._replica.machine.tokens
+
+
+def test_a_forced_quorum_reaches_the_tokens_of_a_service_without_a_log() -> None:
+    """The survivor waits for a semaphore, and gets it by the eviction of its holder."""
+    granted = {}
+
+    async def main(node) -> None:
+        tools.Recovery(logged := tools.Service(node, "logged"))
+        locks = tools.Semaphores(service := tools.Service(node, "locks"))
+        async with logged, service:
+            await asyncio.sleep(1 if node.number == 1 else 0)
+            granted[node.number] = await locks.acquire("x")
+            await service.serve()
+
+    with SteppedCluster(main, directories=True) as stepped:
+        stepped.wait(3)
+        (before,) = granted.values()
+        stepped.step(lambda cluster: cluster.crash(2, 3))
+        stepped.wait(3)
+        assert stepped.step(lambda cluster: cluster.force_quorum(1))
+        stepped.wait(3)
+        assert granted[1] > before + 3_000_000
