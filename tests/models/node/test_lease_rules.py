@@ -216,7 +216,10 @@ async def test_no_lease_is_needed_beside_a_node_that_grants_none():
 
 @in_virtual_time
 async def test_no_timer_outlasts_a_site():
-    host = Host(first=view(1, 2))
-    host.driver.end("closed")
-    await asyncio.sleep(600)
-    assert not asyncio.get_running_loop()._scheduled
+    """Not even one for the end of a lease that never ends."""
+    loop, times = asyncio.get_running_loop(), []
+    call_at = loop.call_at
+    loop.call_at = lambda when, *rest, **named: times.append(when) or call_at(when, *rest, **named)
+    Host(first=view(1, 2)).driver.end("closed")
+    await asyncio.sleep(100)
+    assert max(times) <= loop.time()
