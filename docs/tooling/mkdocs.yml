@@ -88,6 +88,7 @@ nav:
       - concepts/comparison.md
       - concepts/specification.md
       - concepts/composition.md
+      - concepts/lifecycle.md
       - concepts/verification.md
       - concepts/proofs.md
       - concepts/glossary.md

@@ -26,7 +26,7 @@ from support.lifecycle import (
     votes,
     willing,
 )
-from vsync.node.lifecycle.interface import Dial, Phase, RequestJoin, Store
+from vsync.node.lifecycle.interface import Dial, Observation, Phase, RequestJoin, Store
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.values.frames import Remembered
 from vsync.protocols.site_views import Votes
@@ -57,6 +57,16 @@ def test_a_start_stores_its_attempt_and_the_next_start_continues_it():
     machine = LifecycleMachine(settings_of(), "name")
     assert kinds(machine.started(None)) == "Store Announce"
     assert started(1, machine.stored).hello().attempt == machine.hello().attempt
+
+
+def test_a_node_records_once_that_it_is_bound_under_the_name_of_its_site():
+    machine = started(2, trace="trace", steps=True)
+    taken = [machine.observe(Observation(has_logs=logs)) for logs in (False, True, True)]
+    assert [[(step.name, str(step.who)) for step in steps] for steps in taken] == [[], [("Lifecycle!Bind", "2.1")], []]
+    machine.discovery.incarnation = 5
+    assert str(machine.who) == "2.5"
+    machine.discovery.incarnation = machine.roster.number = 0
+    assert str(machine.who) == "1.1"
 
 
 def test_a_node_is_new_only_if_it_says_so_and_nothing_contradicts_that():

@@ -1,6 +1,6 @@
 """More than half of the nodes restart the cluster from their data directories, but never beside one that can act.
 
-Spec: MajorityRestart.
+Spec: Lifecycle.
 """
 
 from __future__ import annotations

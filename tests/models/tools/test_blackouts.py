@@ -1,6 +1,6 @@
 """Nodes crash, start and are partitioned at random, slowly enough for majorities to restart the cluster in between.
 
-Spec: MajorityRestart (NoSplitBrainInv), Recovery (DurableInv).
+Spec: Lifecycle (NoSplitBrainInv), Recovery (DurableInv).
 """
 
 import asyncio

@@ -76,6 +76,9 @@ LIST = "models.toml"
 LENGTHS = ("brief", "medium", "long")
 """A brief model runs without the JVM's optimizing compiler. A long one of the full tier runs alone on all cores."""
 
+MERGED_MODULES = {"MajorityRestart": "Lifecycle", "NodeListRestart": "Lifecycle"}
+"""The released modules whose names now select the models of another."""
+
 REMOVED_MODELS: dict[str, str] = {
     f"{prefix}{name}": f"Apalache cannot finish bounded models of whole protocols. Use {instead}"
     for prefix in ("AP", "MCAP")
@@ -179,7 +182,7 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
     longer models, unless they are named themselves. Raises InputError for an unknown name, with similar ones, and for a
     module that has only longer models.
     """
-    wanted = tuple(names)
+    wanted = tuple(MERGED_MODULES.get(name, name) for name in names)
     known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
     for name in wanted:
         if name not in known:

@@ -17,10 +17,11 @@ they know that C may have continued, and wait for it.
 - ``discovery``: the state machine of one attempt: proposing, pledging, and granting incarnations. Begin here.
 - ``majority_restart``: the pure functions that decide whether the stored votes allow a restart, and which of two
   systems is the later.
+- ``snapshots``: the state of a node as it appears in recorded steps.
 - ``roster``: what a node knows of the list of nodes, its own number in it, and the identity of its cluster.
 
 ``vsync.node.supervision`` feeds these rules, stores and announces their results, and has the timeouts. The restart of a
 *service* from its logs is a separate matter, in ``vsync.tools.logs.restart``.
 
-Spec: Discovery, MajorityRestart, NodeListRestart.
+Spec: Discovery, Lifecycle.
 """

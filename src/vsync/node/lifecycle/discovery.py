@@ -6,7 +6,7 @@ themselves to it, and bootstrap it when all have. If a system is running, its ol
 incarnation: the number of the next view. So nodes need no storage, and still there is only one system, in which no
 incarnation occurs twice. Nodes with data directories need not wait for all (``vsync.node.lifecycle.majority_restart``).
 
-Spec: Discovery, MajorityRestart.
+Spec: Discovery, Lifecycle.
 Paper: Birman and Joseph 1987, section 2.1 (recovery).
 """
 
@@ -109,11 +109,11 @@ class DiscoveryMachine:
         return self.members <= {self.number, *seeking} or (not self.listed.version and 2 * new > len(self.members))
 
     def may_restart(self, others: Heard) -> bool:
-        """Whether this node and the others have the records for a restart.  Spec: MajorityRestart!MayRestart."""
+        """Whether this node and the others have the records for a restart.  Spec: Lifecycle!MayRestart."""
         return self.record is not None and may_restart(records_in([self.hello(), *others.values()]), self.listed)
 
     def founders(self, heard: Heard) -> Heard | None:
-        """Return the other nodes of the system that this node may propose, if any.  Spec: MajorityRestart!Invite."""
+        """Return the other nodes of the system that this node may propose, if any.  Spec: Lifecycle!Invite."""
         if self.number not in (members := self.members):
             return None
         seeking = {number: hello for number, hello in heard.items() if not hello.system and number in members}
@@ -130,7 +130,7 @@ class DiscoveryMachine:
     def all_pledged(self, heard: Heard) -> bool:
         """Whether all proposed nodes have pledged, and are still enough. A running site implies that.
 
-        Spec: Discovery!AllPledged, MajorityRestart!MayFound.
+        Spec: Discovery!AllPledged, Lifecycle!MayFound.
         """
         pledged = {number: hello for number, hello in heard.items() if hello.system == self.system}
         if any(hello.incarnation for hello in pledged.values()):

@@ -9,11 +9,13 @@ Paper: Birman and Joseph 1987, sections 2.1 and 2.2.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from attrs import evolve
 from msgspec.structs import replace
 
+from vsync.actions import action
+from vsync.node.lifecycle import snapshots
 from vsync.node.lifecycle.discovery import Heard
 from vsync.node.lifecycle.interface import (
     TRANSITIONS,
@@ -40,7 +42,7 @@ from vsync.node.values.frames import Hello
 from vsync.node.values.settings import Settings
 from vsync.node.values.watermark_names import RESTORED
 from vsync.protocols.site_views import Votes
-from vsync.types import NodeList, SiteView
+from vsync.types import Address, NodeList, SiteView
 
 JOIN_TIMEOUT_SECONDS: Final = 5
 """How long an attempt waits for the bootstrap to complete, or for its first view, before the node tries again."""
@@ -57,6 +59,16 @@ class LifecycleMachine(LifecycleState):
     def __init__(self, settings: Settings, name: str) -> None:
         super().__init__(settings, name)
         self._waited_seconds = self._stranded_seconds = 0
+        self.recording = settings.steps
+
+    @property
+    def who(self) -> Address:
+        """The name under which steps are recorded: its site, or else the first one of its node."""
+        return self.discovery.site or Address.of_site(self.roster.number or 1)
+
+    def snapshot(self) -> dict[str, Any]:
+        """Return the variables under their names in the specification."""
+        return snapshots.snapshot(self)
 
     @property
     def is_stopping(self) -> bool:
@@ -65,11 +77,13 @@ class LifecycleMachine(LifecycleState):
 
     # -- Inputs ---------------------------------------------------------------------------------
 
-    def observe(self, seen: Observation) -> None:
-        """Take what the node sees now. This is no step."""
+    def observe(self, seen: Observation) -> list[Effect]:
+        """Take what the node sees now. The only effect is the record of a step, if that binds the node."""
+        was_bound = self.is_bound
         if self.roster.listed.era:
             seen = evolve(seen, heard=self.of_this_era(seen.heard), lately=self.of_this_era(seen.lately))
         self.seen = seen
+        return self._bind() if self.is_bound and not was_bound else []
 
     def started(self, stored: StoredState | None, *, was_damaged: bool = False) -> list[Effect]:
         """Begin with what an earlier start has stored. Raise ``ForeignState`` if that was another node."""
@@ -175,26 +189,31 @@ class LifecycleMachine(LifecycleState):
 
     # -- Actions --------------------------------------------------------------------------------
 
+    @action("Lifecycle!Start")
     def _start(self, new: bool) -> list[Effect]:
         """Make the first attempt, or continue the stored one."""
         self.idle_since_ms = self.seen.now_ms
         self._store_roster()
         return [*self._attempt_again(new=new, name=self.stored.attempt), Announce()]
 
+    @action("Lifecycle!Learn")
     def _learn(self, cluster: str, listed: NodeList, new: bool) -> list[Effect]:
         """Take a later list, or that of another cluster."""
         return self._adopt(cluster, listed, new=new)
 
+    @action("Lifecycle!Invite")
     def _invite(self, others: Heard) -> list[Effect]:
         """Propose a system of this node and the others, and pledge itself to it."""
         self.discovery.invite(others)
         return self._seal()
 
+    @action("Lifecycle!Pledge")
     def _pledge(self, invitation: Hello) -> list[Effect]:
         """Pledge itself to the system that another node has proposed."""
         self.discovery.pledge(invitation)
         return self._seal()
 
+    @action("Lifecycle!Found")
     def _found(self) -> list[Effect]:
         """Begin a site of the new system. It installs the first view when it has started."""
         self.discovery.found()
@@ -202,11 +221,13 @@ class LifecycleMachine(LifecycleState):
         self._enter(Phase.RUNNING)
         return [StartSite()]
 
+    @action("Lifecycle!Grant")
     def _grant(self, seeking: list[Hello], view: SiteView) -> list[Effect]:
         """Grant each of these nodes the incarnation with the number of the next view."""
         self.discovery.grant(seeking, view)
         return [Announce()]
 
+    @action("Lifecycle!Join")
     def _join(self, granter: Hello) -> list[Effect]:
         """Begin a site with the incarnation that was granted."""
         discovery = self.discovery
@@ -215,10 +236,12 @@ class LifecycleMachine(LifecycleState):
         self._enter(Phase.JOINING)
         return [*self._store(self.stored.joined(discovery.system, discovery.incarnation)), StartSite()]
 
+    @action("Lifecycle!Accept")
     def _accept(self, incarnation: int, votes: Votes) -> list[Effect]:
         """Store a promise or an accepted proposal."""
         return self._store(self.stored.voted(incarnation, votes))
 
+    @action("Lifecycle!Install")
     def _install(self, votes: Votes) -> list[Effect]:
         """Enter the last view of these votes, and take its list."""
         self.view = view = votes.known[-1]
@@ -230,18 +253,32 @@ class LifecycleMachine(LifecycleState):
             effects += self._adopt(self.roster.cluster, view.nodes, new=False)
         return [*effects, Dial(in_view=nodes_in(view))]
 
+    @action("Lifecycle!Bind")
+    def _bind(self) -> list[Effect]:
+        """Note that its watermarks, which are stored already, show a logged service."""
+        return []
+
+    @action("Lifecycle!Force")
+    def quorum_forced(self) -> list[Effect]:
+        """Note an operator's order, which the site carries out."""
+        return []
+
+    @action("Lifecycle!Guard")
     def _guard(self, guarded: bool, lease_ms: int) -> list[Effect]:
         """Store what the next start has to know about the leases of this view."""
         return self._store(replace(self.stored, guarded=guarded, lease_ms=lease_ms))
 
+    @action("Lifecycle!Cease")
     def _cease(self) -> list[Effect]:
         """Drop the votes of a site that is excluded."""
         return self._store(self.stored.excluded(self.discovery.incarnation))
 
+    @action("Lifecycle!Forget")
     def _forget(self) -> list[Effect]:
         """Drop the votes that an operator has overruled."""
         return self._store(self.stored.forgotten())
 
+    @action("Lifecycle!Restart")
     def _restart(self, reason: str, has_waited: bool = False) -> list[Effect]:
         """Give up the attempt and its site, and make a new one."""
         if self.discovery.site:

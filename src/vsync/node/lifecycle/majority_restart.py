@@ -5,7 +5,7 @@ Those nodes then bootstrap a new system without waiting for the rest, which may 
 
 This module has the decisions; ``vsync.node.lifecycle.discovery`` takes the steps.
 
-Spec: MajorityRestart.
+Spec: Lifecycle.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ def records_in(hellos: Iterable[Hello]) -> dict[int, Record]:
 
 
 def blocks(ended: Collection[Address], view: SiteView) -> bool:
-    """Whether these sites meet every majority of the view.  Spec: MajorityRestart!Blocks."""
+    """Whether these sites meet every majority of the view.  Spec: Lifecycle!Blocks."""
     return 2 * sum(site in ended for site in view.voters) >= len(view.voters)
 
 
 def last_views(records: Records, system: str) -> list[SiteView]:
-    """Return the views that may be the last one of a system.  Spec: MajorityRestart!LastViews."""
+    """Return the views that may be the last one of a system.  Spec: Lifecycle!LastViews."""
     own = [record for record in records.values() if record.system == system]
     last = max((record.view.id for record in own if record.view), default=0)
     latest = [(record.view, *record.accepted) for record in own if record.view and record.view.id == last]
@@ -50,7 +50,7 @@ def last_views(records: Records, system: str) -> list[SiteView]:
 
 
 def ended(records: Records, system: str) -> set[Address]:
-    """Return the sites of a system that never vote again.  Spec: MajorityRestart!Ended."""
+    """Return the sites of a system that never vote again.  Spec: Lifecycle!Ended."""
     return {
         site
         for number, record in records.items()
@@ -59,13 +59,13 @@ def ended(records: Records, system: str) -> set[Address]:
 
 
 def newest(records: Records) -> list[str]:
-    """Return the systems of the greatest generation.  Spec: MajorityRestart!Newest."""
+    """Return the systems of the greatest generation.  Spec: Lifecycle!Latest."""
     greatest = max((generation_of(record.system) for record in records.values()), default=0)
     return sorted({record.system for record in records.values() if generation_of(record.system) == greatest})
 
 
 def have_ended(records: Records) -> bool:
-    """Whether the latest systems can never act again.  Spec: MajorityRestart!HaveEnded."""
+    """Whether the latest systems can never act again.  Spec: Lifecycle!HaveEnded."""
     return all(
         (views := last_views(records, system)) and all(blocks(ended(records, system), view) for view in views)
         for system in newest(records)
@@ -89,7 +89,7 @@ def later_lists(records: Records, listed: NodeList) -> list[NodeList]:
 
 
 def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
-    """Return the voters of this list, and of each list that may be the last one.  Spec: NodeListRestart!Lists."""
+    """Return the voters of this list, and of each list that may be the last one.  Spec: Lifecycle!Lists."""
     first = frozenset(range(1, max((record.founders for record in records.values()), default=0) + 1))
     views = [view for system in newest(records) for view in last_views(records, system)]
     lists = [view.nodes for view in views]
@@ -102,12 +102,12 @@ def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
 
 
 def are_majority(records: Records, listed: NodeList) -> bool:
-    """Whether these nodes are a majority of each of those.  Spec: NodeListRestart!AreListedMajority."""
+    """Whether these nodes are a majority of each of those.  Spec: Lifecycle!AreMajority."""
     return all(2 * len(voters.intersection(records)) > len(voters) for voters in electorates(records, listed))
 
 
 def may_restart(records: Records, listed: NodeList) -> bool:
-    """Whether the nodes with these records may restart the cluster.  Spec: MajorityRestart!MayRestart."""
+    """Whether the nodes with these records may restart the cluster.  Spec: Lifecycle!MayRestart."""
     return bool(records) and are_majority(records, listed) and (is_guarded(records) or have_ended(records))
 
 
@@ -135,7 +135,7 @@ def awaited(records: Records) -> set[int]:
 
 
 def is_superseded(system: str, hellos: Iterable[Hello]) -> bool:
-    """Whether one of these nodes has been in a later system.  Spec: MajorityRestart!SupersededInv."""
+    """Whether one of these nodes has been in a later system.  Spec: Lifecycle!SupersededInv."""
     return any(hello.generation > generation_of(system) for hello in hellos)
 
 

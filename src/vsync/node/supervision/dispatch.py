@@ -32,6 +32,7 @@ def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None
     if isinstance(frame, Status):
         connection.send(Status(node.status()))
     elif isinstance(frame, ForceQuorum):
+        node.handle(node.machine.quorum_forced)
         refusal = node.recovery.force_quorum(frame.sites) if node.recovery else "it is not in a cluster"
         connection.send(replace(frame, refusal=refusal))
     elif isinstance(frame, Testimony):

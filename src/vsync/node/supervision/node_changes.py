@@ -6,7 +6,7 @@ has overtaken is checked again against the new list.
 A running node decides its own removal, because only it can hold back its members' acknowledgements meanwhile. The
 others pass such a request on to it.
 
-Spec: SiteViewsNodes (Relist), NodeListRestart (MayRelist), NodeRemoval.
+Spec: SiteViewsNodes (Relist), Lifecycle (MayRelist), NodeRemoval.
 """
 
 from __future__ import annotations
@@ -268,7 +268,7 @@ class NodeChanges:
             raise _NotYet(f"too few other nodes have the latest log of {name!r}: start its members at {names}")
 
     def _check_directories(self, running: Collection[int]) -> None:
-        """Refuse to change who may vote unless the voters will remember it.  Spec: NodeListRestart!MayRelist."""
+        """Refuse to change who may vote unless the voters will remember it.  Spec: Lifecycle!MayRelist."""
         hellos = {**self._peers.last, self._roster.number: self._peers.hello}
         voters = sorted(numbers_of(self._roster.listed, "voter").intersection(running))
         if not hellos.keys() >= {*voters}:

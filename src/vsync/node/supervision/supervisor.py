@@ -344,7 +344,7 @@ class SiteSupervisor:
             has_logs=has_logs(self.watermarks.values),
             site=self.services.state() if self.services else lifecycle.SiteState(),
         )
-        self.machine.observe(seen)
+        self._record(self.machine.observe(seen))
         if self.driver:
             self.driver.voters_min = self.machine.voters_min
 
@@ -377,7 +377,13 @@ class SiteSupervisor:
 
     # -- Effects --------------------------------------------------------------------------------
 
-    def _carry_out(self, effects: Iterable[lifecycle.Effect]) -> None:
+    def _record(self, effects: Iterable[lifecycle.Effect]) -> None:
+        for effect in effects:
+            if self.steps and isinstance(effect, ActionTaken):
+                self.steps.record_step(effect)
+
+    def _carry_out(self, effects: list[lifecycle.Effect]) -> None:
+        self._record(effects)  # first, because an effect may lead to further steps
         was_open = self.is_open
         for effect in effects:
             match effect:
@@ -402,8 +408,7 @@ class SiteSupervisor:
                     self.log.warning("stopping the node", reason=reason)
                     self._on_removal()
                 case ActionTaken():
-                    if self.steps:
-                        self.steps.record_step(effect)
+                    pass
                 case _:
                     assert_never(effect)
             if was_open and not self.is_open:  # its storage has failed

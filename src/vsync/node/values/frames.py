@@ -132,6 +132,10 @@ class Hello(_Frame, frozen=True, kw_only=True):
     promised: int = 0
     doubts: bool = False
 
+    def as_json(self) -> dict[str, Any]:
+        """Return whose announcement this is, for a recorded step."""
+        return {"node": self.number, "attempt": self.attempt}
+
 
 class Datagrams(_Frame, frozen=True):
     """Datagrams of a link."""

@@ -1,0 +1,55 @@
+-------------------------- MODULE MCLifecyclePlans ---------------------------
+(****************************************************************************)
+(* Lifecycle, steered into cases that need many steps. A plan lists the     *)
+(* choices of the environment in their order. All other steps are taken in  *)
+(* any order between them.                                                  *)
+(****************************************************************************)
+EXTENDS MCLifecycle, Sequences
+
+Plan == <<>>
+
+Does(n, what)  == [what |-> what, who |-> n, nodes |-> {}]
+Stops(n)       == Does(n, "restarts")
+Loses(n)       == Does(n, "losses")
+Invites(n, Q)  == [what |-> "systems", who |-> n, nodes |-> Q]
+Grants(n, m)   == [what |-> "joins", who |-> n, nodes |-> {m}]
+Proposes(n, Q) == [what |-> "proposals", who |-> n, nodes |-> Q]    \* a view of these nodes
+Relists(n, Q)  == [what |-> "lists", who |-> n, nodes |-> Q]        \* a list with these voters
+
+Done == Cardinality(UNION {{what} \X (1..used[what]) : what \in DOMAIN used})
+
+ByPlan(what, max, Step(_)) ==
+    /\ Done < Len(Plan)
+    /\ \E entry \in {Plan[Done + 1]} : \E n \in {entry.who}, Q \in {entry.nodes} :
+        /\ entry.what = what /\ used' = [used EXCEPT ![what] = @ + 1]
+        /\ Step(n)
+        /\ CASE what = "systems"   -> attempt'[n].offer.founders = Q
+             [] what = "joins"     -> \A m \in Q : offers'[m] # offers[m]
+             [] what = "proposals" -> \A view \in disk'[n].accepted : NodesOf(view.sites) = Q
+             [] what = "lists"     -> \A view \in disk'[n].accepted : view.list.voters = Q
+             [] OTHER              -> TRUE
+
+TwoAndLast == {{n1, n2, n4}}
+
+SometimesFinishedInv == Done < Len(Plan)
+
+(* The nodes of the last entry know the newest list, and may try to         *)
+(* restart.                                                                 *)
+SometimesHeardInv == Done = Len(Plan) - 1 => \E n \in Plan[Len(Plan)].nodes : disk[n].list # disk[n1].list \/ ballots # {}
+
+RivalLists == <<Relists(n1, {n1, n3}), Relists(n2, {n2, n3}), Stops(n1), Invites(n3, {n1, n3})>>
+HeardOf    == <<Does(n1, "raises"), Does(n1, "leases"), Relists(n1, {n1, n3, n4}), Invites(n3, {n3, n4})>>
+Skipped    == <<Stops(n2), Relists(n1, Node), Proposes(n1, {n1, n4}), Does(n1, "raises"), Relists(n1, FirstVoters),
+                Invites(n2, {n2, n3})>>
+Returns    == <<Invites(n2, {n2, n3}), Stops(n2), Grants(n1, n2), Proposes(n1, {n1, n2})>>
+Wiped      == <<Invites(n2, {n2, n3}), Loses(n2), Grants(n1, n2), Proposes(n1, {n1, n2})>>
+Overruled  == <<Invites(n2, {n2, n3}), Does(n1, "forces"), Stops(n2), Grants(n1, n2), Proposes(n1, {n1, n2})>>
+Unsealed   == <<Stops(n2), Invites(n2, {n2, n3, n4}), Stops(n2)>>
+Exchanged  == <<Relists(n1, {n1, n2, n4}), Stops(n2), Invites(n2, {n2, n3, n4}), Stops(n1)>>
+Unnoticed  == <<Relists(n3, {n1}), Stops(n1), Stops(n2), Invites(n1, {n1, n2})>>
+Refounded  == <<Relists(n1, FirstVoters), Stops(n2), Invites(n2, {n2, n3}), Stops(n3), Stops(n1), Invites(n1, {n1, n3})>>
+Outgrown   == <<Stops(n3), Does(n1, "leases"), Relists(n1, {n3}), Invites(n3, {n3})>>
+
+(* The operator hands the cluster over to one node.                         *)
+Successors(list) == {Changed(list, {n}, {}, {}) : n \in Members(list)}
+=============================================================================

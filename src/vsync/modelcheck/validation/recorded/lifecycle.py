@@ -1,0 +1,235 @@
+"""Writes the steps of the nodes' lifecycles for ``TraceLifecycle``, for each cluster separately.
+
+Most lines are one step. Some are several: a node that installs a view may be the first to show that it was committed,
+and may become guarded and accept the next one at once. A site ends in the specification when it resigns or is excluded,
+which is before the code replaces its attempt.
+
+A cluster is checked only if all its nodes have data directories, since the others store nothing to compare.
+
+Spec: TraceLifecycle.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
+    Line,
+    Names,
+    Steps,
+    Writer,
+    actions,
+    record,
+    set_of,
+    truth,
+    what_is_wrong,
+    word,
+)
+
+_Numbered = tuple[int, Line]
+_MISTAKES: Final = (KeyError, TypeError, ValueError, AttributeError)
+_SEEKING: Final[Line] = {"name": "", "phase": "seeking", "system": "", "incarnation": 0, "list": None, "doubts": False}
+_ACTIONS: Final = "Start Learn Forget Invite Pledge Found Grant Join Accept Install Bind Guard Force Cease Restart"
+
+
+def _steps(trace: Sequence[Line]) -> list[Steps]:
+    clusters: dict[str, list[_Numbered]] = defaultdict(list)
+    number, parts = 0, []
+    try:
+        for number, line in actions(trace, ("Lifecycle",), "node"):
+            if _context(line)["number"]:
+                clusters[_context(line)["cluster"]].append((number, line))
+        for lines in clusters.values():
+            if all(_context(line)["durable"] for _, line in lines):
+                cluster = _Cluster(max(int(_context(line)["founders"]) for _, line in lines))
+                for number, line in _stored(lines):
+                    cluster.add(number, line)
+                parts.append(cluster.written())
+    except _MISTAKES as error:
+        raise InputError(f"line {number} is not a step of Lifecycle: {what_is_wrong(error)}") from None
+    return parts
+
+
+def _context(line: Line) -> Any:
+    return line["variables"]["context"]
+
+
+def _stored(lines: list[_Numbered]) -> list[_Numbered]:
+    """Leave out the last step before a crash, if the next start shows that the crash came before it was stored."""
+    disks: dict[str, list[tuple[int, Any]]] = defaultdict(list)
+    lost = set()
+    for number, line in lines:
+        disk, earlier = line["variables"]["disk"], disks[line["node"]]
+        if line["action"] == "Lifecycle!Start" and len(earlier) > 1 and earlier[-2][1] == disk != earlier[-1][1]:
+            lost |= {earlier[-1][0]} if disk["system"] else set()  # an empty disk may as well be a new one
+        earlier.append((number, disk))
+    return [(number, line) for number, line in lines if number not in lost]
+
+
+class _Cluster:
+    """The steps of one cluster. A node of the specification is a number, whose latest owner takes its steps."""
+
+    def __init__(self, founders: int) -> None:
+        self._founders = self._nodes = founders
+        self._steps: list[tuple[int, str]] = []
+        self._systems, self._attempts, self._lists, self._views, self._disks = (Names() for _ in range(5))
+        self._last: dict[int, Line] = {}  # the last line of each node
+        self._ended: set[str] = set()  # the attempts whose sites have resigned or are excluded
+        self._shown: dict[str, set[int]] = defaultdict(set)  # the disks of each attempt while it was seeking
+        self._new: set[str] = set()  # the attempts of nodes that know that they have never been sites
+        self._idle_since_ms: dict[int, int] = {}
+        self._lease_ms: dict[int, int] = {}  # the setting of each node when it last had a site
+        self._committed: set[str] = set()
+        self._number = 0
+
+    def written(self) -> Steps:
+        """Return the steps so far. Lists, views and disks are written once, and named by their places."""
+        tables = {"lists": self._lists, "views": self._views, "disks": self._disks}
+        prologue = "".join(f",\n {name} |-> <<{', '.join(table.numbers)}>>" for name, table in tables.items())
+        return Steps(prologue=f"founders |-> {self._founders}{prologue}", processes=self._nodes, steps=self._steps)
+
+    def add(self, number: int, line: Line) -> None:
+        """Write the steps of a line."""
+        action, context = line["action"].partition("!")[2], _context(line)
+        if action not in _ACTIONS.split():
+            raise ValueError(action)
+        self._number, node = number, int(context["number"])
+        before, attempt = self._last.get(node), line["variables"]["attempt"]
+        if before and context["added"] < _context(before)["added"]:
+            return
+        self._nodes, self._last[node] = max(self._nodes, node), line
+        if not before or action == "Start" or (before["node"], before["start"]) != (line["node"], line["start"]):
+            action = "Start"
+        had_site = before and before["variables"]["attempt"]["phase"] in ("joining", "running")
+        if action in ("Start", "Learn") or had_site:
+            self._idle_since_ms[node] = context["now_ms"]
+        self._new |= {attempt["name"]} if context["new"] else set()
+        self._translate(action, line, before or line)
+        if context["resigned"] and attempt["system"] and attempt["name"] not in self._ended:
+            self._ended.add(attempt["name"])
+            self._step("Lifecycle!Restart", line)
+
+    def _translate(self, action: str, line: Line, before: Line) -> None:
+        name, attempt, arguments = f"Lifecycle!{action}", line["variables"]["attempt"], line["arguments"]
+        match action:
+            case "Start":
+                self._step(name, line, continues=truth(attempt["name"] == before["variables"]["attempt"]["name"]))
+            case "Forget":  # one step with the Learn that follows
+                self._step("wait", before)
+            case "Learn" if before["action"] == "Lifecycle!Forget":
+                self._step("Lifecycle!Forget", line)
+            case "Invite":
+                others = arguments["others"].values()
+                new = [hello["node"] for hello in others if hello["attempt"] in self._new]
+                new += [_context(line)["number"]] * (attempt["name"] in self._new)
+                self._step(name, line, heard=set_of(map(self._heard, others)), new=_set(new), **self._pledge(line))
+            case "Pledge":
+                self._step(name, line, **self._pledge(line))
+            case "Grant":
+                for hello in arguments["seeking"]:
+                    self._step(name, line, heard=self._heard(hello), active=truth(_context(line)["active"]))
+            case "Install":
+                self._install(line, before["variables"]["disk"]["guarded"])
+            case "Cease" if attempt["name"] not in self._ended:
+                self._ended.add(attempt["name"])
+                self._step(name, line)
+            case "Cease":
+                self._step("Lifecycle!Restart", line)
+            case _:
+                self._step(name, line)
+
+    def _install(self, line: Line, was_guarded: bool) -> None:
+        disk, context = line["variables"]["disk"], _context(line)
+        self._lease_ms[context["number"]] = context["lease_ms"]
+        for view in context["known"]:
+            if view["id"] > 1 and (place := self._view(view, disk["system"])) not in self._committed:
+                self._committed.add(place)
+                self._steps.append(
+                    (self._number, record({"action": '"commit"', "n": context["number"], "view": place}))
+                )
+        self._step("Lifecycle!Install", line, {"accepted": [], "proposed": [], "guarded": was_guarded})
+        if disk["accepted"] or disk["proposed"]:
+            self._step("Lifecycle!Accept", line, {"guarded": was_guarded})
+        if disk["guarded"] != was_guarded:
+            self._step("Lifecycle!Guard", line)
+
+    def _step(self, action: str, line: Line, changes: Line | None = None, **arguments: str) -> None:
+        attempt, disk = line["variables"]["attempt"], self._disk({**line["variables"]["disk"], **(changes or {})})
+        attempt = _SEEKING if attempt["name"] in self._ended else attempt
+        if attempt["phase"] == "seeking":
+            self._shown[attempt["name"]].add(disk)
+        fields = {
+            "action": f'"{action}"',
+            "n": int(_context(line)["number"]),
+            "attempt": self._attempts(attempt["name"]),
+            "phase": f'"{word(attempt["phase"])}"',
+            "system": self._system(attempt["system"]),
+            "incarnation": int(attempt["incarnation"]),
+            "disk": disk,
+        }
+        self._steps.append((self._number, record(fields | arguments)))
+
+    def _pledge(self, line: Line) -> dict[str, Any]:
+        attempt, context = line["variables"]["attempt"], _context(line)
+        idle_ms = context["now_ms"] - self._idle_since_ms[context["number"]]
+        waited = idle_ms >= self._lease_ms.get(context["number"], context["lease_ms"])
+        return {"list": self._list(attempt["list"]), "doubts": truth(attempt["doubts"]), "waited": truth(waited)}
+
+    def _heard(self, hello: Line) -> str:
+        attempt = hello["attempt"]
+        return record(
+            {"n": int(hello["node"]), "attempt": self._attempts(attempt), "disks": _set(self._shown[attempt])}
+        )
+
+    # -- Values ---------------------------------------------------------------------------------
+
+    def _system(self, system: str) -> str:
+        return f"<<{int(system.partition('-')[0])}, {self._systems(system)}>>" if system else "<<0, 0>>"
+
+    def _list(self, listed: Line | None) -> str:
+        first = {"era": 0, "version": 0, "voters": range(1, self._founders + 1), "learners": (), "others": ()}
+        fields: Line = listed or first
+        roles = {role: fields[role] for role in ("voters", "learners", "others")}
+        self._nodes = max([self._nodes, *(node for nodes in roles.values() for node in nodes)])
+        numbers = {name: int(fields[name]) for name in ("era", "version")}
+        return str(self._lists(record(numbers | {role: _set(nodes) for role, nodes in roles.items()})))
+
+    def _view(self, view: Line | None, system: str) -> str:
+        if not view:
+            return "0"
+        fields = {"system": self._system(system), "id": int(view["id"]), "sites": _sites(view["sites"])}
+        return str(self._views(record(fields | {"list": self._list(view["list"])})))
+
+    def _disk(self, disk: Line) -> int:
+        fields = {
+            "system": self._system(disk["system"]),
+            "sites": _sites(disk["sites"]),
+            "view": self._view(disk["view"], disk["system"]),
+            "accepted": set_of(self._view(view, disk["system"]) for view in disk["accepted"]),
+            "proposed": set_of(map(self._list, disk["proposed"])),
+            "marks": set_of(f'"{word(mark)}"' for mark in disk["marks"]),
+            **{name: self._list(disk[name]) for name in ("list", "lastList")},
+            **{name: int(disk[name]) for name in ("position", "promised")},
+            **{name: truth(disk[name]) for name in ("counts", "sealed", "guarded")},
+        }
+        return self._disks(record(fields))
+
+
+def _set(numbers: Iterable[int]) -> str:
+    return set_of(str(int(number)) for number in sorted(numbers))
+
+
+def _sites(sites: Iterable[Sequence[int]]) -> str:
+    return set_of(f"<<{int(node)}, {int(incarnation)}>>" for node, incarnation in sites)
+
+
+TRACE_LIFECYCLE: Final = Writer(
+    module="TraceLifecycle",
+    steps=_steps,
+    constants={"Node": "RecordedProcesses", "FirstVoters": "Nobody", "Forgetful": "Nobody"},
+    replaced={name: f"{name}Here" for name in ("FirstList", "AreAll", "HasWaited", "IsActive", "AreBound")},
+    view="Position",
+)

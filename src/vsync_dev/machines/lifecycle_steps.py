@@ -1,0 +1,105 @@
+"""Validates the lifecycle's steps in random runs: ``python -m vsync_dev.machines.lifecycle_steps --runs 200``.
+
+The runs are those of ``DurabilitySearch``, in batches with a seed each, which also chooses from two to five nodes. TLC
+replays their recorded steps. The trace of a run that it rejects is kept, for ``vsync check --spec``.
+
+Spec: TraceLifecycle.
+"""
+
+from __future__ import annotations
+
+import argparse
+import shutil
+import sys
+import tempfile
+from collections import Counter
+from collections.abc import Mapping
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import Any, ClassVar, Final
+from unittest.mock import patch
+
+import hypothesis
+
+from vsync.modelcheck.validation.node_steps import as_one_run
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync.node.site.recorder import NODE_STEPS, SiteRecorder
+from vsync.testing.cluster import joined_by_run
+from vsync.traces.format import open_trace
+from vsync_dev.machines.durability import DurabilitySearch
+
+BATCH_RUNS: Final = 25
+
+
+class RecordedSearch(DurabilitySearch):
+    """The search for a loss of durability, with the steps of its nodes recorded."""
+
+    node_settings: ClassVar[Mapping[str, Any]] = {"steps": True}
+
+    def trace(self) -> Path:
+        """Return the trace with the nodes' steps so far. It is deleted at the end of the run."""
+        (joined,) = joined_by_run(sorted(self.cluster.directory(1).parent.glob(f"*{NODE_STEPS}")))
+        return joined
+
+
+def without_site_steps() -> AbstractContextManager[object]:
+    """Give the recorders of sites no clock, so that they leave out the steps that would take most of the time."""
+
+    def recorder(settings: Any, system: str, site: Any, log: Any, _clock: Any, first: Any) -> SiteRecorder:
+        return SiteRecorder(settings, system, site, log, None, first)
+
+    return patch("vsync.node.supervision.supervisor.SiteRecorder", recorder)
+
+
+def lifecycle_steps(trace: Path) -> list[dict[str, Any]]:
+    """Return the lifecycle's steps in a trace, in their order."""
+    with open_trace(trace) as reader:
+        own = [each for each in reader.objects() if each[1].get("action", "").startswith("Lifecycle!")]
+    return [line for _, line in as_one_run(own)]
+
+
+def record_batch(seed: int, runs: int, folder: Path) -> list[Path]:
+    """Make random runs, and return their traces, which are written into the folder."""
+    traces: list[Path] = []
+
+    class Search(RecordedSearch):
+        nodes = 2 + seed % 4
+
+        def at_end(self) -> None:
+            super().at_end()
+            traces.append(shutil.copyfile(self.trace(), folder / f"{seed}-{len(traces)}.jsonl"))
+
+    phases = [hypothesis.Phase.generate]
+    settings = hypothesis.settings(max_examples=runs, stateful_step_count=12, database=None, phases=phases)
+    with without_site_steps():
+        hypothesis.seed(seed)(Search).search(settings)
+    return traces
+
+
+def main() -> int:
+    """Make and check the runs, and return the exit code."""
+    parser = argparse.ArgumentParser(description="Have TLC validate the lifecycle's steps in random runs.")
+    parser.add_argument("--runs", type=int, default=2 * BATCH_RUNS, help="how many runs to make")
+    parser.add_argument("--seed", type=int, default=0, help="the seed of the first batch")
+    arguments, accepted, rejected, taken = parser.parse_args(), 0, 0, Counter[str]()
+    folder = Path(tempfile.mkdtemp(prefix="vsync-lifecycle-"))
+    for seed, done in enumerate(range(0, arguments.runs, BATCH_RUNS), arguments.seed):
+        traces = record_batch(seed, min(BATCH_RUNS, arguments.runs - done), folder)
+        runs = [*map(lifecycle_steps, traces)]
+        taken.update(line["action"].partition("!")[2] for run in runs for line in run)
+        for trace, result in zip(traces, check_protocol_with_tlc(runs), strict=True):
+            if result.accepted and result.steps:
+                accepted += 1
+                trace.unlink()
+            else:
+                rejected += 1
+                print(f"{trace}: {result.reason or 'no step was checked'}")
+        print(f"after seed {seed}: {accepted} runs are accepted, {rejected} rejected", flush=True)
+    print(f"{taken.total()} steps:", ", ".join(f"{count} {name}" for name, count in taken.most_common()))
+    if not rejected:
+        folder.rmdir()
+    return int(rejected > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

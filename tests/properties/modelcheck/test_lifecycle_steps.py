@@ -1,0 +1,145 @@
+"""TLC accepts the recorded steps of the nodes' lifecycles, and rejects those of broken nodes.
+
+Spec: TraceLifecycle.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from vsync.actions import ACTIONS
+from vsync.cli import main
+from vsync.errors import InputError
+from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync.node.lifecycle.state import LifecycleState
+from vsync.node.lifecycle.stored import StoredState
+from vsync.testing.local import LocalCluster
+from vsync_dev.machines.lifecycle_steps import RecordedSearch, lifecycle_steps, without_site_steps
+
+pytestmark = pytest.mark.java
+
+MEMBER = """
+import vsync
+from vsync import tools
+
+async def main(node):
+    service = tools.Service(node, "store")
+    table = tools.Map(service, "table", int)
+    tools.Recovery(service)
+    async with service:
+        await table.put("key", 1)
+        print("serves", flush=True)
+        await service.serve()
+
+vsync.run(main)
+"""
+
+
+class Scripted(RecordedSearch):
+    def at_end(self) -> None:
+        """Only the steps are checked."""
+
+
+def steps_of(scenario: Callable[[Scripted], None]) -> list[dict[str, Any]]:
+    with without_site_steps(), Scripted() as state:
+        state.wait(1)
+        scenario(state)
+        return lifecycle_steps(state.trace())
+
+
+def a_majority_restarts(state: Scripted) -> None:
+    state.partition([3], then=3)
+    state.heal(then=3)
+    state.fail_all(missing=[3], cleanly=True, then=8)
+    state.start([3], then=2)
+
+
+def quorum_is_forced(state: Scripted) -> None:
+    state.crash([2, 3], then=3)
+    state.force_quorum(1, then=3)
+    state.start([2, 3], then=3)
+
+
+def a_new_disk_meets_a_lone_site(state: Scripted) -> None:
+    state.stop([3], then=1)
+    state.stop([2], then=2)
+    state.lose_disk(2, then=0)
+    state.start([2], then=1)
+
+
+def all_restart_with_another_list(state: Scripted) -> None:
+    state.remove_node(3, then=1)
+    state.fail_all(then=3)
+
+
+@pytest.mark.slow
+def test_tlc_accepts_simulated_nodes_and_rejects_broken_ones() -> None:
+    """The correct runs take every action. Each planted bug is reported at the step that has it."""
+    pledged = StoredState.pledged
+    bugs = [
+        (LifecycleState, "may_admit", lambda *_: True, a_new_disk_meets_a_lone_site),
+        (LifecycleState, "may_pledge", lambda _: True, all_restart_with_another_list),
+        (StoredState, "pledged", lambda *given: replace(pledged(*given), promised=0), lambda _: None),
+    ]
+    scenarios = a_majority_restarts, quorum_is_forced, a_new_disk_meets_a_lone_site, all_restart_with_another_list
+    runs = [*map(steps_of, scenarios)]
+    assert {line["action"] for run in runs for line in run} == {a for a in ACTIONS if a.startswith("Lifecycle!")}
+    for owner, name, broken, scenario in bugs:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(owner, name, broken)
+            runs.append(steps_of(scenario))
+    runs.append([line for line in runs[0] if line["action"] != "Lifecycle!Accept"])
+    results = check_protocol_with_tlc(runs)
+    rejected = [result.line and run[result.line - 2]["action"] for run, result in zip(runs, results, strict=True)]
+    assert rejected == [None] * 4 + [f"Lifecycle!{name}" for name in ("Grant", "Invite", "Invite", "Install")]
+    assert [result.unchecked for result in results[:4]] == [0] * 4
+    assert results[6].reason.endswith("other values in: promised")
+
+
+def test_a_malformed_step_is_refused_with_its_line() -> None:
+    """It is neither skipped nor passed to TLC."""
+    step = {"action": "Lifecycle!Start", "site": "1.1", "node": "a:1", "arguments": {}, "variables": {}}
+    with pytest.raises(InputError, match="line 2 is not a step of Lifecycle: it lacks 'context'"):
+        check_protocol_with_tlc([[step]])
+
+
+async def run_with_a_total_failure(folder: Path) -> None:
+    """All three nodes are killed, and two restart the cluster. The third joins them with a new disk."""
+    files = {"trace": str(folder / "{number}.jsonl"), "directory": str(folder / "{number}")}
+    async with LocalCluster(["-c", MEMBER], steps="true", **files) as cluster, asyncio.timeout(120):
+
+        async def serve(*numbers: int) -> None:
+            await cluster.start(*numbers)
+            waiting = set(numbers)
+            while waiting:
+                number, line = await cluster.line()
+                waiting -= {number} if line == "serves" else set()
+
+        await serve(1, 2, 3)
+        for number in (1, 2, 3):
+            await cluster.kill(number)
+        await serve(1, 2)
+        shutil.rmtree(folder / "3")
+        await serve(3)
+
+
+@pytest.mark.sockets
+@pytest.mark.slow
+def test_tlc_accepts_real_processes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The files of all starts are checked as one run."""
+    asyncio.run(run_with_a_total_failure(tmp_path))
+    logs = sorted(tmp_path.glob("*.steps"))
+    steps = [line for log in logs for line in lifecycle_steps(log)]
+    assert sum(line["action"] == "Lifecycle!Found" for line in steps) >= 5
+    exit_code = main(["check", "--merge", "--spec", "--json", *map(str, logs)])
+    report = json.loads(capsys.readouterr().out)
+    assert exit_code == 0, report
+    assert report["files"][0]["spec"]["steps"] >= len(steps) - len(logs)  # a kill may come before a step is stored
