@@ -8,6 +8,7 @@ import pytest
 from support.node_clusters import Live, Log, cluster_test, until
 from support.services import logged_services, serving
 from vsync import tools
+from vsync.node.values.eras import first_count
 from vsync.testing import simulate
 from vsync.tools.logs.log import LogFile
 from vsync.tools.logs.log_copies import log_path
@@ -154,7 +155,11 @@ async def test_removed_tools_return_node_by_node_with_their_data(live: Live) -> 
         await asyncio.sleep(0.1)
 
     for index, build in ((0, later), (1, earlier), (2, earlier), (1, later), (2, later)):
+        for each in members if (index, build) == (1, later) else ():  # one has the tools, and two retain the items
+            each._member.begin_era(1)
         await replace(index, build)
+    assert len(revisions := {each.tool["carts"]._hosted.data.revision for each in members}) == 1
+    assert min(revisions) >= first_count(1)
     assert [await contents(each.tool) for each in members] == [[1, None, 1, "changed", 4]] * 3
     await members[0].tool["carts"].put("kept", 5)
     await replace(1, later)

@@ -3,7 +3,7 @@
 That happens when a release is rolled back, or a tool is removed or renamed. The member that restarts the service cannot
 tell these from a mistake, such as one node with an outdated release, so it drops nothing. The items stay in every log
 and backup, and joiners get them. A joiner that has the tool loads it from them, and it stays pending until all have it
-(``members.rollout``). Nothing changes a retained item, so all members begin with the same state.
+(``members.rollout``). No update changes a retained item, so all members begin with the same state.
 
 Without its tool, an item's changes cannot be folded into its checkpoint. It is then stored as the chunks
 ``WITH_CHANGES``, the number of chunks of the checkpoint, those chunks, and the changes.
@@ -17,7 +17,7 @@ from typing import Final
 from vsync.node.client.state import Chunks, paced
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.member import Member
-from vsync.tools.members.replica import Replica
+from vsync.tools.members.replica import ERA, Replica
 
 RETAINED: Final = "retained items"
 """The name among the states that a joiner gets."""
@@ -31,12 +31,11 @@ class RetainedItems:
         self._member = member
         self._items: dict[str, list[bytes]] = {}
         member.transient[RETAINED] = self
+        member.on_era.append(self._begin_era)
 
     def keep(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
         """Keep an item for which this member has no tool."""
-        if changes:
-            chunks = [WITH_CHANGES, encoded(len(chunks)), *chunks, *changes]
-        self._items[name] = chunks
+        self._items[name] = chunks = _with_changes(chunks, changes)
         self._member.logged[f"{RETAINED} {name}"] = _Unread(self._member, name, chunks)
 
     def __bool__(self) -> bool:
@@ -61,6 +60,16 @@ class RetainedItems:
             else:
                 self.keep(name, chunks, [])
 
+    def _begin_era(self, era: int) -> None:
+        """Store the era as a change of each item, and tell the pending tools that have loaded one."""
+        replicas, changes = self._member.replicas, [ERA + encoded(era)]
+        for name, chunks in self._without_enabled().items():
+            if isinstance(replicas[name], _Unread):
+                self.keep(name, chunks, changes)
+            else:
+                self._items[name] = _with_changes(chunks, changes)
+                replicas[name].begin_era(era)
+
     def _without_enabled(self) -> dict[str, list[bytes]]:
         """Forget the items whose tools have been enabled, and return the others."""
         member = self._member
@@ -76,6 +85,11 @@ async def load_item(replica: Replica, chunks: list[bytes], changes: Iterable[byt
         end = 2 + decoder_of(int)(chunks[1])
         chunks, changes = chunks[2:end], [*chunks[end:], *changes]
     await replica.load_chunks(paced(chunks), changes)
+
+
+def _with_changes(chunks: list[bytes], changes: list[bytes]) -> list[bytes]:
+    head = [WITH_CHANGES, encoded(len(chunks))] if changes and chunks[0] != WITH_CHANGES else []
+    return [*head, *chunks, *changes]
 
 
 class _Unread(Replica):
