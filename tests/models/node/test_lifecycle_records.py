@@ -59,7 +59,10 @@ def test_only_the_sites_that_a_node_has_stored_have_ended():
     [
         (record(1, founders=5), False),
         (record(1, view(3, 1, 2, nodes=FIVE.nodes)), False),
-        (record(1, FIVE, guarded=True), False),
+        (record(1, FIVE, guarded=True, last_list=FIVE.nodes), False),
+        (record(1, view(3, 1, nodes=listing(2, "vvv")), guarded=True, last_list=FIVE.nodes), False),
+        (record(1, guarded=True, proposed=(FIVE.nodes,)), False),
+        (record(1, guarded=True, proposed=(FIVE.nodes,), last_list=listing(2, "vvv")), True),
         (record(1, None, guarded=True, position=3, last_list=FIVE.nodes), False),
         (record(1, view(3, 1, nodes=listing(2, "vvv")), founders=5), True),
         (record(1, ALL, view(3, 1, nodes=FIVE.nodes)), False),
@@ -68,6 +71,11 @@ def test_only_the_sites_that_a_node_has_stored_have_ended():
 )
 def test_a_majority_of_a_list_that_was_only_heard_of_is_not_enough(first, may):
     assert may_restart(both(first), listing(2, "vvv")) == may
+
+
+def test_only_the_newest_installed_list_needs_a_majority():
+    newest = listing(2, "vvv")
+    assert may_restart({1: record(1, guarded=True, last_list=newest), 2: record(2, last_list=FIVE.nodes)}, newest)
 
 
 def test_only_the_latest_installed_list_counts():

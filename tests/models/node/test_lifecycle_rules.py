@@ -178,6 +178,13 @@ def test_all_voters_wait_for_the_leases_of_a_list_that_may_have_changed(stored, 
     assert [bool(founders(machine, *others, now_ms=9000 + ms)) for ms in (wait_ms - 1, wait_ms)] == [False, True]
 
 
+def test_the_wait_for_leases_begins_again_with_a_list_that_is_learned():
+    machine = see(started(1, disk()), now_ms=PATIENT_MS)
+    machine.hello_received(hello(2, nodes=listing(1, "vvv")))
+    assert not machine.may_pledge()
+    assert see(machine, now_ms=PATIENT_MS + PROMISE_MS).may_pledge()
+
+
 def test_a_lone_node_listens_first_if_it_may_have_lost_a_longer_list():
     assert [founders(started(size=1), now_ms=ms) for ms in (499, 500)] == [[], [1]]
     others = (

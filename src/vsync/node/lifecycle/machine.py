@@ -198,7 +198,8 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Learn")
     def _learn(self, cluster: str, listed: NodeList, new: bool) -> list[Effect]:
-        """Take a later list, or that of another cluster."""
+        """Take a later list, or that of another cluster. Leases of the previous list may still last."""
+        self.idle_since_ms = self.seen.now_ms
         return self._adopt(cluster, listed, new=new)
 
     @action("Lifecycle!Invite")

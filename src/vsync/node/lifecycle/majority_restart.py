@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
-from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.lifecycle.roster import UNKNOWN, numbers_of
 from vsync.node.values.frames import Hello, Record, Remembered
 from vsync.types import INCARNATION_MAX, Address, NodeList, SiteView
 
@@ -94,8 +94,8 @@ def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
     views = [view for system in newest(records) for view in last_views(records, system)]
     lists = [view.nodes for view in views]
     if is_guarded(records):  # a list that they have only heard of need not meet any that they have voted in
-        installed = [record.view.nodes if record.view else record.last_list for record in records.values()]
-        lists = [max(filter(None, installed), default=None)]
+        last = max(filter(None, (record.last_list for record in records.values())), default=None)
+        lists = [last, *later_lists(records, last or UNKNOWN)]
     stored = [numbers_of(each, "voter") if each else first for each in lists]
     later = [numbers_of(each, "voter") for each in (listed, *later_lists(records, listed))]
     return [voters for voters in (*later, *stored) if voters]
