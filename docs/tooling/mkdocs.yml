@@ -68,6 +68,10 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
+not_in_nav: |
+  /operations/lost-logs.md
+  /operations/lost-quorum.md
+
 nav:
   - Start:
       - index.md

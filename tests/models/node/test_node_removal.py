@@ -14,7 +14,7 @@ WORLDS = (*VIRTUAL, "virtual daemons")
 
 
 class Ledger:
-    """A logged map, whose members come and go."""
+    """A logged map, whose members come and go. Only with ``prefer_availability`` can one of three act alone."""
 
     def __init__(self, live: Live) -> None:
         self.live, self.tasks, self.maps = live, {}, {}
@@ -61,7 +61,7 @@ def undecided(live: Live):
     driver.step(lambda: driver.do(driver.site._layers.run(views._coordinate())))
 
 
-@cluster_test(worlds=WORLDS, remember=True)
+@cluster_test(worlds=WORLDS, remember=True, prefer_availability=True)
 async def test_a_member_that_outlives_the_others_acknowledges_nothing_while_its_node_is_being_removed(live: Live):
     """The others restart the service without it, and the operator is not told that the removal was refused."""
     ledger = await running(live)
@@ -76,7 +76,7 @@ async def test_a_member_that_outlives_the_others_acknowledges_nothing_while_its_
     assert await ledger.maps[1].get("early") == 1
 
 
-@cluster_test(worlds=WORLDS, remember=True)
+@cluster_test(worlds=WORLDS, remember=True, prefer_availability=True)
 async def test_a_restart_at_a_node_that_is_being_removed_does_not_strand_the_service(live: Live):
     """Its log goes farthest, so it tries to restart the group before the other members are back."""
     ledger = await running(live)
@@ -92,7 +92,7 @@ async def test_a_restart_at_a_node_that_is_being_removed_does_not_strand_the_ser
     assert await ledger.maps[1].get("early") == 1
 
 
-@cluster_test(worlds=WORLDS, remember=True)
+@cluster_test(worlds=WORLDS, remember=True, prefer_availability=True)
 async def test_a_node_whose_removal_is_overtaken_acknowledges_again(live: Live):
     """The removal is then checked anew."""
     ledger = await running(live)
@@ -110,7 +110,7 @@ async def test_a_node_whose_removal_is_overtaken_acknowledges_again(live: Live):
         await removal
 
 
-@cluster_test(worlds=VIRTUAL, remember=True)
+@cluster_test(worlds=VIRTUAL, remember=True, prefer_availability=True)
 async def test_a_node_that_was_removed_while_it_was_down_can_bring_back_the_latest_log(live: Live):
     """Until then, the service waits."""
     ledger = await running(live)

@@ -107,7 +107,7 @@ def test_a_disk_that_hangs_holds_back_an_update_until_the_node_restarts() -> Non
         assert store.add(stepped) in (2, 3)
 
 
-def test_damage_changes_one_bit_and_a_node_that_refuses_its_file_ends_alone() -> None:
+def test_damage_changes_one_bit_and_the_node_repairs_its_file() -> None:
     with SteppedCluster(Store().main, directories=True) as stepped:
         stepped.wait(1)
         before = stepped.cluster.backup(3)
@@ -118,8 +118,9 @@ def test_damage_changes_one_bit_and_a_node_that_refuses_its_file_ends_alone() ->
         stepped.step(lambda cluster: cluster.crash(3))
         (stepped.cluster.directory(3) / "memory.sqlite-wal").unlink()  # it has an intact copy of the first page
         stepped.step(lambda cluster: cluster.start(3))
-        stepped.wait(1)
-        assert sorted(stepped.cluster.nodes) == [1, 2]
+        stepped.step(lambda cluster: cluster.ready())
+        assert sorted(stepped.cluster.nodes) == [1, 2, 3]
+        assert stepped.cluster.backup(3)["memory.sqlite.damaged"] == after["memory.sqlite"]
 
 
 def test_a_survivor_continues_when_quorum_is_forced() -> None:

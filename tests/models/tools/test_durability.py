@@ -5,7 +5,9 @@ import contextlib
 import pytest
 from hypothesis import settings
 
+from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
+from vsync.tools.logs.marks import Mark
 from vsync_dev.machines.durability import DurabilitySearch
 
 pytestmark = pytest.mark.slow
@@ -63,3 +65,81 @@ def test_a_majority_serves_after_an_orderly_shutdown() -> None:
 def test_a_majority_serves_while_one_disk_hangs() -> None:
     with DurabilitySearch() as state:
         state.hang_disk(2)
+
+
+def test_a_member_whose_disk_hangs_as_it_opens_its_log_starts_again() -> None:
+    with DurabilitySearch() as state:
+        state.restart([3], then=0.02)
+        state.hang_disk(3)
+        state.restart([3])
+
+
+def test_a_damaged_log_neither_restarts_the_service_nor_needs_an_operator() -> None:
+    with DurabilitySearch() as state:
+        state.crash([3])
+        state.write()
+        state.crash([2], power=False, then=0)
+        state.damage_disk(1, "*.log.*-wal", at=0.9, then=0)
+        state.start([1, 3], then=10)
+        assert "the latest log of 'store'" in state.cluster.sites[3].status()["waits_for"]
+        state.start([2])
+        assert state._serving() == [1, 2, 3]
+
+
+def test_a_majority_of_the_present_list_restarts_beside_an_election() -> None:
+    class Five(DurabilitySearch):
+        nodes = 5
+
+    with Five() as state:
+        state.remove_node(5, then=0)
+        state.remove_node(4, then=0)
+        state.lead(2)
+        state.crash([1])
+        state.crash([3], then=0)
+        state.start([1])
+
+
+def test_one_voter_of_three_waits_until_an_operator_forces_a_quorum_and_then_restarts_alone() -> None:
+    with DurabilitySearch() as state:
+        state.stop([2, 3])
+        assert state.cluster.sites[1].status()["waits_for"].startswith("half of the listed voters: start")
+        state.force_quorum(1)
+        state.write()
+        assert state._promised
+        state.restart([1], then=8)
+        assert state._serving() == [1]
+
+
+def test_evicted_nodes_that_have_restarted_by_themselves_give_way_to_the_later_era() -> None:
+    with DurabilitySearch() as state:
+        state.crash([2, 3])
+        assert state._step(lambda cluster: cluster.force_quorum(1), 0)
+        state.write()
+        assert state._promised
+        state.stop([1], then=0)
+        state.start([2, 3], then=8)
+        assert state._serving() == [2, 3]
+        state.start([1], then=8)
+        assert [node["role"] for node in state.cluster.sites[2].status()["nodes"]] == ["voter"] * 3
+
+
+def test_one_member_of_three_acknowledges_nothing_and_its_node_says_why() -> None:
+    class Daemons(DurabilitySearch):
+        daemons = True
+
+    with Daemons() as state:
+        state.wait(0)
+        state._stepped.step(lambda cluster: cluster.crash(2, 3, only="application"))
+        state.write()
+        state.wait()
+        assert not state._promised
+        assert state.cluster.sites[1].status()["waits_for"].startswith("more members of 'store'")
+        state.start([2])
+        assert state._promised == {"key1"}
+        assert state.cluster.sites[1].status()["ready"]
+
+
+@pytest.mark.parametrize(("damaged", "first"), [("c", "a"), ("bc", "")])
+def test_a_service_is_new_only_if_most_of_its_empty_logs_are_undamaged(damaged: str, first: str) -> None:
+    marks = {node: Mark(replaces_damaged=node in damaged) for node in "abc"}
+    assert restart.by_the_logs(marks, restart.Known(), "abc", ()).first == first

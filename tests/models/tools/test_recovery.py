@@ -80,7 +80,7 @@ def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
 
 
 @pytest.mark.slow
-@cluster_test(remember=True, worlds=("virtual",))
+@cluster_test(remember=True, worlds=("virtual",), prefer_availability=True)
 async def test_a_joiner_writes_nothing_before_an_older_member_has_logged_it(live: Live) -> None:
     """Else both could take themselves for the last one."""
     a, b, c = [await member_at(node) for node in await live.start()]

@@ -113,7 +113,7 @@ def test_a_majority_that_is_only_half_of_the_last_view_recovers_from_the_logs():
 
 
 def test_a_member_that_was_slow_to_load_its_log_does_not_undo_a_later_start(monkeypatch):
-    """Node 3 decides to restart the group. Before it has done so, an operator lets the others, and they fail again."""
+    """Node 3 decides to restart the group. Before it has done so, the others do, and they fail again."""
     reload, may_continue = tools.Recovery._reload, []
 
     async def slowly(self, stored, start):
@@ -127,9 +127,7 @@ def test_a_member_that_was_slow_to_load_its_log_does_not_undo_a_later_start(monk
         await asyncio.sleep(1)
         cluster.crash(2, 3)
         monkeypatch.setattr(tools.Recovery, "_reload", slowly)
-        assert await come_back(1, 2, 3) == {}
-        await tools.force_recovery(cluster.nodes[1], "till")
-        await until(lambda: len(tills) == 2)
+        assert await come_back(1, 2, 3) == {1: 11, 2: 11}
         await tills[1].update(100)
         for number in (1, 2):
             tills.pop(number).service.stop()

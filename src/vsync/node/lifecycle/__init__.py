@@ -9,18 +9,25 @@ ended, makes an *attempt* to become a site, and decides from the ``Hello`` that 
   they start. With the setting ``new``, a majority of nodes that have never run is enough.
 - If only a majority is there, it may start a new system if its stored votes prove that the old one can never act again.
 
-A majority without that proof is not enough, because views shrink. Suppose that A and then B stop cleanly, and C
+A majority without that proof is not enough, as views shrink. Suppose that A and then B stop cleanly, and C
 continues in a view of its own. A and B start again while C is partitioned from them. They are two of three nodes, but
 if they started a system, it would run beside that of C: split brain. B has stored its vote for the view of C alone, so
 they know that C may have continued, and wait for it.
 
-- ``discovery``: the state machine of one attempt: proposing, pledging, and granting incarnations. Begin here.
+In a cluster with a logged service, sites are *bound*: C gets no lease without half of the listed voters. Once the nodes
+have stored that, the cluster is *guarded*, and any majority may restart it.
+
+- ``machine``: the state machine: its inputs and its actions. Begin here.
+- ``state``: its variables, and the decisions that read them.
+- ``interface``: its phases, what it observes, and its effects.
+- ``stored``: what it keeps across starts.
+- ``discovery``: one attempt: proposing, pledging, and granting incarnations.
 - ``majority_restart``: the pure functions that decide whether the stored votes allow a restart, and which of two
   systems is the later.
 - ``snapshots``: the state of a node as it appears in recorded steps.
 - ``roster``: what a node knows of the list of nodes, its own number in it, and the identity of its cluster.
 
-``vsync.node.supervision`` feeds these rules, stores and announces their results, and has the timeouts. The restart of a
+``vsync.node.supervision`` gives the machine its inputs, and carries out its effects. The restart of a
 *service* from its logs is a separate matter, in ``vsync.tools.logs.restart``.
 
 Spec: Discovery, Lifecycle.

@@ -6,10 +6,8 @@ view is installed, a site ends or a second passes, ``reconsider`` looks at the w
 ``vsync.node.lifecycle`` allows, stores the result, and announces it. So a lost announcement needs no retry: the next
 connection begins with the current one.
 
-- ``supervisor``: that loop. It also gives up an attempt to join that takes too long, suspects a site whose port refuses
-  connections, and stops the node if its storage fails. Begin with ``reconsider``.
-- ``restart_policy``: when a node gives up a site that has no majority, and when it offers its votes for a restart of
-  the cluster. Whether that restart is safe is decided in ``vsync.node.lifecycle.majority_restart``.
+- ``supervisor``: that loop. It also suspects a site whose port refuses connections, and stops the node if its storage
+  fails. Begin with ``reconsider``.
 - ``dispatch``: passes an incoming request, such as one for the status or an eviction, to the part that serves it.
 
 The list of nodes:
@@ -17,7 +15,6 @@ The list of nodes:
 - ``enrolment``: how a new or moved node asks to be put on the list (the setting ``join``).
 - ``node_changes``: serves a request to add, move or remove a node, refuses unsafe ones, and promotes a learner to a
   voter. The operator's end is ``vsync.node.operations.admin``.
-- ``roster_keeper``: adopts and stores each new list, connects to its nodes, and stops a node that was removed.
 
 Reports:
 

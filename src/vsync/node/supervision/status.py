@@ -12,6 +12,7 @@ from vsync.node.host.metrics import COUNTERS
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.supervision.supervisor import SiteSupervisor
 from vsync.node.values.events import LOBBY, TOO_FEW
+from vsync.node.values.watermark_names import starts_in
 from vsync.types import Address
 
 _OF_NODES: Final = ("number", "address", "machine", "role")
@@ -50,10 +51,11 @@ class StatusReporter:
         if absent := [repr(name) for name in self._missing_services() if name not in lacking]:
             remedy = "start the application, without waiting for the node to be ready, or correct the setting services"
             causes.append(f"a member of {', '.join(absent)} at this node: {remedy}")
-        for group in supervisor.driver.site.all_groups() if supervisor.driver else ():
-            if group.name.startswith(TOO_FEW) and any(p.site == supervisor.roster.number for p in group.view.members):
+        for name in starts_in(supervisor.watermarks.values):
+            group = supervisor.driver.site.group_named(TOO_FEW + name) if supervisor.driver else None
+            if group and any(each.site == supervisor.roster.number for each in group.view.members):
                 remedy = "an update needs half of the nodes that hold its log; start their members, or remove the nodes"
-                causes.append(f"more members of {group.name.removeprefix(TOO_FEW)!r}: {remedy}")
+                causes.append(f"more members of {name!r}: {remedy}")
         return "; and for ".join(causes)
 
     def status(self) -> dict[str, Any]:

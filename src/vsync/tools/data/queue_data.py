@@ -20,9 +20,10 @@ from msgspec import Raw, Struct
 from msgspec.structs import astuple, replace
 
 from vsync.node.values.bodies import decoder_of, encoded
-from vsync.node.values.eras import COUNT_BITS, first_count
+from vsync.node.values.eras import first_count
 from vsync.tools.data.hosted import Signals, chunks_of, page_of
 from vsync.tools.members.replica import Snapshot
+from vsync.types import COUNT_BITS
 
 FORMAT: Final = "vsync queue 1"
 

@@ -10,8 +10,11 @@ log with a checkpoint of that. If not, it waits in a *lobby*, a group in which t
 far their logs go. One of them reloads its log and creates the group, and the others join. From then on each member
 writes updates in batches, and lets its replies go only after the write. Begin with ``Recovery._serving``.
 
-- ``recovery``: ``Recovery`` and ``force_recovery``: the lobby, replaying a log, raising the watermarks, and what
-  happens to a joiner whose log is ahead of the group.
+- ``recovery``: ``Recovery`` and ``force_recovery``: replaying a log, and what happens to a member whose log is
+  damaged, hangs, or is ahead of the group.
+- ``lobby``: the wait for a restart, and the number and era of that start.
+- ``holders``: the nodes among which the quorums of a service are counted.
+- ``coverage``: when a view has enough logs for updates to be acknowledged in it.
 - ``log_writer``: the write path: when updates are written and acknowledged (group commit), and when a checkpoint is
   taken to compact the log.
 - ``retained``: items of a log for which the service has no tool, as after a rollback: they are kept until it has one.

@@ -25,7 +25,7 @@ any of the waiting logs has, and the one whose log goes farthest restarts the gr
 Marks alone are not enough, because logs get lost, or are put back from copies. If in that run the logs of b and c are
 replaced by copies from before a failed, all three logs agree, and none has x. So before a member acknowledges anything
 in a view, it raises a *watermark* to that view: a counter that all running nodes store, outside the logs. If the best
-log falls short of the watermark, the service waits for a better one or for an operator (``may_be_behind``). If it
-reaches the watermark, members whose nodes are down are not waited for (``without_the_absent``), unless the watermark
-is lost, or was last raised beside an older release.
+log falls short of the watermark, the service waits for a better one or for an operator. If it reaches the watermark,
+the other members are not needed (``by_the_watermark``). If the watermark itself may be lost, more than half of the logs
+have to be intact (``by_the_logs``).
 """

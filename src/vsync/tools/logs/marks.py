@@ -16,7 +16,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     One of the ``restarts`` has ``sufficed`` if the watermark showed it to have all acknowledged updates.
 
     The ``holders`` are the nodes that have had a member in this ``era`` (``vsync.node.values.eras``); an older release
-    stores neither. An empty log that ``replaces_damaged`` one shows that the service is not new.
+    stores neither. An empty log that ``replaces_damaged`` one does not show that the service is new.
     """
 
     starts: int = 0

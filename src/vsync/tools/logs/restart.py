@@ -75,7 +75,8 @@ def by_the_logs(marks: Mapping[str, Mark], known: Known, nodes: Sequence[str], h
     best, intact = marks[first], [node for node, mark in marks.items() if mark.starts]
     if missing or position(best) < known.view:
         return Verdict(missing=missing, doubt="" if missing else BEHIND)
-    if best.reach <= (1, 1, 0) and not known.starts and not any(mark.replaces_damaged for mark in marks.values()):
+    undamaged = [node for node, mark in marks.items() if not mark.replaces_damaged]
+    if best.reach <= (1, 1, 0) and not known.starts and is_majority(undamaged, marks):
         missing = [node for node in holders if node not in marks]  # the service is new, or failed as it began
         return Verdict(missing=missing) if missing else Verdict(first)
     holders = {*holders, *set(nodes).difference(intact)} if holders else ()  # some may have been added since
