@@ -130,7 +130,7 @@ async def check_tokens(live: Live, *, has_older_member: bool) -> None:
         waiting = asyncio.gather(*map(token_of, (a.tool, b.tool, tools.Semaphores(client))))
         await asyncio.sleep(1)
         for module in (semaphores, tokens):
-            live.patch.setattr(module, "era_of", lambda node: ERA)
+            live.patch.setattr(module, "era_of", lambda process: ERA)
         async with tools.Election(client.node, "e").lead() as token:
             assert token > (begun := (EPOCH_SECONDS + ERA) * 10**6)
     assert [token > begun for token in set(await waiting)] == [not has_older_member] * 3

@@ -117,6 +117,11 @@ class SiteServices:
 
     # -- For the processes ----------------------------------------------------------------------
 
+    @property
+    def era(self) -> int:
+        """The era of the cluster's last forced quorum."""
+        return self._owner.peers.roster.listed.era
+
     def lease_seconds(self) -> float:
         """Return how long the site is certain not to be excluded; 0 if it has no lease."""
         if not self.driver.check_activity():

@@ -220,10 +220,14 @@ class About(_Tagged, frozen=True):
 
 
 class Ready(_Tagged, frozen=True):
-    """The process has started. ``system`` names this run of the cluster, within which addresses are unique."""
+    """The process has started. ``system`` names this run of the cluster, within which addresses are unique.
+
+    ``era`` is that of the last forced quorum. A later one comes with ``About``.
+    """
 
     process: Address
     system: str = ""
+    era: int = 0
 
 
 class Done(_Tagged, frozen=True):

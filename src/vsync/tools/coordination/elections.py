@@ -187,7 +187,7 @@ class _Candidacy:
                 process.raise_if_ended()
                 async with service:
                     await service.until(lambda: service.rank == 0)
-                    self.token = await _next_token(service.node, process)
+                    self.token = await _next_token(process)
                     service._member.waiters.wake()
                     self.is_decided.set()
                     await service.serve()
@@ -225,10 +225,10 @@ class _Leaders(Generic[T]):
         return leader
 
 
-async def _next_token(node: Node, process: Process) -> int:
+async def _next_token(process: Process) -> int:
     """Return a token that is greater than all so far, once no later one can be smaller."""
     if process.line.version < 2:
         raise Refused("this daemon is too old to give fencing tokens to a leader: upgrade it")
-    token = await last_token(node, process) + 1
+    token = await last_token(process) + 1
     await process.raise_watermark(TOKENS, token)
     return token

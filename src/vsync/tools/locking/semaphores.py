@@ -164,7 +164,7 @@ class _Replica:
 
     async def last_token(self) -> int:
         """Return a number that covers the fencing tokens of all earlier starts."""
-        return await last_token(self._member.service.node, self._member.process)
+        return await last_token(self._member.process)
 
     def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
         name, task, permits, frees = request.body
@@ -438,7 +438,7 @@ class Semaphores:
             if permit.refusal:
                 raise permit.refusal
             await self._cover(permit.token)
-            if is_outdated := permit.token <= last_token_before(era := era_of(self.service.node)):
+            if is_outdated := permit.token <= last_token_before(era := era_of(session.caller.process)):
                 is_outdated = await _skip_tokens(session, era)
                 await session.caller.process.confirm()
             session.check()

@@ -8,15 +8,14 @@ Spec: Watermarks.
 
 from __future__ import annotations
 
-from vsync.node import Node
 from vsync.node.client.process import Process
 from vsync.node.values.eras import EPOCH_SECONDS
 from vsync.node.values.watermark_names import TOKENS
 
 
-def era_of(node: Node) -> int:
+def era_of(process: Process) -> int:
     """Return the era of the cluster's last forced quorum; 0 if there was none."""
-    return int(node._about.status.get("era", 0))
+    return process.era
 
 
 def last_token_before(era: int) -> int:
@@ -24,7 +23,7 @@ def last_token_before(era: int) -> int:
     return (EPOCH_SECONDS + era + 1) * 1_000_000 if era else 0
 
 
-async def last_token(node: Node, process: Process) -> int:
+async def last_token(process: Process) -> int:
     """Return a number that covers all tokens so far."""
     watermark = await process.raise_watermark(TOKENS, 0)
-    return max(watermark.value, watermark.clock, last_token_before(era_of(node)))
+    return max(watermark.value, watermark.clock, last_token_before(era_of(process)))
