@@ -22,6 +22,7 @@ TABLE: Final = "CREATE TABLE progress (identity, transactions, name, version)"
 """One row. It repeats the row of the table ``format``, to tell a later format from a flipped bit."""
 FIRST_ROW: Final = "INSERT INTO progress SELECT CAST(hex(randomblob(8)) AS BLOB), 0, * FROM format"
 COUNT: Final = "UPDATE progress SET transactions = transactions + 1, (name, version) = (SELECT * FROM format)"
+HEADER: Final = b"vsync progress 1\n"
 RECORD: Final = struct.Struct(">16sqqq")
 
 
@@ -56,16 +57,16 @@ def recorded_progress(database: Path) -> Progress | None:
     """Return what the file beside a database says, if anything."""
     try:
         with companion(database, PROGRESS_SUFFIX).open("rb") as file:
-            data, checksum = file.read(RECORD.size), file.read(4)
+            header, data, checksum = file.read(len(HEADER)), file.read(RECORD.size), file.read(4)
     except FileNotFoundError:
         return None
-    return Progress(*RECORD.unpack(data)) if checksum == zlib.crc32(data).to_bytes(4) else None
+    return Progress(*RECORD.unpack(data)) if header == HEADER and checksum == zlib.crc32(data).to_bytes(4) else None
 
 
 def record_progress(file: IO[bytes], progress: Progress) -> None:
     """Overwrite the unbuffered file. The commits that it counts must be synced."""
     data = RECORD.pack(*progress)
-    data += zlib.crc32(data).to_bytes(4)
+    data = HEADER + data + zlib.crc32(data).to_bytes(4)
     if hasattr(os, "pwrite"):
         os.pwrite(file.fileno(), data, 0)
     else:

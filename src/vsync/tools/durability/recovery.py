@@ -233,7 +233,7 @@ class Recovery:
         if own.starts and (self._is_added or not self.service._member.is_logged):
             raise StorageError(
                 f"{name!r} runs without logs, so it lacks what {self.path} has. To go back to the log, stop the "
-                "members that have no Recovery. To join without its updates, keep this file under another name"
+                "members that have no Recovery. To join without its updates, move the files of this log away"
             )
         if self.has_restarted or not restart.is_ahead(own, group):
             return
@@ -241,7 +241,7 @@ class Recovery:
         if is_foreign or not restart.is_unacknowledged(own, group):
             raise StorageError(
                 f"{self.path} has updates that {name!r} lacks, since that was restarted from an older log. To join "
-                "without them, keep this file under another name. To go back to them, see `vsync restore`"
+                "without them, move the files of this log away. To go back to them, see `vsync restore`"
             )
         if own.era < group.era:
             suffix, event = f".before-era-{group.era}", "the log has updates that were given up by a forced quorum"
