@@ -28,6 +28,7 @@ from vsync.node.host.environment import settings_of
 from vsync.node.running import served
 from vsync.testing import History
 from vsync.testing.campaign.workloads import WORKLOADS, Workload
+from vsync.testing.campaign.workloads.hosting import Hosting
 from vsync_dev.live.member import end_with_the_parent
 from vsync_dev.live.proxies import ProxiedLoop
 
@@ -73,6 +74,8 @@ def make_workloads(
         workload = WORKLOADS[name](Random(f"{name} {seed}"), open_history(folder / f"history-{name}.jsonl"))
         if workload.variant.get("save") == "blocking":  # it would stop the node, and so all other workloads
             workload.variant["save"] = "streamed"
+        if isinstance(workload, Hosting):  # on a busy host, a restart can take all the time until the next one
+            workload.ticks_per_start *= 3
         workloads[name] = workload
     return workloads
 

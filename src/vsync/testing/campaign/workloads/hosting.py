@@ -5,14 +5,12 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from random import Random
-from typing import Any, ClassVar, Final, Generic, TypeVar
+from typing import Any, ClassVar, Generic, TypeVar
 
 from vsync import tools
 from vsync.testing.campaign.workloads.recovery import Logged
 from vsync.testing.campaign.workloads.workload import Session
 from vsync.tools.rpc.background import in_background
-
-TICKS_PER_START: Final = 12
 
 H = TypeVar("H")
 
@@ -21,6 +19,7 @@ class Hosting(Logged, Generic[H]):
     """Each node has a member and a client. In some runs, all members leave at once every few seconds."""
 
     SERVICE: ClassVar[str]
+    ticks_per_start = 12
 
     def draw_variant(self, chance: Random) -> dict[str, Any]:
         return super().draw_variant(chance) | {"restarts": chance.random() < 0.4}
@@ -48,7 +47,7 @@ class Hosting(Logged, Generic[H]):
                 own = self.tool(service)
                 self.add_log(session, service)
                 async with service, in_background(lambda own=own: keep_stepping(own)):  # type: ignore[misc]
-                    while await session.tick() % TICKS_PER_START or not self.variant["restarts"]:
+                    while await session.tick() % self.ticks_per_start or not self.variant["restarts"]:
                         pass
                 await asyncio.sleep(session.chance.uniform(0.1, 0.5))
 
