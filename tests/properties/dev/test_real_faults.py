@@ -27,6 +27,7 @@ def test_every_kind_of_fault_hits_all_workloads(monkeypatch, capsys):
     The partitions go through proxies, so this needs neither root nor nftables, and is never skipped.
     """
     monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
+    monkeypatch.setattr(faults, "RECOVERY_SECONDS", 240)  # beside other tests, a single call can take seconds
     kinds = faults.KINDS + faults.NETWORK_KINDS
     code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), "--json"])
     report = json.loads(capsys.readouterr().out)
