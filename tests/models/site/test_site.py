@@ -66,7 +66,7 @@ def test_every_action_is_reached() -> None:
     counts.update(Simulation(Configuration(sites=10), 1).run().counts)  # a large view
     upgraded = run_nodes(NodeConfiguration(sites=4, scenario="upgrade", all_steps=True), 1)
     counts.update(f"action {name}" for name in re.findall(r'"action": "(.*?)"', upgraded.trace.decode()))
-    modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer")
+    modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer", "Lease")
     running = {name for name in ACTIONS if name.partition("!")[0] in modules}
     of_nodes = {"SiteViews!Summon", "SiteViews!Testify", "SiteViews!Overrule"}  # see test_witness and test_quorum_loss
     expected = running - OVERRIDDEN - of_nodes | ENVIRONMENT_ACTIONS.keys()
