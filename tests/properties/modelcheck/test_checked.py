@@ -17,7 +17,8 @@ FILES = {
     "Other == 5\nvars == <<x>>\nfair == <<x, 6>>\nStep == x < Limit /\\ x' = x + 1\nASSUME 7 > 0\n"
     "Runs == x = 0 /\\ [][Step]_vars /\\ WF_fair(Step)\n====\n",
     "Model.tla": "---- MODULE Model ----\nEXTENDS Naturals\nVARIABLE x\nB == INSTANCE Base\n"
-    "Spec == B!Runs\nInv == x # B!Other\n====\n",
+    "Spec == B!Runs\nInv == x # B!Other\nA == INSTANCE Abstract\nTHEOREM Spec => []A!Claim\n====\n",
+    "Abstract.tla": "---- MODULE Abstract ----\nEXTENDS Naturals\nASSUME 8 > 0\nClaim == 9 > 0\n====\n",
     "Model_Reached.tla": "---- MODULE Model_Reached ----\nEXTENDS Model\nSometimesInv == x # 2\n====\n",
     "Model.cfg": "SPECIFICATION Spec\nINVARIANT Inv\n",
     "models.toml": '[Model]\nchecks = "Base"\nkind = "safety"\ntier = "full"\nverdict = "holds"\nnote = "a note"\n'
@@ -48,7 +49,7 @@ def test_a_change_of_anything_that_a_model_uses_counts(tmp_path: Path, used: str
     assert record_in(tmp_path).digests != record_in(tmp_path, used, f"{used} + 1").digests
 
 
-@pytest.mark.parametrize("unused", ["== 4", "a comment", "a note"])
+@pytest.mark.parametrize("unused", ["== 4", "a comment", "a note", "[]A!Claim", "8 > 0", "9 > 0"])
 def test_other_changes_do_not_count(tmp_path: Path, unused: str) -> None:
     """Otherwise each edit of a shared module would cost hours."""
     assert record_in(tmp_path).digests == record_in(tmp_path, unused, f"{unused} + 1").digests

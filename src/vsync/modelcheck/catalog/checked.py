@@ -1,8 +1,9 @@
 """Records on which text TLC has given each model its expected result.
 
 Most models take too long for CI. So `results.toml` has a digest of each model's input, and a test fails when that input
-has changed since. The digest covers only what can affect the result: no comments, and no definition that the model
-does not use. A definition counts as used if its name occurs in anything that is used, in whichever module.
+has changed since. The digest covers only what can affect the result: no comments, no unnamed theorems, no definition
+that the model does not use, and no module that only such a definition instantiates. A definition counts as used if its
+name occurs in anything that is used, in whichever module.
 
 Earlier releases kept the digests in `checked.toml`. That file is still used in a directory without a `results.toml`.
 
@@ -12,7 +13,6 @@ Spec: `spec/results.toml`.
 import hashlib
 import re
 import tomllib
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -25,7 +25,7 @@ from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.catalog.twins import including_twins
-from vsync.modelcheck.tla.tla_source import modules_used, without_comments
+from vsync.modelcheck.tla.tla_source import Module, modules_used, without_comments
 from vsync.modelcheck.tlc.reached import watched_modules
 
 FILE: Final = "checked.toml"
@@ -34,6 +34,8 @@ _TABLE: Final = "digests"
 _WORD: Final = re.compile(r"\w+")
 _SUBSCRIPT: Final = re.compile(r"^(?:[WS]F)?_")
 """What precedes a name in a subscript, as in `WF_vars` and `[Next]_vars`."""
+_INSTANCE: Final = re.compile(r"\bINSTANCE\s+(\w+)")
+_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
 
 
 class CheckedModels:
@@ -83,34 +85,48 @@ def forget_removed(directory: Path) -> None:
         results.update_results(path, results.MODELS, dict.fromkeys(removed))
 
 
+class _Part:
+    """A definition, or the rest of a module: its text, and the names and modules that it mentions."""
+
+    def __init__(self, text: str, extends: Sequence[str] = (), heading: str = "") -> None:
+        words = set(_WORD.findall(text))
+        self.text = heading + text
+        self.names = words | {_SUBSCRIPT.sub("", word) for word in words}
+        self.modules = {*extends, *_INSTANCE.findall(text)}
+
+
 class _Source:
-    """Some modules and all that they use: their definitions by name, and the rest under the empty name."""
+    """Some modules and all that they use."""
 
     def __init__(self, roots: Sequence[Path], library: Sequence[Path]) -> None:
         modules = {name: module for root in roots for name, module in modules_used(root, library).items()}
-        self._texts: dict[str, str] = defaultdict(str)
-        for module in modules.values():
-            text, done = module.plain, 0
-            for each in sorted(module.definitions.values(), key=lambda each: each.start):
-                begins = text.rfind("\n", 0, each.start) + 1
-                self._texts[""] += _compact(text[done:begins])
-                done = each.start + len(each.body)
-                self._texts[each.name] += f"{each.module}\n{_compact(text[begins:done])}"
-            self._texts[""] += _compact(text[done:])
-        self._uses = {name: self._names_in(text) for name, text in self._texts.items()}
+        self._roots = [root.stem for root in roots]
+        self._parts = {name: _parts_of(module) for name, module in modules.items()}
 
     def used_by(self, text: str) -> str:
         """Returns all that this text uses, directly or not."""
-        used: set[str] = set()
-        found = {"", *self._names_in(text)}
-        while found:
+        used: set[tuple[str, str]] = set()
+        names, modules = {"", *_Part(text).names}, set(self._roots)
+        while found := {(each, name) for each in modules for name in self._parts.get(each, {}).keys() & names} - used:
             used |= found
-            found = {name for user in found for name in self._uses[user]} - used
-        return "".join(self._texts[name] for name in sorted(used))
+            for module, name in found:
+                names |= self._parts[module][name].names
+                modules |= self._parts[module][name].modules
+        order = list(self._parts)
+        return "".join(
+            self._parts[each][name].text for each, name in sorted(used, key=lambda x: (x[1], order.index(x[0])))
+        )
 
-    def _names_in(self, text: str) -> set[str]:
-        words = set(_WORD.findall(text))
-        return self._texts.keys() & (words | {_SUBSCRIPT.sub("", word) for word in words})
+
+def _parts_of(module: Module) -> dict[str, _Part]:
+    """Returns the definitions of a module by name, and the rest under the empty name."""
+    text, parts, rest, done = module.plain, {}, "", 0
+    for each in sorted(module.definitions.values(), key=lambda each: each.start):
+        begins = text.rfind("\n", 0, each.start) + 1
+        rest += _THEOREM.sub("", _compact(text[done:begins]))
+        done = each.start + len(each.body)
+        parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
+    return parts | {"": _Part(rest + _THEOREM.sub("", _compact(text[done:])), module.extends)}
 
 
 def _digest(model: Model, source: _Source) -> str:
