@@ -12,6 +12,9 @@ Begin with `mutant`, which defines a mutant as an edit of the source text. `resu
 `spec/mutants`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
 for them and stores each result as it comes.
 
+`properties` says whether a property is a guarantee, a statement of progress, or a rule that restates the protocol. For
+a mutant that weakens a guard, the search continues until a guarantee is violated.
+
 Only a violated property or a failed assertion about behaviour is a kill. Many mutants change a state count or a golden
 trace, but so does a correct change; if that counted, a guard that no property depends on would seem to be checked.
 
