@@ -101,6 +101,7 @@ class _Source:
     def __init__(self, roots: Sequence[Path], library: Sequence[Path]) -> None:
         modules = {name: module for root in roots for name, module in modules_used(root, library).items()}
         self._roots = [root.stem for root in roots]
+        self._uses = {name: module.uses for name, module in modules.items()}
         self._parts = {name: _parts_of(module) for name, module in modules.items()}
 
     def used_by(self, text: str) -> str:
@@ -112,10 +113,18 @@ class _Source:
             for module, name in found:
                 names |= self._parts[module][name].names
                 modules |= self._parts[module][name].modules
-        order = list(self._parts)
-        return "".join(
-            self._parts[each][name].text for each, name in sorted(used, key=lambda x: (x[1], order.index(x[0])))
-        )
+        order = self._in_order(modules & self._parts.keys())
+        in_order = sorted(used, key=lambda part: (part[1], order.index(part[0])))
+        return "".join(self._parts[module][name].text for module, name in in_order)
+
+    def _in_order(self, modules: set[str]) -> list[str]:
+        """Returns these modules breadth-first from each root, so that their order depends on no other module."""
+        order: list[str] = []
+        for root in self._roots:
+            for name in (reached := [root]):
+                reached += [each for each in self._uses[name] if each in modules and each not in reached]
+            order += reached
+        return order
 
 
 def _parts_of(module: Module) -> dict[str, _Part]:
