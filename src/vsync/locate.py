@@ -5,7 +5,10 @@ A wheel contains copies of these directories, so `pip install` is all that is ne
 
 from __future__ import annotations
 
+import os
 import re
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
@@ -14,6 +17,8 @@ from vsync.errors import EngineError
 DISTRIBUTION: Final = "virtual-synchrony"
 
 PACKAGE = Path(__file__).resolve().parent
+
+_chosen_folders: list[tuple[Path, ...]] = []
 
 
 def spec_directory() -> Path:
@@ -26,12 +31,35 @@ def module_folders(directory: Path | None = None) -> tuple[Path, ...]:
 
     They are TLC's library path, so TLC finds each module by its name.
     """
+    if directory is None and _chosen_folders:
+        return _chosen_folders[-1]
     directory = directory or spec_directory()
-    return (directory, *sorted({path.parent for path in directory.rglob("*.tla")} - {directory}))
+    folders, seen = set(), set()
+    for folder, below, files in os.walk(directory, followlinks=True):
+        seen.add(os.path.realpath(folder))
+        below[:] = [name for name in below if name[0] != "." and os.path.realpath(Path(folder, name)) not in seen]
+        if any(name.endswith(".tla") for name in files):
+            folders.add(Path(folder))
+    return (directory, *sorted(folders - {directory}))
+
+
+@contextmanager
+def modules_from(folders: Sequence[Path]) -> Iterator[None]:
+    """Make `module_folders` and `spec_file` use these folders in place of the specification, in all threads."""
+    _chosen_folders.append(tuple(folders))
+    try:
+        yield
+    finally:
+        _chosen_folders.pop()
 
 
 def spec_file(name: str) -> Path:
     """Return the file of the specification with this name, in any folder. Raises EngineError if there is none."""
+    if _chosen_folders:
+        folders = module_folders()
+        if found := next((folder / name for folder in folders if (folder / name).is_file()), None):
+            return found
+        raise EngineError(f"{name} is missing from {folders[0]}: restore it from {spec_directory()}")
     found = next(spec_directory().rglob(name), None)
     if found is None:
         raise EngineError(f"{name} is missing from {spec_directory()}: reinstall vsync")

@@ -8,8 +8,11 @@ from z3 import Not
 
 from support.command_line import CommandLine
 from support.promises import missing_keys
+from vsync.cli.modelcheck import verify
+from vsync.locate import spec_file
 from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
 from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.tla import write
 from vsync.sim.world import World
 
 pytestmark = [pytest.mark.java, pytest.mark.slow]
@@ -63,8 +66,25 @@ def test_the_full_check_runs_the_proofs(vsync: CommandLine, tmp_path: Path, monk
     claims = {"actions": [crash], "invariants": [alive], "guarantees": [], "planted": {"Same": crash}}
     monkeypatch.setitem(PROOFS, "wrong", Proof(module="Wrong", **words, **system, **claims))
     (tmp_path / "proofs").mkdir()
-    (tmp_path / "proofs" / "PRWrong.tla").touch()
+    (tmp_path / "proofs" / "PRWrong.tla").write_text(write(PROOFS["wrong"]))
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
     (tmp_path / "models.toml").touch()
     assert vsync("verify", "--full", "--spec-directory", tmp_path, "--runs", "1", "--sample", "0", "--json") == 1
     assert vsync.json["proofs"] == [{"proof": "wrong", "verdict": "refuted", "refuted": ["Same"], "not_refuted": []}]
     assert vsync.json["problems"] == ["proof wrong: refuted; see vsync dev prove wrong"]
+    (tmp_path / "proofs" / "PRWrong.tla").write_text("edited")
+    assert vsync("verify", "--full", "--spec-directory", tmp_path, "--runs", "1", "--sample", "0", "--json") != 0
+    assert "PRWrong.tla is not what z3 checks" in vsync.json["problems"][0]
+
+
+def test_runs_are_validated_against_the_edited_modules(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """With a false guarantee in `--spec-directory`, TLC rejects a run that the bundled specification accepts."""
+    monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
+    text = spec_file("VSProperties.tla").read_text()
+    (tmp_path / "VSProperties.tla").write_text(text.replace("\nSelfInclusion ==", "\nSelfInclusion == FALSE /\\"))
+    (tmp_path / "models.toml").touch()
+    few = ("--runs", "1", "--sample", "1", "--seed", "1", "--cores", "1", "--keep", tmp_path / "kept")
+    assert vsync("verify", "--spec-directory", tmp_path, *few) == 1
+    assert "SelfInclusion" in vsync.out

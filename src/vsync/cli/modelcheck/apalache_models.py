@@ -19,12 +19,13 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+import attrs
 from rich.table import Table
 from rich.text import Text
 
 from vsync.cli.layout import counted
 from vsync.cli.modelcheck import exported_models
-from vsync.cli.modelcheck.model_report import models_as_expected
+from vsync.cli.modelcheck.model_report import files_read, models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -44,6 +45,7 @@ from vsync.modelcheck.apalache.symbolic_models import (
 )
 from vsync.modelcheck.catalog.models import refuse_removed
 from vsync.modelcheck.catalog.results import find_results
+from vsync.modelcheck.tla.sources import Sources
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -51,7 +53,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     directory = arguments.spec_directory or spec_directory()
     own = directory / "apalache.toml"
     path = next(iter(sorted(directory.rglob(own.name), key=lambda each: len(each.parts))), own)
-    models = _select(all_models(path), arguments.name)
+    sources = Sources.below(directory)
+    models = [attrs.evolve(model, sources=sources) for model in _select(all_models(path), arguments.name)]
     if arguments.export:
         return _export(models, arguments, terminal)
     if arguments.list:
@@ -66,7 +69,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 pinned.append(result.model.name)
 
         results = run_symbolic_models(models, timeout_seconds=arguments.time_limit, on_result=on_result)
-    terminal.show(symbolic_table(results), Text(_summary(results)))
+    terminal.show(symbolic_table(results), *files_read(each.files for each in results), Text(_summary(results)))
     fields: dict[str, Any] = {"models": symbolic_json(results)}
     if arguments.pin:
         fields["pinned"] = pinned

@@ -12,6 +12,7 @@ from vsync.cli.layout import command, counted
 from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.export import files_of, tlc_command, write_files
 from vsync.modelcheck.catalog.models import Model
@@ -20,7 +21,11 @@ from vsync.modelcheck.catalog.models import Model
 def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Export models of TLC."""
     library = module_folders()
-    files = {name: text for model in models for name, text in files_of(model, library).items()}
+    files: dict[str, str] = {}
+    for model in models:
+        for name, text in files_of(model, library).items():
+            if files.setdefault(name, text) != text:
+                raise InputError(f"{model.name} needs its own version of {name}. Export it by itself.")
     return export(files, [tlc_command(model) for model in models], arguments, terminal)
 
 

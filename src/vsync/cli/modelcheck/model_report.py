@@ -1,17 +1,23 @@
 """The report on checked models: a line for each model, or for each module if there are many."""
 
+import os
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
 
 from rich.text import Text
 
 from vsync.cli.layout import Hanging, command, counted
+from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.findings import Step
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult
 
 MODEL_LINES_MAX = 18
 """With more models than this, the report has a line for each module, so that it fits a screen."""
+
+FILE_NAMES_MAX = 20
+"""More files than this are only counted, except those that the author has edited or added."""
 
 _FOUND = {
     "planted bug": ("{} planted bug is found", "{} planted bugs are found"),
@@ -43,6 +49,32 @@ def of_modules(results: Sequence[ModelResult]) -> Iterator[Hanging]:
 def of_steps(steps: Sequence[Step]) -> Iterator[Hanging]:
     """Yield a line for each state of a counterexample: the action that led to it, and what that changed."""
     return in_columns((f"{step.state:>2} {step.action}", "; ".join(step.changes)) for step in steps)
+
+
+def files_read(of_runs: Iterable[Iterable[Path]]) -> Iterator[Text]:
+    """Yield which files the model checker has read: the author's, and those of the bundled specification."""
+    files = list(dict.fromkeys(path for each in of_runs for path in each))
+    bundled = [path for path in files if path.is_relative_to(spec_directory())]
+    if own := [path for path in files if path not in bundled]:
+        top = Path(os.path.commonpath([path.parent for path in own]))
+        named = own if len(own) <= FILE_NAMES_MAX else _edited(own)
+        yield _files_line(str(top), [path.relative_to(top).as_posix() for path in named], len(own))
+    if bundled:
+        names = [path.name for path in bundled] if len(bundled) <= FILE_NAMES_MAX else []
+        yield _files_line(f"the bundled specification, {spec_directory()}", names, len(bundled))
+
+
+def _edited(files: Sequence[Path]) -> list[Path]:
+    """Return those of the files that the bundled specification does not have with the same content."""
+    names = {path.name for path in files}
+    originals = {path.read_bytes() for path in spec_directory().rglob("*") if path.name in names}
+    return [path for path in files if not path.is_file() or path.read_bytes() not in originals]
+
+
+def _files_line(place: str, names: Sequence[str], number: int) -> Text:
+    others = counted(number - len(names), "unedited file" if names else "file")
+    rest = [f"{others} (see --json)"] if number > len(names) else []
+    return Text(f"Read from {place}: {', '.join([*names, *rest])}", style="dim")
 
 
 def summary(results: Sequence[ModelResult]) -> Text:

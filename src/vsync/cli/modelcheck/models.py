@@ -102,7 +102,7 @@ def add_spec_directory(parser: argparse.ArgumentParser) -> None:
         "--spec-directory",
         type=Path,
         metavar="DIR",
-        help="the directory of the models (default: the bundled specification)",
+        help="the directory of the models and modules (default: the bundled specification)",
     )
 
 
@@ -166,6 +166,7 @@ def _check(
         "models": results_json(results),
         **counterexamples.report(results, arguments.counterexamples, terminal),
     }
+    terminal.show(*model_report.files_read(each.files for each in results))
     if arguments.pin:
         fields["pinned"] = [model.name for model in models if model.name in pinned]
         terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'nothing new'}")

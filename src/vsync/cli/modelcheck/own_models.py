@@ -3,7 +3,7 @@
 The module is the one with the same name next to the configuration; for `FiveProcesses_Crash.cfg`, it may also be the
 one named by the part before the underscore. It can extend the modules of the specification, their bounded models, and
 the modules next to it. There is no expected result: the model holds or is violated according to its own properties.
-A deadlock is not an error.
+A deadlock is not an error. `vsync.modelcheck.tla.sources` says which file of a module is read.
 
 JSON: `models`, as for `vsync models`.
 """
@@ -16,14 +16,15 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.cli.modelcheck import counterexamples, exported_models
+from vsync.cli.modelcheck import counterexamples, exported_models, model_report
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.reports import results_json
-from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_other_text
+from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import reason_of_failure
 
@@ -42,24 +43,27 @@ def is_file(name: str) -> bool:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command for models that are files."""
-    options = ("full", "changed", "all", "list", "pin", "distributed", "spec_directory", "time_limit")
+    options = ("full", "changed", "all", "list", "pin", "distributed", "time_limit")
     unsupported = [f"--{name.replace('_', '-')}" for name in options if getattr(arguments, name)]
     if unsupported:
         raise InputError(f"{unsupported[0]} applies only to the models of the specification")
     others = [name for name in arguments.name if not is_file(name)]
     if others:
         raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
-    models = [_model(Path(name)) for name in arguments.name]
+    models = [_model(Path(name), arguments.spec_directory) for name in arguments.name]
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
     results = [_check(model, arguments.cores, terminal) for model in models]
     terminal.show(*map(_describe, results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments.counterexamples, terminal)}
+    terminal.show(*model_report.files_read(each.files for each in results))
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
 
 
-def _model(given: Path) -> Model:
+def _model(given: Path, directory: Path | None) -> Model:
     """Return the model of a configuration, or of a module that has a configuration of the same name."""
+    if directory and not directory.is_dir():
+        raise InputError(f"--spec-directory {directory} is not a directory. Correct the name.")
     config = given.with_suffix(".cfg")
     if not config.is_file():
         raise InputError(f"the TLC configuration {config} does not exist. {_alternatives(config)}")
@@ -70,6 +74,8 @@ def _model(given: Path) -> Model:
             f"there is no module {config.stem}.tla next to {config}. Write one that EXTENDS the module of the "
             "specification that you want to check."
         )
+    if given.suffix and given not in (config, module):
+        raise InputError(f"{given} would not be read: the model consists of {config} and {module}. Name one of these.")
     return Model(
         name=config.stem,
         module=module,
@@ -86,6 +92,7 @@ def _model(given: Path) -> Model:
         note=str(config),
         length="medium",
         heap_mb=HEAP_MB,
+        sources=Sources.below(directory) if directory else Sources.beside(module),
     )
 
 
@@ -103,17 +110,20 @@ def _alternatives(config: Path) -> str:
 
 def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
     """Run TLC on a model. Raises InputError, with the cause, if TLC cannot check it."""
+    library = model.sources.search_path(module_folders())
+    modules = modules_of(model, library)
     with terminal.progress(model.name, None) as meter:
         tlc = run_tlc(
             model.module,
             model.config,
             workers=cores or os.cpu_count() or 1,
             heap_mb=model.heap_mb,
-            library=module_folders(),
+            library=library,
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
         )
     if tlc.verdict is not Verdict.HOLDS and not tlc.verdict.violated:
         raise InputError(_failure_message(model, tlc))
+    refuse_other_text(tlc, modules)
     return ModelResult(model=model, tlc=tlc, reasons=())
 
 
@@ -143,6 +153,9 @@ def _parse_error(message: str) -> str:
 def _describe(result: ModelResult) -> Text:
     assert result.tlc is not None, "a model without a verdict raises InputError"
     tlc = result.tlc
+    listed = result.model.configuration.listed
+    if tlc.verdict is Verdict.HOLDS and not (listed.invariants or listed.properties):
+        return Text(f"{result.model.name} has {tlc.distinct} states. It lists no invariant or property to check.")
     if tlc.verdict is Verdict.HOLDS:
         return Text(f"{result.model.name} holds in all {tlc.distinct} states.", style="green")
     violated: Sequence[str] = (tlc.violated,) if tlc.violated else tlc.candidates

@@ -19,6 +19,7 @@ import argparse
 import time
 from collections.abc import Iterator, Sequence
 from importlib import import_module
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
@@ -34,11 +35,12 @@ from vsync.cli.simulation.campaigns import Campaign, add_campaign_arguments
 from vsync.cli.simulation.scenario import ScenarioReport
 from vsync.cli.terminal import Terminal
 from vsync.jobs.interrupts import deferred_signals
-from vsync.locate import spec_directory
+from vsync.locate import module_folders, modules_from, spec_directory
 from vsync.modelcheck.catalog.models import load_models, models_to_verify
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import including_twins
+from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.tlc import find_jar, find_java
 from vsync.sim.scenario import read_scenario
 
@@ -74,11 +76,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     find_java(), find_jar()
     directory = arguments.spec_directory or spec_directory()
     known = load_models(directory)
+    library = _library_for_traces(directory) if arguments.sample else module_folders()
     prover = _prover() if arguments.full else None  # a missing z3 is reported before the models, not after them
     selected = including_twins(known) if arguments.full else models_to_verify(known)
     results = models.check_models(selected, terminal, cores=arguments.cores, verbose=arguments.full)
     scenarios = _run_scenarios(terminal)
-    campaign = campaigns.run_and_check(arguments, terminal)
+    with modules_from(library):
+        campaign = campaigns.run_and_check(arguments, terminal)
     proofs = prover.check_proofs(directory, terminal) if prover else None
     problems = [*_problems(results, scenarios, campaign), *(proofs.problems if proofs else ())]
     seconds = time.monotonic() - began
@@ -87,6 +91,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(*(Text(problem, style="bold red") for problem in shown))
     if len(problems) > len(shown):
         terminal.show(Text(f"{len(problems) - len(shown)} more: vsync verify --json", style="bold red"))
+    terminal.show(*model_report.files_read(each.files for each in results))
     skipped = len(known) - len(selected)
     if not arguments.full:
         terminal.show(Text(f"Left to --full: {counted(skipped, 'further model')}, and the proofs.", style="dim"))
@@ -104,6 +109,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "skipped_models": skipped,
     }
     return Outcome(exit=Exit.worst(ends), fields=fields)
+
+
+def _library_for_traces(directory: Path) -> tuple[Path, ...]:
+    """Return the folders of the modules against which runs are validated. Raises InputError if one is ambiguous."""
+    sources = Sources.below(directory if directory.is_dir() else directory.parent)
+    library = sources.search_path(module_folders())
+    for module in {path.name: path for folder in reversed(library) for path in folder.glob("Trace*.tla")}.values():
+        sources.modules(module, library)
+    return library
 
 
 def _prover() -> ModuleType:

@@ -11,7 +11,7 @@ from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
 from vsync.modelcheck.proofs.induction import Verdict, check_proof, refute
 from vsync.modelcheck.proofs.proofs import PROOFS
-from vsync.modelcheck.proofs.tla import module_name
+from vsync.modelcheck.proofs.tla import module_name, write
 
 _EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
 
@@ -34,6 +34,10 @@ def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
     with terminal.progress("proofs", len(selected)) as meter:
         for proof in selected:
             meter.note(proof.name)
+            for path in directory.rglob(f"{module_name(proof)}.tla"):
+                if path.read_text(encoding="utf-8", errors="replace") != write(proof):
+                    problems.append(f"{path} is not what z3 checks: it is generated from the proof, so restore it")
+                    exits.append(Exit.NOT_CHECKED)
             verdict = check_proof(proof).verdict
             refuted = [bug for bug in proof.planted if refute(proof, bug) is not None]
             missed = [bug for bug in proof.planted if bug not in refuted]

@@ -16,7 +16,8 @@ import attrs
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.modelcheck.tla.pruned import OVERRIDE, pruned
-from vsync.modelcheck.tla.tla_source import modules_used, without_comments
+from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.tla_source import without_comments
 
 _PLACE: Final = re.compile(
     r"(?:[^\s\[]*[/\\])?(?P<module>\w+)\.tla:(?P<line>\d+):(?P<column>\d+)(?:-\d+(?::\d+)?)?"
@@ -63,15 +64,17 @@ class ApalacheInput:
         return f"(pruned; --export writes it) {module}.tla:{line}"
 
 
-def input_for(module: Path, asked: Iterable[str], generated: Mapping[str, str]) -> ApalacheInput:
+def input_for(
+    module: Path, asked: Iterable[str], generated: Mapping[str, str], sources: Sources | None = None
+) -> ApalacheInput:
     """Returns what Apalache is given to check the definitions `asked`.
 
     If there are `generated` modules, the first is the main one, and uses `module`.
-    Raises InputError if `module` is missing.
+    Raises InputError if a module is missing or ambiguous.
     """
     if not module.is_file():
         raise InputError(f"{module}: no such file: name an existing TLA+ module")
-    modules = modules_used(module, module_folders())
+    modules = (sources or Sources.beside(module)).modules(module, module_folders())
     files = {name: each.path for name, each in modules.items()}
     texts = {name: each.text for name, each in modules.items()}
     texts |= generated or pruned(module.stem, files, asked)

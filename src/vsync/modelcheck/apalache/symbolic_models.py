@@ -52,6 +52,7 @@ from vsync.modelcheck.apalache.itf import read_itf
 from vsync.modelcheck.catalog.results import APALACHE, find_results, read_results, update_results
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
+from vsync.modelcheck.tla.sources import Sources
 
 KINDS = ("bounded", "inductive")
 VERDICTS = ("holds", "violated")
@@ -91,6 +92,7 @@ class SymbolicModel:
     generated: Mapping[str, str] = attrs.field(factory=dict, hash=False)
     planted: tuple[str, ...] = ()
     recorded: Recorded | None = None
+    sources: Sources | None = None
 
     @property
     def verdict(self) -> str:
@@ -100,7 +102,7 @@ class SymbolicModel:
     def input(self) -> ApalacheInput:
         """Returns the modules that Apalache is given."""
         asked = (name for question in self.questions for name in (question.init, question.invariant))
-        return input_for(self.module, (self.constants, self.next, *asked), self.generated)
+        return input_for(self.module, (self.constants, self.next, *asked), self.generated, self.sources)
 
     def digest(self) -> str:
         """Returns a digest of the modules, the questions, and which of them finds a violation."""
@@ -119,7 +121,7 @@ class SymbolicResult:
 
     `answers` has the answers to its questions; after a violation, no further question is asked. `reasons` lists the
     differences from what is expected. `not_run` is the reason if Apalache was not started. `digest` is that of
-    the model when it was checked.
+    the model when it was checked, and `files` are the originals of the modules that Apalache was given.
     """
 
     model: SymbolicModel
@@ -127,6 +129,7 @@ class SymbolicResult:
     reasons: tuple[str, ...] = ()
     not_run: str | None = None
     digest: str | None = None
+    files: tuple[Path, ...] = ()
 
     @property
     def as_expected(self) -> bool:
@@ -320,7 +323,8 @@ def _run(
             raise
         return SymbolicResult(model=model, answers=tuple(answers), reasons=(str(error),))
     reasons = _reasons(model, answers[-1]) or tuple(filter(None, map(_vacuity, answers)))
-    return SymbolicResult(model=model, answers=tuple(answers), reasons=reasons, digest=digest)
+    files = tuple(path.absolute() for name, path in given.files.items() if name in given.texts)
+    return SymbolicResult(model=model, answers=tuple(answers), reasons=reasons, digest=digest, files=files)
 
 
 def _vacuity(answer: ApalacheResult) -> str:
@@ -427,6 +431,7 @@ def symbolic_json(results: Sequence[SymbolicResult]) -> list[dict[str, Any]]:
             "as_expected": result.as_expected,
             "reasons": list(result.reasons),
             "not_run": result.not_run,
+            "files": list(map(str, result.files)),
             "verdict": None if not result.has_verdict else "holds" if result.refuted is None else "violated",
             "answers": [
                 {

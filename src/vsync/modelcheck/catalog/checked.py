@@ -25,7 +25,8 @@ from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.catalog.twins import including_twins
-from vsync.modelcheck.tla.tla_source import Module, modules_used, without_comments
+from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.tla_source import Module, without_comments
 from vsync.modelcheck.tlc.reached import watched_modules
 
 FILE: Final = "checked.toml"
@@ -45,9 +46,8 @@ class CheckedModels:
         self._directory = directory
         self._results = results.find_results(directory)
         self._models = models
-        roots = {model: watched_modules(model.module, model.reaches, library) for model in models}
-        sources = {each: _Source(each, library) for each in set(roots.values())}
-        self.digests = {model.name: _digest(model, sources[roots[model]]) for model in models}
+        self._library = library
+        self.digests = _digests(models, library)
 
     def changed(self) -> tuple[Model, ...]:
         """Returns the models that TLC has not checked in their present form. Raises InputError without a record."""
@@ -59,6 +59,8 @@ class CheckedModels:
         if result.tlc is None or differences_from(attrs.evolve(result.model, states=None, depth=None), result.tlc):
             return
         name = result.model.name
+        if _digests([result.model], self._library)[name] != self.digests[name]:
+            return  # it was edited before its turn, so TLC has seen another text
         if self._results:
             results.update_results(self._results, results.MODELS, {name: {"digest": self.digests[name]}})
         elif (self._directory / FILE).exists():
@@ -98,8 +100,8 @@ class _Part:
 class _Source:
     """Some modules and all that they use."""
 
-    def __init__(self, roots: Sequence[Path], library: Sequence[Path]) -> None:
-        modules = {name: module for root in roots for name, module in modules_used(root, library).items()}
+    def __init__(self, roots: Sequence[Path], sources: Sources, library: Sequence[Path]) -> None:
+        modules = {name: module for root in roots for name, module in sources.modules(root, library).items()}
         self._roots = [root.stem for root in roots]
         self._uses = {name: module.uses for name, module in modules.items()}
         self._parts = {name: _parts_of(module) for name, module in modules.items()}
@@ -135,7 +137,16 @@ def _parts_of(module: Module) -> dict[str, _Part]:
         rest += _THEOREM.sub("", _compact(text[done:begins]))
         done = each.start + len(each.body)
         parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
+        if "==" in each.body.partition("LET")[0]:  # an indented definition follows, which any model may use
+            rest += _compact(each.body)
     return parts | {"": _Part(rest + _THEOREM.sub("", _compact(text[done:])), module.extends)}
+
+
+def _digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
+    paths = {each: each.search_path(library) for each in {model.sources for model in models}}
+    roots = {model: watched_modules(model.module, model.reaches, paths[model.sources]) for model in models}
+    texts = {each: _Source(*each, library) for each in {(roots[model], model.sources) for model in models}}
+    return {model.name: _digest(model, texts[roots[model], model.sources]) for model in models}
 
 
 def _digest(model: Model, source: _Source) -> str:

@@ -42,6 +42,7 @@ def described_steps(result: ModelResult, *, library: Sequence[Path] = ()) -> tup
     """
     assert result.tlc is not None, "only a finished run has a counterexample"
     states = [read_state(state.text) for state in result.tlc.counterexample]
+    library = result.model.sources.search_path(library)
     actions = steps_taken(result.model.module, result.model.config, result.tlc.counterexample, library=library)
     first = Step(state=1, action=FIRST, changes=tuple(describe_initial(states[0])))
     return (first, *_steps(states, actions), *_loop_step(result.tlc.loops_to, len(states)))

@@ -59,6 +59,7 @@ from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.results import MODELS, find_results, read_results
 from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
+from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.reached import kind_of
 from vsync.modelcheck.tlc.tlc import (
@@ -97,7 +98,7 @@ class Model:
     """One model: its files, and the result that TLC must give.
 
     `listed_in` is the `models.toml` with its table, and `pinned_in` the file that has its counts. A model that is given
-    as a `.cfg` file has neither.
+    as a `.cfg` file has neither. `sources` says where the modules that it uses are.
     """
 
     name: str
@@ -123,6 +124,7 @@ class Model:
     new_constants: tuple[str, ...] = ()
     listed_in: Path | None = None
     pinned_in: Path | None = None
+    sources: Sources = attrs.field(factory=Sources, eq=False, repr=False)
 
     @property
     def config(self) -> Path:
@@ -138,6 +140,11 @@ class Model:
     def configuration(self) -> Configuration:
         """The content of that file."""
         return Configuration.parse(self.config_text)
+
+    @property
+    def configured_in(self) -> Path:
+        """The model's own `.cfg` file, or the list with the table from which its configuration is generated."""
+        return self._config if isinstance(self._config, Path) else self.listed_in or self.config
 
     @property
     def folder(self) -> Path:
@@ -252,7 +259,7 @@ class _Catalog:
                 if name in self.tables:
                     raise InputError(f"the model {name} appears twice in {root}: rename one of them")
                 self.tables[name] = (file, table)
-        self._root = root
+        self._sources = Sources.below(root)
         self._configurations = Configurations({name: (file.parent, each) for name, (file, each) in self.tables.items()})
 
     def model(self, name: str) -> Model:
@@ -286,6 +293,7 @@ class _Catalog:
             new_constants=self._configurations.new_constants(name),
             listed_in=file,
             pinned_in=file if in_table else self._results,
+            sources=self._sources,
         )
         _check_verdict(model, self._configurations.content(name).listed)
         _check_reaches(model)
@@ -301,7 +309,7 @@ class _Catalog:
 
     @cached_property
     def _modules(self) -> dict[str, Path]:
-        return {path.name: path for path in sorted(self._root.rglob("*.tla"), reverse=True)}
+        return {path.name: path for folder in reversed(self._sources.folders) for path in folder.glob("*.tla")}
 
 
 def _lists_below(directory: Path) -> list[Path]:

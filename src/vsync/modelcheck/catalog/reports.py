@@ -58,6 +58,7 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "workers": result.tlc.workers if result.tlc else None,
             "distributed": result.distributed,
             "tlc": result.tlc.version if result.tlc else None,
+            "files": list(map(str, result.files)),
         }
         for result in results
     ]

@@ -17,8 +17,9 @@ import attrs
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.catalog.models import LENGTHS, TWIN, Model, refuse_unknown_constants
+from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.reached import reached_in
+from vsync.modelcheck.tlc.reached import reached_in, watched_modules
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, Verdict, find_jar, find_java, run_tlc
 
 
@@ -39,6 +40,11 @@ class ModelResult:
     def as_expected(self) -> bool:
         """Whether the result is exactly as in `models.toml`."""
         return not self.reasons
+
+    @property
+    def files(self) -> tuple[Path, ...]:
+        """The file that states the configuration, and the modules that TLC says it has parsed."""
+        return (self.model.configured_in.absolute(), *self.tlc.files) if self.tlc else ()
 
     @property
     def pinned(self) -> bool:
@@ -85,7 +91,7 @@ def run_models(
     """Checks the models with TLC, several at a time, and returns the results in the order of the models.
 
     The longest models start first. `cores` is the number of cores to use, all if None. `on_event` is called with each
-    event, from any thread but never from two at once. `library` names further directories of modules. With
+    event, from any thread but never from two at once. `library` names folders to search after a model's own. With
     `distributed`, models that TLC's distributed mode can check run in it, one after the other. If TLC fails on a model,
     its result has the reason. On Ctrl-C and SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC
     is missing.
@@ -114,6 +120,25 @@ def run_models(
                 pool.shutdown(cancel_futures=True)
                 raise
     return [results[model.name] for model in models]
+
+
+def modules_of(model: Model, library: Sequence[Path]) -> list[Module]:
+    """Returns the modules that a run of a model needs. Raises InputError if one is missing or ambiguous."""
+    roots = watched_modules(model.module, model.reaches, model.sources.search_path(library))
+    return [*{name: each for root in roots for name, each in model.sources.modules(root, library).items()}.values()]
+
+
+def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
+    """Raises InputError unless TLC has read the files of these modules, and they are still as before the run."""
+    parsed = {path.name: path for path in tlc.files}
+    for module in modules:
+        path = parsed.get(module.path.name, module.path)
+        if not (path.is_file() and read_module(path).text == module.text):
+            raise InputError(
+                f"{module.path} changed while TLC was running: check the model again"
+                if path.resolve() == module.path.resolve()
+                else f"TLC read {path} instead of {module.path}: remove or rename one of them"
+            )
 
 
 def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
@@ -167,20 +192,24 @@ class _Runner:
         self.report(ModelStarted(model=model, workers=workers))
         tlc: TlcResult | None = None
         try:
-            refuse_unknown_constants(model, self.library)
+            library = model.sources.search_path(self.library)
+            modules = modules_of(model, library)
+            refuse_unknown_constants(model, library)
             alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches, random=model.random)
             check = run_distributed if distributed else alone
-            tlc = check(
+            found = check(
                 model.module,
                 model.config,
                 workers=workers,
                 deadlock=model.deadlock,
                 heap_mb=model.heap_mb,
                 on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
-                library=self.library,
+                library=library,
                 stop=self.stop,
                 brief=model.brief,
             )
+            refuse_other_text(found, modules)
+            tlc = found
             # what a distributed run prints stays with its workers
             reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
         except (EngineError, InputError) as error:

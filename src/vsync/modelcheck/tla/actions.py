@@ -47,8 +47,7 @@ class Actions:
         self._used: dict[Definition, tuple[Definition, ...]] = {}
         self._changing: dict[Definition, bool] = {}
         self._combinators: set[Definition] = set()
-        folder = spec_directory().resolve()
-        self._of_protocols = {name for name, each in modules.items() if each.path.resolve().parent.parent == folder}
+        self._of_protocols = modules.keys() & {path.stem for path in spec_directory().glob("*/*.tla")}
         self._protocol_variables = {name for module in self._of_protocols for name in modules[module].variables}
 
     def next_of(self, specification: str) -> str:

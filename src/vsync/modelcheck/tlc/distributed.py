@@ -70,7 +70,7 @@ def run_distributed(
     """
     assert can_be_distributed(config), "temporal properties would not be checked"
     run = TlcRun(
-        module=module.resolve(),
+        module=module.parent.resolve() / module.name,
         config=config.resolve(),
         options=(),
         heap_mb=heap_mb,

@@ -20,8 +20,8 @@ from vsync.errors import EngineError, EngineStopped, EngineTimeout
 from vsync.jobs.interrupts import deferred_signals
 from vsync.jobs.process_tree import kill_tree
 
-TOOL_OPTIONS = ("JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", "CLASSPATH")
-"""Environment variables that would override the options of an engine; they are not passed on."""
+TOOL_OPTIONS = ("JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", "CLASSPATH", "TLA_PATH")
+"""Environment variables that would override the options or the search path of an engine; they are not passed on."""
 
 _POLL_SECONDS = 0.1
 _OWN_GROUP = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)

@@ -45,6 +45,7 @@ from vsync.modelcheck.tlc.tlc_output import (
     Verdict,
     checks_temporal_properties,
     not_understood,
+    parsed_in,
     progress_in,
     result_of,
     sany_complaint,
@@ -329,7 +330,9 @@ def run_class(
     command = (str(java), *without_flight_recorder(java), *options, "-cp", str(find_jar()), *arguments)
     exit_code, *text = execute(engine, command, scratch, read=read)
     stdout, stderr = (part.replace(str(scratch), str(run.module.parent)) for part in text)
-    return Done(exit_code=exit_code, stdout=stdout, stderr=stderr)
+    parsed = (run.module if path.name == run.module.name else scratch / path for path in parsed_in(text[0]))
+    originals = tuple(dict.fromkeys(path for path in parsed if not path.is_relative_to(scratch)))
+    return Done(exit_code=exit_code, stdout=stdout, stderr=stderr, parsed=originals)
 
 
 def without_flight_recorder(java: Path) -> tuple[str, ...]:
@@ -365,7 +368,7 @@ def _dumping(dump: Path | None) -> tuple[str, ...]:
 def _existing(path: Path, what: str) -> Path:
     if not path.is_file():
         raise InputError(f"{path}: no such file: name {what}")
-    return path.resolve()
+    return path.parent.resolve() / path.name  # a link keeps its neighbours
 
 
 def _package_file(package: str, name: str) -> Path:

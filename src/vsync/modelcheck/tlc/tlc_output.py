@@ -11,6 +11,7 @@ The codes are those of `tlc2.output.EC` in TLC's source.
 import enum
 import re
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 import attrs
 
@@ -92,7 +93,7 @@ class TlcResult:
     `violated` is the name of the violated invariant or property in the configuration. It is None if there is no
     violation, or if it may be any of `candidates`. `loops_to` is the number of the state to which the counterexample of
     a temporal property returns; if it stutters forever, that is its last state. Counts that TLC did not report are
-    None.
+    None. `files` are the modules that TLC parsed, without its standard modules and generated ones.
     """
 
     verdict: Verdict
@@ -112,15 +113,17 @@ class TlcResult:
     version: str
     exit_code: int
     output: str
+    files: tuple[Path, ...] = ()
 
 
 @attrs.frozen(kw_only=True)
 class Done:
-    """The output and the exit code of a process that has ended."""
+    """The output and the exit code of a process that has ended, and the files of the modules that it parsed."""
 
     exit_code: int
     stdout: str
     stderr: str
+    parsed: tuple[Path, ...] = ()
 
 
 # ----------------------------------------------------------------------------------------- reading the output
@@ -205,6 +208,11 @@ def checks_temporal_properties(text: str) -> bool:
     return _TEMPORAL_STARTS.search(text) is not None
 
 
+def parsed_in(text: str) -> list[Path]:
+    """Returns the files that SANY says it has parsed."""
+    return [Path(name) for name in re.findall(r"^Parsing file (.+?\.tla)(?: \(.*\))?$", text, re.MULTILINE)]
+
+
 def sany_complaint(text: str) -> str | None:
     """Returns SANY's error messages; None if there are none."""
     found = _SANY_COMPLAINT.search(text)
@@ -253,6 +261,7 @@ def result_of(done: Done, listed: Listed, workers: int, seconds: float) -> TlcRe
         version=_last(messages, _VERSION).strip(),
         exit_code=done.exit_code,
         output=done.stdout + done.stderr,
+        files=done.parsed,
     )
 
 

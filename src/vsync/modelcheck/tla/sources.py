@@ -1,0 +1,121 @@
+"""Decides from which files the modules of a model are read.
+
+An author who has edited a module must never get a verdict on another file of the same name. So:
+
+- The author's folders come before the bundled specification.
+- A copy of the specification is used alone, and a module that it lacks is an error. A directory is a copy if it has one
+  of the specification's modules in its usual folder, such as `node/Lease.tla`. Naming a part of a copy is enough.
+- If two files with different text could be meant, the model is not checked.
+
+TLC, Apalache, the digests and the export all take their search path from here.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Final, Self
+
+import attrs
+
+from vsync.errors import InputError
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.tla.tla_source import Module, modules_used, read_module
+
+_DEPTH_MAX: Final = 3
+"""How far below the top of the specification a folder can be."""
+
+
+@attrs.frozen(kw_only=True)
+class Sources:
+    """The folders with an author's modules, in the order in which they are searched.
+
+    `copy` is the copy of the specification that they belong to, if any. `nearby` are folders that are not searched,
+    but where the author may expect an edited module to be found.
+    """
+
+    folders: tuple[Path, ...] = ()
+    copy: Path | None = None
+    nearby: tuple[Path, ...] = ()
+
+    @classmethod
+    def below(cls, directory: Path) -> Self:
+        """Returns the sources of the models in a directory and its subdirectories."""
+        return cls._around(module_folders(directory.resolve()), ())
+
+    @classmethod
+    def beside(cls, file: Path) -> Self:
+        """Returns the sources of a model that is named by its file."""
+        folder = file.parent.resolve()
+        patterns = ("[!.]*/" * depth + "*.tla" for depth in range(1, _DEPTH_MAX + 1))
+        return cls._around((folder,), sorted({path.parent for each in patterns for path in folder.glob(each)}))
+
+    @classmethod
+    def _around(cls, folders: Sequence[Path], nearby: Sequence[Path]) -> Self:
+        top, more = folders[0], []
+        if copy := _copy_around(top):
+            more = [copy, *(each for layer in _layers() for each in module_folders(copy / layer) if each.is_dir())]
+        elif top.name in ("models", "bugs"):  # one folder of the specification, under any name
+            more = [top.parent, top.with_name("models"), top.with_name("bugs")]
+        return cls(folders=tuple(dict.fromkeys((*folders, *more))), copy=copy, nearby=(top.parent, *nearby))
+
+    def search_path(self, library: Sequence[Path] = ()) -> tuple[Path, ...]:
+        """Returns the folders to search: the author's, and then those of `library`, whose order is kept."""
+        given = set(library)
+        own = [folder for folder in self.folders if folder not in given]
+        if self.copy in (None, bundled := spec_directory()):
+            return (*own, *library)
+        return (*own, *(folder for folder in library if not folder.resolve().is_relative_to(bundled)))
+
+    def modules(self, root: Path, library: Sequence[Path] = ()) -> dict[str, Module]:
+        """Returns the module `root` and all that it uses. Raises InputError if one is missing or ambiguous."""
+        modules = modules_used(root, self.search_path(library))
+        for module in modules.values():
+            if other := next(self._other_versions(module, root), None):
+                raise InputError(
+                    f"there are two versions of the module {other.stem}, {module.path} and {other}, and only the first "
+                    "would be checked: remove or rename one, or put the one that you mean in the place of the other"
+                    if other.parent in self.folders
+                    else f"{other} differs from {module.path}, which would be checked instead: put it beside the "
+                    "model, name its directory with --spec-directory, or move it away"
+                )
+        self._refuse_missing(modules)
+        return modules
+
+    def _other_versions(self, module: Module, root: Path) -> Iterator[Path]:
+        """Yields the author's files that have the name of a module, but not its text."""
+        folder = module.path.parent.resolve()
+        is_beside = folder == root.parent.resolve()
+        for each in self.folders if is_beside or folder in self.folders else (*self.folders, *self.nearby):
+            other = each / module.path.name
+            if other.is_file() and read_module(other).text != module.text:
+                is_independent = is_beside and not self.copy and _is_checked_in_its_folder(other)
+                yield from () if is_independent else (other,)
+
+    def _refuse_missing(self, modules: Mapping[str, Module]) -> None:
+        if self.copy in (None, spec_directory()):
+            return
+        bundled = {path.stem: path for path in spec_directory().rglob("*.tla")}
+        for user, module in modules.items():
+            if name := next((name for name in module.uses if name in bundled and name not in modules), None):
+                raise InputError(
+                    f"the module {name}, which {user} uses, is missing from the copy of the specification in "
+                    f"{self.copy}: restore it, for example from {bundled[name]}"
+                )
+
+
+def _is_checked_in_its_folder(module: Path) -> bool:
+    """Whether a list of models beside a module names it. Unrelated folders may each have a module `MC`."""
+    listed = module.with_name("models.toml")
+    return listed.is_file() and module.stem in re.findall(r"\w+", listed.read_text(encoding="utf-8", errors="replace"))
+
+
+def _layers() -> list[str]:
+    """Returns the names of the folders at the top of the specification."""
+    return sorted(path.name for path in spec_directory().iterdir() if path.is_dir())
+
+
+def _copy_around(folder: Path) -> Path | None:
+    """Returns the copy of the specification that a folder is, or is a part of."""
+    usual = [path.relative_to(spec_directory()) for path in spec_directory().glob("*/*.tla")]
+    above = (folder, *folder.parents[:_DEPTH_MAX])
+    return next((top for top in above if any((top / path).is_file() for path in usual)), None)
