@@ -84,6 +84,7 @@
 (* welcome a newcomer does so.                                              *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.1, 2.4, 3.1, 3.2 and 4.       *)
+(* Refines: GroupService, except for the order of deliveries.               *)
 (* Builds on: the guarantees of Gbcast and of SiteViews, as assumptions.    *)
 (* Python: src/vsync/protocols/groups/                                      *)
 (****************************************************************************)
@@ -961,4 +962,35 @@ GenuineInv ==
 GenuineProp ==
     [][\A s \in Site : \A i \in (Len(proposed[s]) + 1)..Len(proposed'[s]) :
             GenuineChange(s, proposed'[s][i])]_vars
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* The identifiers of the next multicasts of this sequence of processes.    *)
+NextIds(P) ==
+    [i \in DOMAIN P |-> <<P[i], Cardinality(Places(P[i], "multicast")) + Cardinality({j \in 1..i : P[j] = P[i]})>>]
+
+(* (Models replace these two by finite sets.)                               *)
+AnySenders(s)  == Seq(Local(s))
+AnyCredentials == STRING
+
+GroupsNext ==
+    \/ \E s \in Site : GroupsReact(s) \/ Crash(s) \/ \E n \in DOMAIN proposed[s] : AgreeOnChanges(s, n)
+    \/ \E s \in Site : \E p \in Local(s) :
+        \/ ProcessFails(s, p)
+        \/ \E n \in 1..Cardinality(Places(p, "multicast")) : ReturnFlush(s, p, n)
+        \/ \E g \in Group :
+            \/ Create(s, p, g) \/ Leave(s, p, g) \/ Configure(s, p, g)
+            \/ \E q \in Process : Enrol(s, p, q, g)
+            \/ \E x \in AnyCredentials : AskToJoin(s, p, g, x) \/ AskToKill(s, p, g, x)
+    \/ \E m \in inflight : Lose(m)
+    \/ \E S, T \in SUBSET Site : Exclude(S) \/ \E joiners \in Orders(T) : AgreeOnSites(S, joiners)
+    \/ \E s \in Site, to \in SUBSET (Process \cup Group) : \E P \in AnySenders(s) : Multicast(s, NextIds(P), to)
+
+GroupsSpec == GroupsInit(EmptyDirectory) /\ [][GroupsNext]_vars
+
+(* The refinement of GroupService needs a history variable, so              *)
+(* MCGroupsRefines states it.                                               *)
+THEOREM GroupsSpec => [](DirectoryAgreementInv /\ SameMembershipInv /\ MembersInv)
 =============================================================================

@@ -215,4 +215,17 @@ SlowHolderInv == owed # {} => Holders # {}
 
 (* Every joiner gets a state eventually, unless it fails.                   *)
 LoadsProp == \A p \in Process : phase[p] = "marker" ~> phase[p] \in {"loaded", "ended"}
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+StateStreamNext ==
+    \/ Update \/ \E Q \in SUBSET Process : Exclude(Q)
+    \/ \E p \in Process :
+        \/ Join(p) \/ Apply(p) \/ Save(p) \/ ReceiveMarker(p) \/ Load(p) \/ BeginEmpty(p)
+        \/ GiveUp(p) \/ Rejoin(p) \/ Resume(p) \/ Fail(p) \/ Break(p) \/ Stall(p)
+
+StateStreamSpec == (\E p \in Process : StateStreamInit(p)) /\ [][StateStreamNext]_vars
+
+THEOREM StateStreamSpec => [](RightStateInv /\ OneOriginInv /\ SlowHolderInv)
 =============================================================================

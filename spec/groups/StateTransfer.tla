@@ -621,4 +621,22 @@ Genuine(p, q, packet) ==
 (* send.                                                                    *)
 GenuineInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : Genuine(p, q, net[q][p][i])
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+StateTransferNext ==
+    \/ \E p \in Process :
+        \/ React(p) \/ Crash(p) \/ Notice(p) \/ \E q \in Process : Lose(p, q)
+        \/ \E kept \in BOOLEAN : Break(p, kept)
+        \/ \E k \in 2..LastView.id : Forfeit(p, k)
+    \/ Order(Updated(Len(Initial) + Len(Updates(events)) + 1), {})
+    \/ \E gone \in SUBSET Members(LastView) \ {Members(LastView)} :
+        \E new \in SUBSET (Process \ UNION {Members(e.view) : e \in Range(events)}) :
+            \E joiners \in Orders(new), down \in SUBSET gone :
+                Order(Changed(View(LastView.id + 1, Without(LastView.members, gone) \o joiners)), down)
+
+StateTransferSpec == TransferInit /\ [][StateTransferNext]_vars
+
+THEOREM StateTransferSpec => [](StateAtJoinInv /\ WindowInv) /\ LostOnlyWithAllProp
 =============================================================================

@@ -30,7 +30,7 @@
 (* Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable *)
 (* Communication in the Presence of Failures, 1987 (Skeen's two-phase       *)
 (* protocol); Lamport 1978 for the clocks.                                  *)
-(* Builds on: CbcastLists, Flush.                                           *)
+(* Refines: Service. Builds on: CbcastLists, Flush.                         *)
 (* Python: src/vsync/protocols/abcast.py                                    *)
 (****************************************************************************)
 EXTENDS CbcastLists
@@ -342,4 +342,21 @@ GenuineNumber(p, q, packet) ==
 (* Genuine Senders, including the packets about numbers.                    *)
 GenuineNumberInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : GenuineNumber(p, q, net[q][p][i])
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+AbcastNext ==
+    \/ FlushOutside /\ UNCHANGED <<ordering, numbering>>
+    \/ \E p \in Process :
+        \/ AbcastReact(p)
+        \/ Acknowledgements(p) /\ UNCHANGED numbering
+        \/ \E to \in AnyDestinations(p) :
+            \/ MulticastAtOnce(p, NextCount(p), to)
+            \/ \E kind \in Abcasts : MulticastInOrder(p, NextCount(p), to, kind)
+
+AbcastSpec == AbcastInit /\ [][AbcastNext]_<<vars, ordering, numbering>>
+
+THEOREM ASSUME VARIABLE lists, Guarantee = "fifo"
+        PROVE  AbcastSpec /\ Addressing(lists) => AsService(lists)!Refines
 =============================================================================

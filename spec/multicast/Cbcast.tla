@@ -22,7 +22,7 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.1 and 3.4; Birman, Schiper,   *)
 (* Stephenson, Lightweight Causal and Atomic Group Multicast, 1991.         *)
-(* Refines: VirtualSynchrony, with causal order.    Builds on: Flush.       *)
+(* Refines: Service. Builds on: Flush.                                      *)
 (* Python: src/vsync/protocols/cbcast.py                                    *)
 (****************************************************************************)
 EXTENDS Flush
@@ -170,4 +170,15 @@ ForgottenInv ==
         \/ \A q \in Members(CurrentView(p)) :
             \E j \in Places(q, "deliver") :
                 history[q][j].message = history[p][i].message
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+CbcastNext ==
+    \/ FlushOutside /\ UNCHANGED ordering
+    \/ \E p \in Process : Multicast(p, NextCount(p)) \/ CbcastReact(p) \/ Acknowledge(p)
+
+CbcastSpec == CbcastInit /\ [][CbcastNext]_<<vars, ordering>>
+
+THEOREM Guarantee = "fifo" /\ CbcastSpec => AsService({})!Refines
 =============================================================================

@@ -39,7 +39,7 @@
 (* Source: Birman and Joseph 1987, sections 3.1 and 3.2; Prakash, Raynal,   *)
 (* Singhal, An adaptive causal ordering algorithm suited to mobile          *)
 (* computing environments, 1997 (causal barriers).                          *)
-(* Builds on: Flush.                                                        *)
+(* Refines: Service. Builds on: Flush.                                      *)
 (* Python: src/vsync/protocols/cbcast_lists.py                              *)
 (****************************************************************************)
 EXTENDS Flush
@@ -331,4 +331,25 @@ CbcastReact(p) ==
     \/ Install(p)
     \/ \E q \in Process : ReceiveAcknowledgement(p, q) \/ ReceiveStability(p, q)
     \/ Forget(p)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+AnyDestinations(p) == SUBSET Members(CurrentView(p)) \ {{}}
+
+CbcastListsNext ==
+    \/ FlushOutside /\ UNCHANGED ordering
+    \/ \E p \in Process :
+        \/ CbcastReact(p) \/ Acknowledgements(p)
+        \/ \E to \in AnyDestinations(p) : Multicast(p, NextCount(p), to)
+
+CbcastListsSpec == CbcastInit /\ [][CbcastListsNext]_<<vars, ordering>>
+
+(* Processes forget messages, and Service does not. So the refinement needs *)
+(* a history variable, `lists`, that records their destinations.            *)
+WithHeld(lists, held) == lists \cup {[id |-> m.id, to |-> m.to] : m \in UNION Range(held)}
+Addressing(lists) == lists = {} /\ [][lists' = WithHeld(lists, received')]_<<received, lists>>
+
+THEOREM ASSUME VARIABLE lists, Guarantee = "fifo"
+        PROVE  CbcastListsSpec /\ Addressing(lists) => AsService(lists)!Refines
 =============================================================================

@@ -27,7 +27,7 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.4 and 3.1; Birman, Schiper,   *)
 (* Stephenson, Lightweight Causal and Atomic Group Multicast, 1991.         *)
-(* Refines: VirtualSynchrony.                                               *)
+(* Refines: Service, except for the order of deliveries.                    *)
 (* Needs: channels that lose nothing, to make progress; it is safe over any *)
 (* network (MCFlushUnordered, MCFlushLossy), because a flush carries all    *)
 (* that its sender holds, instead of only marking the end of its messages.  *)
@@ -341,4 +341,40 @@ Genuine(p, q, packet) ==
 (* send.                                                                    *)
 GenuineInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : Genuine(p, q, net[q][p][i])
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* Any step of the environment. A view keeps some members, and may add      *)
+(* processes that have been in none.                                        *)
+FlushOutside ==
+    \/ \E gone \in SUBSET Members(LastView) \ {Members(LastView)} :
+        \E new \in SUBSET (Process \ UNION {Members(v) : v \in Range(views)}) :
+            \E joiners \in Orders(new) :
+                Agree(View(Len(views) + 1, Without(LastView.members, gone) \o joiners))
+    \/ \E p \in Process : Crash(p) \/ \E q \in Process : Lose(p, q)
+    \/ net' \in Faulty(net) /\ UNCHANGED <<world, flushing, history>>
+
+(* The number of the next multicast of p.                                   *)
+NextCount(p) == Cardinality(Places(p, "multicast")) + 1
+
+(* Flush with no protocol above it: a process multicasts to its whole view, *)
+(* and delivers all that it holds, in any order.                            *)
+FlushNext ==
+    \/ FlushOutside
+    \/ \E p \in Process :
+        LET due == {m \in received[p] : m.view = current[p] /\ m.id \notin Seen(p)} IN
+        \/ DisseminateToAll(p, Message(<<p, NextCount(p)>>, current[p], Members(CurrentView(p)), <<>>))
+        \/ React(p)
+        \/ \E m \in due : DeliverHeld(p, m, "cbcast")
+        \/ due = {} /\ Advance(p)
+
+FlushSpec == FlushInit /\ [][FlushNext]_vars
+
+(* Service, where `lists` has the destinations of the messages that are not *)
+(* for the whole view.                                                      *)
+AsService(lists) == INSTANCE ServiceMapping
+
+THEOREM FlushSpec => AsService({})!RefinesUnordered
 =============================================================================

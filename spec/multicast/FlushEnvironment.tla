@@ -84,6 +84,13 @@ SenderExcluded ==
     Len(views) > 1 => /\ WronglyExcluded \subseteq Talkers
                       /\ Cardinality(Happened("multicast")) = MaxMulticasts
 
+(* A constraint: only the oldest member crashes or is excluded, at any      *)
+(* point after all multicasts have begun.                                   *)
+OldestFails ==
+    Len(views) > 1 \/ crashed # {} =>
+        /\ crashed \cup WronglyExcluded \subseteq {Founders[1]}
+        /\ Cardinality(Happened("multicast")) = MaxMulticasts
+
 (* Nothing Is Stuck. When no packet is in flight, and the members of the    *)
 (* last view are running and have no step to take, each of them has         *)
 (* delivered what the others have multicast to it. This stands for          *)
@@ -93,6 +100,15 @@ DeliveredAtRest(Acts(_), multicasts) ==
         net = Quiet(Process) /\ P \cap crashed = {} /\ (\A p \in P : ~ ENABLED Acts(p)) =>
             \A x \in {y \in multicasts : y.id[1] \in P} : \A q \in x.to \cap P :
                 \E i \in Places(q, "deliver") : history[q][i].message = x.id
+
+(* The formulas of VSProperties that hold for multicasts to the whole view, *)
+(* in whichever order they are delivered.                                   *)
+UnorderedGuarantees ==
+    /\ SelfInclusion        /\ LocalMonotonicity      /\ InitialViewEvent
+    /\ RankAgreement        /\ AgreementOnSuccessors  /\ OneSequenceOfViews
+    /\ DeliveryIntegrity    /\ NoDuplication          /\ TransitionalSet
+    /\ SendingViewDelivery  /\ SameViewDelivery       /\ VirtualSynchrony
+    /\ CleanFailure
 
 (* A fault of the network: only where its guarantee is weak enough.  At     *)
 (* most two packets are in a channel after it.                              *)
@@ -105,6 +121,13 @@ Environment ==
     \/ Fault
     \/ AgreeOnNext
     \/ CrashSome
+    \/ \E p, q \in Process : Lose(p, q)
+
+(* In its place, for random runs: failures wait for some deliveries, or     *)
+(* they would all come before the first.                                    *)
+LateFailures ==
+    \/ Cardinality(Happened("deliver")) >= 2 * Len(views) - 1 /\ (AgreeOnNext \/ CrashSome)
+    \/ Notice
     \/ \E p, q \in Process : Lose(p, q)
 
 (****************************************************************************)

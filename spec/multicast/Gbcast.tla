@@ -36,7 +36,7 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable *)
 (* Communication in the Presence of Failures, 1987, section 3.3.            *)
-(* Builds on: Abcast, CbcastLists, Flush.                                   *)
+(* Refines: Service. Builds on: Abcast, CbcastLists, Flush.                 *)
 (* Python: src/vsync/protocols/gbcast.py                                    *)
 (****************************************************************************)
 EXTENDS Abcast
@@ -310,4 +310,22 @@ GenuineForAll(q, packet) == packet.type = "all settled" => q = Gatherer(views[pa
 
 GenuineForAllInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : GenuineForAll(q, net[q][p][i])
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+GbcastNext ==
+    \/ FlushOutside /\ UNCHANGED <<ordering, numbering, closure>>
+    \/ \E p \in Process :
+        \/ GbcastReact(p)
+        \/ Acknowledgements(p) /\ UNCHANGED <<numbering, closure>>
+        \/ \E to \in AnyDestinations(p) :
+            \/ MulticastAlone(p, NextCount(p), to)
+            \/ MulticastAtOnce(p, NextCount(p), to) /\ UNCHANGED closure
+            \/ \E kind \in Abcasts : MulticastInOrder(p, NextCount(p), to, kind) /\ UNCHANGED closure
+
+GbcastSpec == GbcastInit /\ [][GbcastNext]_<<vars, ordering, numbering, closure>>
+
+THEOREM ASSUME VARIABLE lists, Guarantee = "fifo"
+        PROVE  GbcastSpec /\ Addressing(lists) => AsService(lists)!Refines
 =============================================================================

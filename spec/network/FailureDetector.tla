@@ -476,4 +476,23 @@ EventualStrongAccuracyProp ==
 (* What SiteViews assumes, as its SuspicionsRight.                          *)
 SuspicionsRightProp ==
     <>[](\A s \in Site : suspected[s] = Watched(s) \cap crashed)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* Here a site may be told of any view, and may be told to doubt anybody.   *)
+(* The properties about mistakes and progress need the narrower             *)
+(* environments of MCFailureDetector.                                       *)
+FailureDetectorNext ==
+    \/ Tick
+    \/ \E s \in Site :
+        \/ Beat(s) \/ Suspect(s, Due(s)) \/ \E t \in Site : Attend(s, t)
+        \/ Crash(s) \/ \E n \in 1..MaxPause : Pause(s, n)
+        \/ \E Q \in SUBSET Site : Watch(s, Q) \/ Doubt(s, Q) \/ Blame(s, Q)
+
+FailureDetectorSpec ==
+    (\E first \in [Site -> SUBSET Site] : FailureDetectorInit(first)) /\ [][FailureDetectorNext]_vars
+
+THEOREM FailureDetectorSpec => []ExcludedInv
 =============================================================================

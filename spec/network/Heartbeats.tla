@@ -120,4 +120,15 @@ NoCutHiddenProp ==
 
 (* Cheap. A round takes two packets for each site, as long as all is well.  *)
 Cheap == Cardinality(net) <= 2 * (Cardinality(Site) - 1)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+HeartbeatsNext ==
+    \/ Round \/ \E s \in Site : Crash(s)
+    \/ \E c \in Pairs : Wait(c) \/ Cut(cut \cup {c}) \/ Cut(cut \ {c})
+
+HeartbeatsSpec == HeartbeatsInit /\ [][HeartbeatsNext]_vars
+
+THEOREM HeartbeatsSpec => []CompleteInv /\ NoCutHiddenProp
 =============================================================================

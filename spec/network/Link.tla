@@ -371,4 +371,23 @@ UnderWay ==
     [p \in Address |-> [q \in Address |->
         IF q \in Gone THEN <<>>
         ELSE SubSeq(accepted[p][q], Len(delivered[q][p]) + 1, Len(accepted[p][q]))]]
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* M are the messages: sequences of fragments. MCLink also checks that      *)
+(* links refine Channels.                                                   *)
+LinkNext(M) ==
+    \/ Fault \/ \E s \in Site : Begin(s)
+    \/ \E p \in Address : Crash(p) \/ \E s \in Site : Discard(p, s)
+    \/ \E p, q \in Address :
+        \/ Meet(p, q) \/ Greet(p, q) \/ Forget(p, q) \/ \E m \in M : Accept(p, q, m)
+        \/ Transmit(p, q) \/ \E n \in Outstanding(p, q) : Retransmit(p, q, n)
+        \/ Assemble(p, q) \/ Acknowledge(p, q) \/ \E i \in DOMAIN net[q[1]][p[1]] : Receive(p, q, i)
+
+LinkSpec(M) == LinkInit /\ [][LinkNext(M)]_vars
+
+THEOREM ASSUME NEW Fragments, NEW M \in SUBSET (Seq(Fragments) \ {<<>>})
+        PROVE  LinkSpec(M) => [](PrefixInv /\ BoundedInv)
 =============================================================================

@@ -125,4 +125,16 @@ OneSystemInv == \A n, m \in Node : Runs(n) /\ Runs(m) => system[n] = system[m]
 (* One Attempt. An incarnation of a node is granted to only one attempt.    *)
 OneLifeInv ==
     \A g, h \in grants : g[1][1] = h[1][1] /\ g[2] = h[2] /\ g[3] = h[3] => g = h
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+DiscoveryNext ==
+    \E n \in Node :
+        \/ Found(n) \/ Join(n) \/ Lead(n) \/ Restart(n) \/ \E x \in Lives : Grant(n, x)
+        \/ \E S \in SUBSET Lives : Pledge(n, S)
+
+DiscoverySpec == DiscoveryInit /\ [][DiscoveryNext]_vars
+
+THEOREM DiscoverySpec => [](OneSystemInv /\ OneLifeInv)
 =============================================================================

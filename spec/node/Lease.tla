@@ -272,4 +272,21 @@ RestartInv == \A a \in Asker : Holds(a) => Cardinality(Site \ Rested(a)) >= Vote
 (* proposal, it is committed, although the site to be excluded keeps        *)
 (* asking.                                                                  *)
 ProgressProp == Proposals # {} ~> Proposals = {}
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+LeaseNext ==
+    \/ \E rate \in [Site -> Rates] : Tick(rate)
+    \/ \E a \in Asker : Request(a) \/ \E m \in net : ReceiveGrant(a, m)
+    \/ \E s \in Site :
+        \/ Install(s) \/ Crash(s) \/ Start(s) \/ \E m \in net : Grant(s, m)
+        \/ \E a \in Asker : Release(s, a)
+        \/ \E next \in SUBSET Site : Propose(s, next)
+        \/ \E next \in Proposals : Accept(s, next) \/ Defer(s, next) \/ Testify(s, next)
+    \/ \E next \in Proposals : Commit(next)
+
+LeaseSpec == (\E founders \in SUBSET Site \ {{}} : LeaseInit(founders)) /\ [][LeaseNext]_vars
+
+THEOREM LeaseSpec => []ExclusionInv
 =============================================================================

@@ -116,4 +116,6 @@ AvailableInv ==
                 pending == {each \in UNION {disk[n].proposed : n \in stopped} : Precedes(last, each)}
             IN  (\A each \in {last, list} \cup pending : Majority(Q, each.voters)) =>
                     MayBootstrap(Records(Q), list) /\ ~ MayHaveForgotten(Records(Q), list)
+
+THEOREM Spec => [](NoSplitBrainInv /\ OneListInv /\ NoListReturnsInv /\ RememberedInv)
 =============================================================================

@@ -100,4 +100,15 @@ Install(n) ==
 (* watermark, so the service can restart without an operator.               *)
 LatestLogStaysInv ==
     \E m \in lists[Len(lists)].nodes : \A n \in Node : logs[m] >= value[n]
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+NodeRemovalNext ==
+    \E n \in Node :
+        Write(n) \/ Raise(n) \/ Decide(n) \/ Install(n) \/ \E m \in Node : Hear(n, m) \/ Ask(n, m)
+
+NodeRemovalSpec == NodeRemovalInit /\ [][NodeRemovalNext]_vars
+
+THEOREM NodeRemovalSpec => []LatestLogStaysInv
 =============================================================================

@@ -206,4 +206,17 @@ FencingInv == \A n \in Node : MayIssue(n) => service[n].next > issued
 
 (* Why it holds: a site with a lease announces at least every token so far. *)
 CoveredInv == \A n \in Node : Holds(n) => value[n] >= issued
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+WatermarksNext ==
+    \/ \E n \in Node : Begin(n) \/ Raise(n) \/ Complete(n) \/ Issue(n) \/ End(n)
+    \/ \E n, m \in Node : Hear(n, m) \/ Confirm(n, m) \/ Install(n, m)
+    \/ \E Q \in SUBSET Node : Bootstrap(Q) \/ Restart(Q) \/ \E c \in Q : Commit(c, Q)
+
+WatermarksSpec ==
+    (\E founders \in SUBSET Node \ {{}} : WatermarksInit(founders)) /\ [][WatermarksNext]_vars
+
+THEOREM WatermarksSpec => []FencingInv
 =============================================================================

@@ -39,8 +39,8 @@
 (* sets of updates.                                                         *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2 and 3.                        *)
-(* Refines: VirtualSynchrony for each group (SystemService);                *)
-(* MulticastService among the sites (SystemSites).                          *)
+(* Refines: GroupService (SystemService); Service among the sites           *)
+(* (SystemSites).                                                           *)
 (* Python: src/vsync/site/layers.py                                         *)
 (****************************************************************************)
 EXTENDS SystemGroups
@@ -226,4 +226,6 @@ StateAtJoinInv ==
         /\ Distinct(state[m])
         /\ \A n \in Fellows(m) : origin[m] = origin[n] =>
             \A x \in StatesOf(m), y \in StatesOf(n) : x[1] = y[1] => x = y
+
+THEOREM Spec => [](AssumptionsInv /\ StateAtJoinInv)
 =============================================================================

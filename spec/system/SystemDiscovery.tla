@@ -129,4 +129,6 @@ UniqueIncarnationsInv ==
 
 (* With that, the sites agree.                                              *)
 AgreementInv == Views!AgreementInv
+
+THEOREM Spec => [](UniqueIncarnationsInv /\ AgreementInv)
 =============================================================================

@@ -348,7 +348,7 @@ Call(s, p) ==
         \/ \E credentials \in STRING :
             AskToJoin(s, p, g, credentials) \/ AskToKill(s, p, g, credentials)
     \/ \E ids \in Batches(s), to \in SUBSET (Process \cup Groups!Group) :
-        \E kind \in SiteService!Primitives : Send(s, ids, to, kind)
+        \E kind \in Primitives : Send(s, ids, to, kind)
     \/ \E n \in Nat : ReturnFlush(s, p, n)
 
 GroupsNext ==

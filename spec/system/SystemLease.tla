@@ -141,4 +141,6 @@ ActiveInv ==
     \A s \in Site : Active(s) =>
         /\ s \in Leases!Latest
         /\ \A t \in Site : applied[s] > 0 /\ siteView[t].id > siteView[s].id => s \in Members(siteView[t])
+
+THEOREM LeaseSpec => []ActiveInv
 =============================================================================

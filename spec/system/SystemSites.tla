@@ -26,7 +26,7 @@
 (* a definition, which TLC would take for the variable.                     *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.1 and 2.4.                    *)
-(* Refines: MulticastService, its members being the sites.                  *)
+(* Refines: Service, whose processes are the sites.                         *)
 (* Python: src/vsync/site/layers.py                                         *)
 (****************************************************************************)
 EXTENDS VSTypes
@@ -298,12 +298,10 @@ StoredFirstInv == \A s \in Views!Witnesses : known[s] <= Len(knownViews[s])
 (****************************************************************************)
 (* The service among sites                                                  *)
 (****************************************************************************)
-SiteService == INSTANCE MulticastService WITH
-    Process <- Site, Founders <- FirstSites, Ordering <- "causal",
-    views <- agreedViews, history <- siteHistory
+SiteService == INSTANCE ServiceMapping WITH
+    Process <- Site, Founders <- FirstSites, views <- agreedViews, history <- siteHistory
 
-(* Every step is one of the service with destination lists and all          *)
-(* primitives, or leaves what the sites see unchanged.                      *)
-SiteServiceStep == UNCHANGED SiteService!multicasts \/ SiteService!MulticastNext
-SiteServiceProp == SiteService!MulticastInit /\ [][SiteServiceStep]_SiteService!multicasts
+SiteServiceProp == SiteService!Refines
+
+Primitives == {"cbcast", "abcast", "uniform", "gbcast"}
 =============================================================================

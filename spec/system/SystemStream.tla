@@ -162,4 +162,6 @@ OneOriginInv ==
         (/\ phase[NumberOf(m)] = "loaded" /\ phase[NumberOf(n)] = "loaded"
          /\ ViewAt(m) = ViewAt(n))
             => streamed[NumberOf(m)].origin = streamed[NumberOf(n)].origin
+
+THEOREM NodeSpec => [](StreamedStateInv /\ OneOriginInv)
 =============================================================================

@@ -102,4 +102,13 @@ ErrorInv == Unanswered => Participant \subseteq crashed /\ Made("reply") = {}
 
 (* The Call Ends. The amount of work is finite, so this is a state formula. *)
 CallEndsInv == (~ ENABLED Work) => Answered \/ Unanswered
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+CoordinatorCohortNext == Work \/ \E p \in Member : Crash(p)
+
+CoordinatorCohortSpec == CohortInit /\ [][CoordinatorCohortNext]_vars
+
+THEOREM CoordinatorCohortSpec => [](OneReplyInv /\ ErrorInv /\ CallEndsInv)
 =============================================================================

@@ -72,4 +72,20 @@ OneEventStep ==
     \A c \in successors :
         c[2] \in Range(view') => Cardinality({c[1], c[2]} \cap Range(places')) = 1
 OneEventProp == [][OneEventStep]_vars
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* P are the processes.                                                     *)
+MigrationNext(P) ==
+    \/ \E old, new \in P : Announce(old, new)
+    \/ \E c \in successors : c[2] \in Range(view) /\ HandOver(c[1])
+    \/ \E Q \in SUBSET Range(view), come \in {<<>>} \cup {<<p>> : p \in P \ Range(view)} :
+        Install(SelectSeq(view, LAMBDA p : p \in Q) \o come)
+
+MigrationSpec(P) == MigrationInit /\ [][MigrationNext(P)]_vars
+
+THEOREM ASSUME NEW P
+        PROVE  MigrationSpec(P) => []OnePlaceInv /\ OneEventProp
 =============================================================================

@@ -114,4 +114,17 @@ FencingInv == \A n \in begun : n <= applied.attempt
 
 (* Handing On. A job does not stay with a worker that is gone.              *)
 HandingOnProp == \A p \in Worker : IsGone(p) ~> (applied.holder # p /\ logged.holder # p)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+OwnershipNext ==
+    \/ Write \/ Restart
+    \/ \E p \in Worker :
+        \/ Take(p) \/ Begin(p) \/ \E isDone \in BOOLEAN : Settle(p, isDone)
+        \/ LoseLease(p) \/ RegainLease(p) \/ Fail(p) \/ Notice(p) \/ Reap(p)
+
+OwnershipSpec == OwnershipInit /\ [][OwnershipNext]_vars
+
+THEOREM OwnershipSpec => [](OneWorkerInv /\ FencingInv)
 =============================================================================

@@ -121,4 +121,15 @@ RightStateInv == phase = "member" => replica = state
 
 (* Joins. A failed prefetch delays a join, but does not prevent it.         *)
 JoinsProp == phase = "joining" ~> phase # "joining"
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+PrefetchNext ==
+    \/ Update(Len(state) + 1) \/ Receive \/ GiveUp \/ Leave
+    \/ \E m \in Member : Begin(m) \/ Forget(m) \/ Join(m) \/ \E last \in BOOLEAN : Send(m, last)
+
+PrefetchSpec == PrefetchInit /\ [][PrefetchNext]_vars
+
+THEOREM PrefetchSpec => []RightStateInv
 =============================================================================

@@ -322,4 +322,18 @@ OneRestartInv == Now.members = <<>> => Cardinality({n \in Node : MayRestart(n)})
 
 (* No joiner is refused, unless a restart was forced or without watermarks. *)
 NoRefusalInv == \A n \in Node : ~ Refused(n)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* With crashes and lost logs. MCRecovery adds the other faults and the     *)
+(* commands of operators, each with what still holds then.                  *)
+RecoveryNext ==
+    \/ Update \/ Acknowledge \/ \E Q \in SUBSET Node : Fail(Q)
+    \/ \E n \in Node : Write(n) \/ Raise(n) \/ Restart(n) \/ Join(n) \/ Lose(n)
+
+RecoverySpec == RecoveryInit /\ [][RecoveryNext]_vars
+
+THEOREM RecoverySpec => [](DurableInv /\ NoOverwritingInv /\ OneRestartInv)
 =============================================================================

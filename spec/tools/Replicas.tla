@@ -164,4 +164,18 @@ NoDeadlockInv ==
     (\A p \in In : applied[p] = Update) /\ (\E p \in In : doubts[p] # {}) =>
         \E p \in In : \E d \in doubts[p] :
             d.refuted \/ AllAnswered(p, d) \/ \E q \in Member : MayAnswer(q, p, d)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+ReplicasNext ==
+    \E p \in Member :
+        \/ \E u \in Update, raises \in BOOLEAN : Apply(p, u, raises)
+        \/ \E d \in doubts[p] : Settle(p, d) \/ Leave(p, d) \/ \E q \in Member : Answer(q, p, d)
+        \/ Crash(p) \/ \E q \in Member : Join(p, q)
+
+ReplicasSpec ==
+    (\E founders \in SUBSET Member \ {{}} : ReplicasInit(founders)) /\ [][ReplicasNext]_vars
+
+THEOREM ReplicasSpec => [](AgreementInv /\ CauseInv /\ OneStaysInv)
 =============================================================================

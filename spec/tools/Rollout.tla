@@ -84,4 +84,15 @@ AllOrNoneInv == \A p \in In : (tool[p] = "enabled") = IsEnabled
 
 (* Agreement. The members that have the tool have the same state of it.     *)
 AgreementInv == \A p, q \in In : tool[p] # "absent" /\ tool[q] # "absent" => copy[p] = copy[q]
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+RolloutNext ==
+    \/ \E p \in Member : Leave(p) \/ \E hasIt \in BOOLEAN : Join(p, hasIt)
+    \/ Update \/ Propose \/ \E n \in 1..number : Enable(n)
+
+RolloutSpec == (\E p \in Member : RolloutInit(p)) /\ [][RolloutNext]_vars
+
+THEOREM RolloutSpec => [](AllOrNoneInv /\ AgreementInv)
 =============================================================================

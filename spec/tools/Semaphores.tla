@@ -126,4 +126,15 @@ KeptProp == [][KeptStep]_vars
 NoVainWaitInv ==
     \A Q \in SUBSET Owner \ {{}} :
         \E o \in Q : \A s \in Awaited(lines, o) : ~ Holders(lines, s) \subseteq Q \cup failed
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+SemaphoresNext ==
+    \/ \E o \in Owner, s \in Name : V(o, s) \/ \E frees \in BOOLEAN : P(o, s, frees)
+    \/ \E Q \in SUBSET Owner : Fail(Q) \/ \E o \in Owner : Await(o, Q)
+
+SemaphoresSpec == SemaphoresInit /\ [][SemaphoresNext]_vars
+
+THEOREM SemaphoresSpec => []NoVainWaitInv /\ FifoProp /\ KeptProp
 =============================================================================

@@ -130,4 +130,23 @@ KeepsOldest(H, W) ==
 (* No Deadlock. While somebody waits, some holder can end.                  *)
 NoDeadlockInv ==
     waiting # <<>> => \E x \in held : \A i \in DOMAIN waiting : ~ Within(waiting[i].of, x.of)
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* L are the locks that may be asked for. A transaction asks or commits     *)
+(* only while nothing within it waits.                                      *)
+TransactionsNext(L) ==
+    \E x \in L :
+        \/ Fail({x.of[1]})
+        \/ \E t \in {SubSeq(x.of, 1, n) : n \in DOMAIN x.of} :
+            \/ Abort(t)
+            \/ /\ \A i \in DOMAIN waiting : ~ Within(waiting[i].of, t)
+               /\ Commit(t) \/ (t = x.of /\ Ask(x))
+
+TransactionsSpec(L) == TransactionsInit /\ [][TransactionsNext(L)]_vars
+
+THEOREM ASSUME NEW L, \A x \in L : x.of # <<>> /\ ~ (x.scans /\ x.writes)
+        PROVE  TransactionsSpec(L) => []IsolationInv
 =============================================================================

@@ -23,7 +23,7 @@
 (* Source: Birman and Joseph 1987, sections 2.1, 2.4 and 3.2; Ricciardi and *)
 (* Birman, Using Process Groups to Implement Failure Detection in           *)
 (* Asynchronous Environments, PODC 1991.                                    *)
-(* Refines: VirtualSynchrony, its members being the sites.                  *)
+(* Refines: Service, whose processes are the sites.                         *)
 (* Needs: FIFO channels to make progress; it is safe over any network       *)
 (* between the sites (Network!Faulty).                                      *)
 (* Python: src/vsync/protocols/site_views/                                  *)
@@ -217,4 +217,25 @@ Genuine(s, q, packet) ==
 (* send.                                                                    *)
 GenuineInv ==
     \A s, q \in Site : \A i \in DOMAIN net[q][s] : Genuine(s, q, net[q][s][i])
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* Every action except Overrule, by which an operator forces a quorum.      *)
+SiteViewsNext ==
+    \/ \E s \in Site :
+        \/ React(s) \/ Forget(s) \/ Crash(s)
+        \/ \E Q \in SUBSET Site : Suspect(s, Q) \/ Trust(s, Q)
+        \/ \E t \in Site : Ask(s, Join(t))
+        \/ \E p \in DOMAIN SiteOf : Ask(s, Start(p)) \/ Ask(s, Stop(p))
+        \/ \E q \in Site : Dismiss(s, q) \/ Summon(s, q) \/ Testify(s, q) \/ Lose(s, q)
+    \/ net' \in Faulty(net) /\ UNCHANGED <<crashed, sites, decided, history>>
+
+SiteViewsSpec == SiteViewsInit /\ [][SiteViewsNext]_vars
+
+(* The sites are the processes of Service, and multicast nothing.           *)
+AsService == INSTANCE ServiceMapping WITH views <- Agreed, lists <- {}
+
+THEOREM SiteViewsSpec => AsService!Refines
 =============================================================================

@@ -162,7 +162,7 @@ class Evidence:
             if definition := resolve(modules, model.module.stem, name):
                 for used in re.findall(r"\w+(?:\([^()]*\))?!\w+", definition.body):
                     if found := resolve(modules, definition.module, re.sub(r"\(.*\)", "", used)):
-                        yield f"`{found.module}`"
+                        yield f"`{found.module.removesuffix('Mapping')}`"
 
     def _traces(self, behaviour: Behaviour) -> str:
         """Returns which trace module has all actions of a behaviour, and whether the tests give it such steps."""

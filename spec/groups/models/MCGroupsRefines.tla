@@ -1,82 +1,56 @@
 --------------------------- MODULE MCGroupsRefines ---------------------------
 (****************************************************************************)
-(* Refinement: each group by itself is a service of virtual synchrony.      *)
-(*                                                                          *)
-(* The service knows one group, which is there from the beginning, and only *)
-(* its members; and each of its steps is one of one process.  Therefore:    *)
-(*   each process has a site of its own here;                               *)
-(*   messages of clients are left out: the service has none;                *)
-(*   whoever leaves a group has crashed, as far as the service can tell,    *)
-(*     and does not come back;                                              *)
-(*   whoever multicasts to its group is taken to deliver that itself at     *)
-(*     once (here its site does so later, but in the same view; that it     *)
-(*     does so at all is what AtomicityInv says).                           *)
+(* Groups refines GroupService, except for the order of deliveries, which   *)
+(* it leaves to the layer below. GroupServiceMapping has the mapping.       *)
 (****************************************************************************)
 EXTENDS MCGroups
 
+CONSTANT Suspects  \* the sites that may be excluded while they run
+
 VARIABLES
-    decided,       \* the views that each group has had
-    shown,         \* the histories in each group, as the service has them
-    told           \* how many entries of each log are in them
+    shown,         \* the state of GroupService
+    isBehind       \* whether it has to catch up
 
-last(x) == decided[x][Len(decided[x])]
+HostedBy(S) == {p \in Process : SiteOf[p] \in S}
 
-(* A group has one more view when the first site has applied it.            *)
-Decided ==
-    decided' = [x \in Group |-> decided[x] \o
-        (LET later == {v \in {directory'[s][x] : s \in Site} : v.id > last(x).id}
-         IN  IF later = {} THEN <<>> ELSE <<CHOOSE v \in later : TRUE>>)]
+Facts ==
+    [stopped     |-> failed \cup HostedBy(crashed),
+     excluded    |-> HostedBy(excluded),
+     epoch       |-> [p \in Process |-> applied[SiteOf[p]]],
+     directories |-> {[epoch  |-> applied[s], views |-> directory[s], hosted |-> HostedBy(Members(sites[s])),
+                       failed |-> Gone(agreed[applied[s]].changes, NoGroup)] : s \in {s \in Site : Knows(s)}},
+     kind        |-> "cbcast",
+     states      |-> {}]
 
-(* What the service has for an event in group x.                            *)
-Translated(p, x, e) ==
-    CASE e.event = "install" -> <<e>>
-      [] e.event \in {"leave", "crash"} ->
-            IF Of(shown[x])!Places(p, "crash") # {} THEN <<>>
-            ELSE <<Event("crash", Of(shown[x])!CurrentView(p), NoMessage, {})>>
-      [] e.event = "multicast" ->
-            <<[e EXCEPT !.past = Of(shown[x])!CausalPast(p)],
-              Event("deliver", e.view, e.message, {})>>
-      [] e.event = "deliver" ->
-            IF e.message[1] = p \/ e.message \notin Of(shown[x])!Messages("multicast") THEN <<>>
-            ELSE <<e>>
+AsService == INSTANCE GroupServiceMapping WITH
+    facts <- Facts, FirstDirectory <- [processes |-> HostedBy(Range(FirstSites)), views |-> Standing]
 
-(* The next entry of the log of p is shown.  Each is a step of the service, *)
-(* and comes right after the step that brought it.                          *)
-Show(p) ==
-    /\ told[p] < Len(log[p])
-    /\ \E entry \in {log[p][told[p] + 1]} :
-        shown' = [x \in Group |->
-            IF ~ Belongs(p, entry, x) THEN shown[x]
-            ELSE [shown[x] EXCEPT ![p] = @ \o Translated(p, x, InGroup(p, entry, x))]]
-    /\ told' = [told EXCEPT ![p] = @ + 1]
-    /\ UNCHANGED <<mcVars, decided>>
-
-RefinesInit ==
-    /\ Init
-    /\ decided = [x \in Group |-> <<Standing[x]>>]
-    /\ shown = [x \in Group |-> InGroupOnly(x)]
-    /\ told = [p \in Process |-> Len(log[p])]
+RefinesInit == Init /\ shown = AsService!Initially(1) /\ isBehind = FALSE
 
 RefinesNext ==
-    \/ \E p \in Process : Show(p)
-    \/ /\ \A p \in Process : told[p] = Len(log[p])
-       /\ Next
-       /\ Decided
-       /\ UNCHANGED <<shown, told>>
+    IF isBehind THEN AsService!CatchUp /\ isBehind' = FALSE /\ UNCHANGED mcVars
+    ELSE /\ Next \/ \E s \in Suspects \ crashed : Exclude({s}) /\ UNCHANGED done
+         /\ isBehind' = ~ UNCHANGED <<log, applied, removed, failed>>
+         /\ UNCHANGED shown
 
-RefinesSpec == RefinesInit /\ [][RefinesNext]_<<mcVars, decided, shown, told>>
+RefinesSpec == RefinesInit /\ [][RefinesNext]_<<mcVars, shown, isBehind>>
 
-Stopped(x) == {p \in Process : Of(shown[x])!Places(p, "crash") # {}}
+ServiceProp == AsService!RefinesUnordered
 
-OfG == INSTANCE VirtualSynchrony WITH
-    Founders <- Standing[g].members, Ordering <- "none",
-    views <- decided[g], history <- shown[g], crashed <- Stopped(g)
-OfH == INSTANCE VirtualSynchrony WITH
-    Founders <- Standing[h].members, Ordering <- "none",
-    views <- decided[h], history <- shown[h], crashed <- Stopped(h)
+(* The steps of this model are among those of the module.                   *)
+WithinSpecProp == [][GroupsNext]_vars
+OneSender(s)   == {<<p>> : p \in Local(s)}
 
-ServiceOfGProp == OfG!Spec
-ServiceOfHProp == OfH!Spec
+FromAandC == FromA \cup FromC
+
+(* Reachability: a joiner is removed before it has entered.                 *)
+SometimesLapsedInv == shown.lapsed = {}
+
+(* A process of a running site has a message that another has moved on      *)
+(* without.                                                                 *)
+SometimesUnkeptInv ==
+    \A m \in shown.sent, p \in Process \ HostedBy(crashed) :
+        AsService!On(shown)!Base!Has(p, m) => AsService!On(shown)!Base!Kept(m)
 
 (* Planted bug MCGroupsRefines_GoesOnEarly: a site continues from its epoch *)
 (* without having delivered what is left of it.                             *)
@@ -89,9 +63,4 @@ SkipsTheSender(s, m) ==
     /\ Handed(s, m)
     /\ UNCHANGED <<agreed, applied, removed, failed, proposed, own>>
     /\ Record(AllLogged("deliver", m.ids, m.to, LAMBDA p, id : p \in Recipients(s, m.to) \ {id[1]}))
-
-(* Every site that knows the directory is at some point of what is agreed.  *)
-DecidedInv ==
-    \A s \in Site \ crashed : \A x \in Group :
-        directory[s][x] \in Range(decided[x]) \cup (IF Knows(s) THEN {} ELSE {NoView})
 =============================================================================

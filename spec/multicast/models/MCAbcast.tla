@@ -57,6 +57,9 @@ Crossed(p) ==
 TwoUniforms(p) ==
     MulticastNext(p, <<Begun(p1, {p1, p2, p3}, "uniform"), Begun(p2, {p1, p2, p3}, "uniform")>>)
 
+(* p1 and p2 make one multicast each, to both.                              *)
+OneFromEach(p) == \E kind \in Kinds : MulticastNext(p, <<Begun(p1, {p1, p2}, kind), Begun(p2, {p1, p2}, kind)>>)
+
 (* p1 crashes when it has delivered both.                                   *)
 CrashOfFirst == crashed = {} /\ Cardinality(Places(p1, "deliver")) = 2 /\ Crash(p1)
 
@@ -102,12 +105,12 @@ CausesNumberedInv ==
     \A p \in Process : \A m \in Queue(p) : Number(p, m.id) > 0 =>
         \A x \in Queue(p) : x.id \in {y.id : y \in m.time.after} => Number(p, x.id) > 0
 
-(* Refinement: what Abcast does is what the service allows.  (This is       *)
-(* Service!MulticastSpec; but TLC first checks whether anything has         *)
-(* changed.)                                                                *)
-Service == INSTANCE MulticastService WITH Ordering <- "causal"
-Allowed == UNCHANGED Service!multicasts \/ Service!MulticastNext
-ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
+(* The theorem of Abcast, for TLC.                                          *)
+Service == INSTANCE ServiceMapping
+ServiceProp == Service!Refines
+
+(* The behaviors of this model are among those that the theorem is about.   *)
+WithinSpecProp == AbcastSpec /\ lists = {} /\ [][lists' = WithHeld(lists, received')]_all
 
 (* p knows numbers only of messages that it holds, so that knowledge is     *)
 (* bounded as they are.                                                     *)

@@ -54,4 +54,10 @@ SometimesUniformOfTheGoneInv ==
 SometimesAheadInv ==
     ~ \E m, x \in Queue(p3) :
         Number(p3, m.id) > 0 /\ Number(p3, x.id) = 0 /\ x.id \in {y.id : y \in m.time.after}
+
+(* Two members deliver two ABCASTs in opposite orders, which only an        *)
+(* exclusion allows.                                                        *)
+SometimesOppositeInv ==
+    \A p, q \in Process : \A c \in DeliveryOrder(p, 0, Len(history[p]) + 1, Abcasts) :
+        <<c[2], c[1]>> \notin DeliveryOrder(q, 0, Len(history[q]) + 1, Abcasts)
 =============================================================================

@@ -22,9 +22,9 @@ Next ==
 
 Spec == CbcastInit /\ [][Next]_<<vars, ordering>>
 
-(* Refinement: what Cbcast does is what the service allows, causal order    *)
-(* included.                                                                *)
-Service == INSTANCE VirtualSynchrony WITH Ordering <- "causal"
-ServiceProp == Service!Spec
-GuaranteesInv == Service!GuaranteesInv
+(* The theorem of Cbcast, for TLC.                                          *)
+Service == INSTANCE ServiceMapping WITH lists <- {}
+ServiceProp == Service!Refines
+
+GuaranteesInv == UnorderedGuarantees /\ FIFO /\ ReliableFIFO /\ Causal /\ ReliableCausal
 =============================================================================

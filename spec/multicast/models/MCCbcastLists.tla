@@ -63,12 +63,12 @@ Next ==
 
 Spec == Init /\ [][Next]_all
 
-(* Refinement: what CbcastLists does is what the service allows.  (This is  *)
-(* Service!MulticastSpec; but TLC first checks whether anything has         *)
-(* changed.)                                                                *)
-Service == INSTANCE MulticastService WITH Ordering <- "causal"
-Allowed == UNCHANGED Service!multicasts \/ Service!MulticastNext
-ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
+(* The theorem of CbcastLists, for TLC.                                     *)
+Service == INSTANCE ServiceMapping
+ServiceProp == Service!Refines
+
+(* The behaviors of this model are among those that the theorem is about.   *)
+WithinSpecProp == CbcastListsSpec /\ lists = {} /\ [][lists' = WithHeld(lists, received')]_all
 
 (* No message survives its causes. Each cause of a message that a running   *)
 (* process has delivered is held by a running process, or is about to reach *)

@@ -34,10 +34,11 @@ Next ==
 
 Spec == FlushInit /\ [][Next]_vars
 
-(* Refinement: what Flush does is what the service allows.                  *)
-Service == INSTANCE VirtualSynchrony WITH Ordering <- "none"
-ServiceProp == Service!Spec
-GuaranteesInv == Service!GuaranteesInv
+(* The theorem of Flush, for TLC.                                           *)
+Service == INSTANCE ServiceMapping WITH lists <- {}
+ServiceProp == Service!RefinesUnordered
+
+GuaranteesInv == UnorderedGuarantees
 
 (* The sender that is reported with a delivery is the one that the message  *)
 (* names.                                                                   *)

@@ -40,6 +40,13 @@ OneEach(p) ==
            \/ p = p2 /\ MulticastAlone(p, n, Members(CurrentView(p)))
         /\ lists' = lists \cup {[id |-> <<p, n>>, to |-> Members(CurrentView(p))]}
 
+(* Or p1 makes both.                                                        *)
+BothOfFirst(p) ==
+    /\ p = p1
+    /\ \/ NextCount(p) = 1 /\ MulticastAtOnce(p, 1, Process) /\ UNCHANGED closure
+       \/ NextCount(p) = 2 /\ MulticastAlone(p, 2, Process)
+    /\ lists' = lists \cup {[id |-> <<p, NextCount(p)>>, to |-> Process]}
+
 (* p3, which multicasts nothing, crashes.                                   *)
 CrashOfThird == crashed = {} /\ Crash(p3)
 
@@ -51,12 +58,12 @@ Next ==
 
 Spec == Init /\ [][Next]_all
 
-(* Refinement: what Gbcast does is what the service allows.  (This is       *)
-(* Service!MulticastSpec; but TLC first checks whether anything has         *)
-(* changed.)                                                                *)
-Service == INSTANCE MulticastService WITH Ordering <- "causal"
-Allowed == UNCHANGED Service!multicasts \/ Service!MulticastNext
-ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
+(* The theorem of Gbcast, for TLC.                                          *)
+Service == INSTANCE ServiceMapping
+ServiceProp == Service!Refines
+
+(* The behaviors of this model are among those that the theorem is about.   *)
+WithinSpecProp == GbcastSpec /\ lists = {} /\ [][lists' = WithHeld(lists, received')]_all
 
 (* A message that is considered stable has been delivered by all its        *)
 (* destinations that have not crashed.                                      *)

@@ -171,7 +171,7 @@ Urgent(S, i) ==
 (* The next step, with this choice among the inputs and the steps of the    *)
 (* environment.                                                             *)
 Scheduled(choice) ==
-    IF Behind # {} THEN Copy /\ UNCHANGED done
+    IF isBehind THEN Copy /\ UNCHANGED done
     ELSE Observed(IF ~ Idle THEN \E s \in {effects[1].site} : Quietly(Dispatch(s))
                   ELSE \E urgent \in {Urgent(Site \ crashed, 1)} :
                         IF urgent = {} THEN choice ELSE \E x \in urgent : Spontaneous(x[1], x[2]))
@@ -194,6 +194,7 @@ AheadSpec == MCInit /\ [][AheadNext \/ \E s \in Site : Observed(Spontaneous(s, 2
 
 (* The calls, the doubts and the joiners of the models.                     *)
 ACasts       == {Does(a, "cbcast", g)}
+BothAbcast   == {Does(a, "abcast", g), Does(b, "abcast", g)}
 ALeaves      == {Does(a, "leave", g)}
 CJoinsACasts == {Does(c, "join", g), Does(a, "cbcast", g)}
 TwoLeave     == {Does(a, "leave", g), Does(c, "leave", g), Does(b, "uniform", g)}
@@ -201,6 +202,7 @@ DonorFails   == {Does(a, "fail", g), Does(b, "cbcast", g), Does(c, "join", g)}
 CJoins       == {Does(c, "join", g)}
 CJoinsBoth   == {Does(c, "join", g), Does(c, "join", h), Does(a, "cbcast", h)}
 FirstDoubted == {<<s2, s1>>}
+SecondDoubted == {<<s1, s2>>}
 Duel         == {<<s2, s1>>, <<s1, s3>>}
 ThirdJoins   == {<<s1, s3>>}
 SecondJoins  == {<<s1, s2>>}

@@ -136,19 +136,8 @@ NextForgetting ==
 SpecForgetting == Init /\ [][NextForgetting]_mcVars
 FairSpec == Spec /\ Fairness
 
-(* Refinement: what SiteViews does is what the service allows.              *)
-Service == INSTANCE VirtualSynchrony WITH Ordering <- "none", views <- Agreed
-ServiceProp == Service!Spec
-
-(* The same, but for the search: this names the step of the service that    *)
-(* each step here is, where ServiceProp has TLC try all.  It implies        *)
-(* ServiceProp, and takes a tenth of the time.                              *)
-ServiceStep ==
-    IF UNCHANGED Service!service THEN TRUE
-    ELSE \/ Service!Agree
-         \/ \E s \in Site : Service!Install(s) \/ Service!Crash(s)
-
-ServiceStepProp == Service!Init /\ [][ServiceStep]_Service!service
+(* The theorem of SiteViews, for TLC.                                       *)
+ServiceProp == AsService!Refines
 
 (* The guarantees of membership; those of multicasts say nothing here.      *)
 MembershipInv ==

@@ -1,6 +1,6 @@
 """``Node``, the entry point of an application. Its site runs in the same process, or in a daemon.
 
-Spec: VirtualSynchrony, MulticastService.
+Spec: GroupService.
 Paper: Birman and Joseph 1987, section 3.2.
 """
 

@@ -1,6 +1,6 @@
 """Describes the chain of proofs for `vsync dev prove --list`: what each link proves, assumes and leaves out.
 
-Spec: `spec/service/Theorems.tla`.
+Spec: `spec/checks/proofs/Theorems.tla`.
 """
 
 from collections.abc import Iterator, Sequence

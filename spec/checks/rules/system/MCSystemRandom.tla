@@ -26,7 +26,7 @@ Scattered == a :> s1 @@ b :> s2 @@ c :> s2 @@ d :> s5 @@ e :> s6
 ABandBD   == g :> View(1, <<a, b>>) @@ h :> View(1, <<b, d>>)
 
 AnyCalls ==
-    {Does(p, kind, x) : p \in Process, kind \in SiteService!Primitives, x \in {g, h}}
+    {Does(p, kind, x) : p \in Process, kind \in Primitives, x \in {g, h}}
         \cup {Does(p, "join", g) : p \in {c, d, e}} \cup {Does(p, "flush", g) : p \in Process}
         \cup {Does(c, "join", h), Does(b, "leave", h), Does(c, "leave", g), Does(a, "fail", g)}
 

@@ -26,7 +26,7 @@ from vsync.modelcheck.catalog.running import ModelResult, differences_from
 from vsync.modelcheck.catalog.toml_files import update_tables
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tla.sources import Sources
-from vsync.modelcheck.tla.tla_source import Module, without_comments
+from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, without_comments
 from vsync.modelcheck.tlc.reached import watched_modules
 
 FILE: Final = "checked.toml"
@@ -36,7 +36,6 @@ _WORD: Final = re.compile(r"\w+")
 _SUBSCRIPT: Final = re.compile(r"^(?:[WS]F)?_")
 """What precedes a name in a subscript, as in `WF_vars` and `[Next]_vars`."""
 _INSTANCE: Final = re.compile(r"\bINSTANCE\s+(\w+)")
-_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
 
 
 class CheckedModels:
@@ -134,12 +133,12 @@ def _parts_of(module: Module) -> dict[str, _Part]:
     text, parts, rest, done = module.plain, {}, "", 0
     for each in sorted(module.definitions.values(), key=lambda each: each.start):
         begins = text.rfind("\n", 0, each.start) + 1
-        rest += _THEOREM.sub("", _compact(text[done:begins]))
+        rest += UNNAMED_THEOREM.sub("", _compact(text[done:begins]))
         done = each.start + len(each.body)
         parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
         if "==" in each.body.partition("LET")[0]:  # an indented definition follows, which any model may use
             rest += _compact(each.body)
-    return parts | {"": _Part(rest + _THEOREM.sub("", _compact(text[done:])), module.extends)}
+    return parts | {"": _Part(rest + UNNAMED_THEOREM.sub("", _compact(text[done:])), module.extends)}
 
 
 def _digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:

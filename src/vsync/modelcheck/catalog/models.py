@@ -77,7 +77,12 @@ LIST = "models.toml"
 LENGTHS = ("brief", "medium", "long")
 """A brief model runs without the JVM's optimizing compiler. A long one of the full tier runs alone on all cores."""
 
-MERGED_MODULES = {"MajorityRestart": "Lifecycle", "NodeListRestart": "Lifecycle"}
+MERGED_MODULES = {
+    "MajorityRestart": "Lifecycle",
+    "NodeListRestart": "Lifecycle",
+    "MulticastService": "Service",
+    "VirtualSynchrony": "Service",
+}
 """The released modules whose names now select the models of another."""
 
 REMOVED_MODELS: dict[str, str] = {

@@ -1,6 +1,6 @@
 """The links of the chain of proofs, by name. Each assumes only what earlier ones prove.
 
-Spec: `spec/service/Theorems.tla`, `spec/checks/proofs/PR*.tla`.
+Spec: `spec/checks/proofs/Theorems.tla`, `spec/checks/proofs/PR*.tla`.
 """
 
 from vsync.modelcheck.proofs import site_views

@@ -11,6 +11,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
+from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM
+
 OVERRIDE: Final = "OVERRIDE_"
 _DEFINITION: Final = re.compile(
     r"^(?:\\\* @type:.*\n)?(?P<name>\w+)(?:\((?:[^()]|\([^()]*\))*\))?\s*==.*\n(?:\n*[ \t]+.*\n)*", re.MULTILINE
@@ -28,11 +30,9 @@ def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[s
     texts: dict[str, str] = {}
     for name in (waiting := [main]):
         if name in files and name not in texts:
-            texts[name] = files[name].read_text(encoding="utf-8-sig")
+            texts[name] = UNNAMED_THEOREM.sub("", files[name].read_text(encoding="utf-8-sig"))
             extended = re.findall(r"^EXTENDS((?:.*,\s*\n)*.*)", _COMMENT.sub("", texts[name]), re.MULTILINE)
             waiting += re.findall(r"\w+", " ".join(extended))
-    if any("INSTANCE" in _words(text) for text in texts.values()):
-        return {}  # an instance uses definitions without naming them
     own = definitions_in(texts[main])
     below = {name: text for module in texts if module != main for name, text in definitions_in(texts[module]).items()}
     for name in [name for name in below if OVERRIDE + name in own]:
@@ -42,6 +42,8 @@ def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[s
         new = (_words(text) & below.keys()) - used
         used |= new
         waiting += [below[name] for name in new]
+    if any("INSTANCE" in _words(text) for text in waiting):
+        return {}  # an instance uses definitions without naming them
     kept = own | {name: below[name] for name in used}
     return {name: _DEFINITION.sub(lambda found: kept.get(found["name"], ""), text) for name, text in texts.items()}
 

@@ -11,6 +11,8 @@ from typing import Final
 
 import attrs
 
+UNNAMED_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
+"""A theorem that nothing can refer to, and that no model checker evaluates."""
 _COMMENT_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\(\*|\*\)|\\\*[^\n]*')
 _COMMENT_BRACKETS: Final = re.compile(r"\(\*|\*\)")
 _UNIT: Final = re.compile(

@@ -1,6 +1,6 @@
 """A group as one member sees it: a stream of views and messages, and the calls that a member can make.
 
-Spec: VirtualSynchrony, MulticastService.
+Spec: GroupService.
 Paper: Birman and Joseph 1987, sections 3.1 to 3.4.
 """
 

@@ -3,7 +3,7 @@
 An embedded node passes them as objects, a daemon exchanges them as frames, and a journal stores them.
 ``docs/reference/daemon-protocol.md`` describes each one.
 
-Spec: the actions of processes in Groups, and the events of VirtualSynchrony.
+Spec: the actions of processes in Groups, and the events of GroupService.
 Paper: Birman and Joseph 1987, section 4.
 """
 

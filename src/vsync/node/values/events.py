@@ -1,6 +1,6 @@
 """What an application receives: the events of its groups, and the errors that its calls raise.
 
-Spec: the events of VirtualSynchrony.
+Spec: the events of GroupService.
 Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 """
 

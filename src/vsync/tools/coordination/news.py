@@ -1,6 +1,6 @@
 """News: postings by subject. The subscribers of a subject are a group, and get its postings in one order.
 
-Spec: VirtualSynchrony, Abcast.
+Spec: GroupService, Abcast.
 Paper: Birman and Joseph 1987, section 3.9.
 """
 

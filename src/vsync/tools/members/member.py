@@ -6,7 +6,7 @@ gives a joiner the states of all tools. The services of one process are dispatch
 A service belongs to the process as which it joined. Once that process is excluded, each call of the service and of its
 tools raises ``Excluded``, although the node starts another process.
 
-Spec: VirtualSynchrony, StateTransfer.
+Spec: GroupService, StateTransfer.
 Paper: Birman and Joseph 1987, sections 3.2, 3.8 and 4.
 """
 

@@ -31,8 +31,8 @@ from vsync.modelcheck.catalog.models import LIST, Model, load_models
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 NOT_PROTOCOLS: Final = (
-    "Channels", "FlushEnvironment", "ListLiveness", "ListProperties", "MulticastService", "Network", "SystemService",
-    "Theorems", "VirtualSynchrony", "VSGroups", "VSProperties", "VSTypes",
+    "Channels", "FlushEnvironment", "GroupService", "GroupServiceMapping", "ListLiveness", "ListProperties", "Network",
+    "Service", "ServiceMapping", "Survivors", "SystemService", "VSGroups", "VSProperties", "VSTypes",
 )  # fmt: skip
 """The services and properties, a refinement mapping, the bounds of models, and the modules that protocols share."""
 
@@ -180,6 +180,12 @@ def _protocols(modules: Mapping[str, _Module], with_models: Collection[str]) -> 
     return {name: found.get(name, name) for name in sorted(modules) if name not in NOT_PROTOCOLS}
 
 
+def _is_unbounded(name: str, definition: Node) -> bool:
+    """Whether a definition belongs to a module's own next-state relation, which the models replace by bounded ones."""
+    module = _text(_field(definition.parent, "name")) if definition.parent else ""
+    return name in (f"{module}Next", f"{module}Outside")
+
+
 def _replacements(module: str, models: Iterable[Model]) -> frozenset[str]:
     """The operators that models put in place of others, if the module is named after the protocol that they check."""
     own = (model for model in models if module.startswith(model.checks) and module != model.checks)
@@ -222,7 +228,11 @@ class _Scope:
         for name, definition in self.definitions.items():
             inside = self._expanded(definition)
             is_property = name.endswith(("Inv", "Prop", "Step")) or any(each.type in _TEMPORAL for each in inside)
-            if not is_property and (name in replacements or any(map(_has_updates, self._roots(definition)))):
+            if (
+                not is_property
+                and not _is_unbounded(name, definition)
+                and (name in replacements or any(map(_has_updates, self._roots(definition))))
+            ):
                 yield from (each for each in inside if each.type in _DEFINITIONS)
 
     def is_action(self, node: Node) -> bool:

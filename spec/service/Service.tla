@@ -1,0 +1,118 @@
+------------------------------- MODULE Service -------------------------------
+(* Virtual synchrony: all that is promised about views and multicasts       *)
+(* (Birman and Joseph 1987, sections 2.4 and 3.1). A step is allowed if the *)
+(* guarantees hold after it. This is safety only: nothing has to happen. A  *)
+(* crashed process is one that takes no more steps. Any member may be       *)
+(* excluded, even a running one, and may not notice.                        *)
+EXTENDS Naturals, Sequences, FiniteSets
+
+CONSTANTS Process,     \* a process that restarts is another process
+          Founders     \* the members of view 1, oldest first
+VARIABLES views,       \* the agreed views; each lists its members, oldest first
+          excluded,    \* the processes that an agreed view has dropped
+          installed,   \* installed[p]: the number of p's view; 0 before its first
+          sent,        \* the multicasts so far; see Multicast for their fields
+          delivered    \* delivered[p]: the ids that p has delivered, in order
+vars == <<views, excluded, installed, sent, delivered>>
+
+Kinds     == {"cbcast", "abcast", "uniform", "gbcast"}  \* "uniform" is an ABCAST
+Range(s)  == {s[i] : i \in DOMAIN s}
+Orders(S) == {s \in [1..Cardinality(S) -> S] : Range(s) = S}
+RECURSIVE Acyclic(_)   \* the set of pairs R has no cycle, so one order extends it
+Acyclic(R) == R = {} \/ \E Q \in {{r \in R : \E s \in R : s[2] = r[1]}} : Q # R /\ Acyclic(Q)
+
+Has(p, m)     == m.id \in Range(delivered[p])
+MovedOn(p, m) == installed[p] > m.view
+(* p is not excluded, or it has at least completed the view of m.           *)
+Survives(p, m) == p \notin excluded \/ MovedOn(p, m)
+(* No destination has installed a later view without delivering m.          *)
+Kept(m) == \A q \in m.to : MovedOn(q, m) => Has(q, m)
+(* p has delivered a, and had not delivered b by then, although b is for p. *)
+First(p, a, b) == p \in b.to /\ \E i \in DOMAIN delivered[p] :
+    delivered[p][i] = a.id /\ \A j \in 1..i : delivered[p][j] # b.id
+(* The ids that p has multicast or delivered, and those of their causes.    *)
+Past(p) == UNION {{m.id} \cup m.causes : m \in {x \in sent : x.from = p \/ Has(p, x)}}
+Pairs(S, R(_, _, _)) == UNION {{<<a.id, b.id>> : b \in {b \in S : \E p \in a.to : R(p, a, b)}} : a \in S}
+Ordered == {m \in sent : m.kind \in {"abcast", "uniform", "gbcast"}}
+Uniform == {m \in sent : m.kind \in {"uniform", "gbcast"}}
+-----------------------------------------------------------------------------
+(* What a survivor has multicast, or delivered, is kept. So processes that  *)
+(* install the next view have delivered the same messages of this one,      *)
+(* among those addressed to both.                                           *)
+Atomicity == \A m \in sent : Survives(m.from, m) => Kept(m)
+Agreement == \A m \in sent : \A p \in m.to : Has(p, m) /\ Survives(p, m) => Kept(m)
+
+(* So is a uniform ABCAST or a GBCAST that any process has delivered.       *)
+UniformAgreement == \A m \in Uniform : (\E p \in m.to : Has(p, m)) => Kept(m)
+
+(* No process delivers a message before a cause that is addressed to it,    *)
+(* whatever their kinds and views. This includes FIFO order.                *)
+CausalOrder == \A a, b \in sent : a.id \in b.causes => \A p \in b.to : ~ First(p, b, a)
+
+(* The causes of all that a survivor has multicast or delivered are kept.   *)
+CausesKept == \A a, b \in sent : a.id \in b.causes =>
+    \A p \in Process : (p = b.from \/ Has(p, b)) /\ Survives(p, a) => Kept(a)
+
+(* Survivors deliver ABCASTs and GBCASTs in one order, across destination   *)
+(* lists, and skip none that another survivor has delivered earlier.        *)
+TotalOrder == Acyclic(Pairs(Ordered, LAMBDA p, a, b : First(p, a, b) /\ Survives(p, a)))
+
+(* For uniform ABCASTs and GBCASTs, this binds excluded processes, too.     *)
+UniformOrder == Acyclic(Pairs(Uniform, First))
+
+(* A GBCAST g is ordered against every message m: if g is first anywhere,   *)
+(* then m is first only at excluded processes that never deliver g.         *)
+GbcastOrder == \A g, m \in sent : g.kind = "gbcast" =>
+    \A p, q \in g.to : First(p, g, m) /\ First(q, m, g) => ~ Has(q, g) /\ ~ Survives(q, g)
+
+Guarantees == /\ Atomicity   /\ Agreement    /\ UniformAgreement
+              /\ CausalOrder /\ CausesKept
+              /\ TotalOrder  /\ UniformOrder /\ GbcastOrder
+-----------------------------------------------------------------------------
+Init == /\ views = <<Founders>> /\ excluded = {} /\ sent = {}
+        /\ installed = [p \in Process |-> IF p \in Range(Founders) THEN 1 ELSE 0]
+        /\ delivered = [p \in Process |-> <<>>]
+
+(* In the next view, at least one member stays. Those that stay keep their  *)
+(* order, and joiners come behind them. An excluded process never returns.  *)
+Successors(view) ==
+    {SelectSeq(view, LAMBDA p : p \in stay) \o joiners :
+        stay    \in SUBSET Range(view) \ {{}},
+        joiners \in UNION {Orders(J) : J \in SUBSET (Process \ (Range(view) \cup excluded))}}
+Agree == \E next \in Successors(views[Len(views)]) :
+    /\ views' = Append(views, next)
+    /\ excluded' = excluded \cup (Range(views[Len(views)]) \ Range(next))
+    /\ UNCHANGED <<installed, sent, delivered>>
+
+(* A process installs the views that contain it, in order, and skips none.  *)
+IsNextView(p, k) == {j \in (installed[p] + 1)..k : p \in Range(views[j])} = {k}
+Install(p) == \E k \in DOMAIN views :
+    /\ IsNextView(p, k)
+    /\ installed' = [installed EXCEPT ![p] = k]
+    /\ UNCHANGED <<views, excluded, sent, delivered>>
+
+(* p multicasts to members of its view. If it is among them, it delivers a  *)
+(* CBCAST in the same step.                                                 *)
+MayAddress(p, to) == installed[p] > 0 /\ to \subseteq Range(views[installed[p]])
+Multicast(p, to, kind) ==
+    /\ MayAddress(p, to)
+    /\ LET id == <<p, Cardinality({m \in sent : m.from = p}) + 1>> IN
+        /\ sent' = sent \cup {[id |-> id, from |-> p, to |-> to, kind |-> kind,
+                               view |-> installed[p], causes |-> Past(p)]}
+        /\ delivered' = IF kind = "cbcast" /\ p \in to
+                        THEN [delivered EXCEPT ![p] = Append(@, id)] ELSE delivered
+    /\ UNCHANGED <<views, excluded, installed>>
+
+(* A destination delivers a message at most once, in the view in which it   *)
+(* was multicast. One step may deliver several.                             *)
+Pending(p) == {m \in sent : p \in m.to /\ m.view = installed[p] /\ ~ Has(p, m)}
+Deliver(p) == \E S \in SUBSET {m.id : m \in Pending(p)} \ {{}} : \E ids \in Orders(S) :
+    /\ delivered' = [delivered EXCEPT ![p] = @ \o ids]
+    /\ UNCHANGED <<views, excluded, installed, sent>>
+
+Step == \/ \E p \in Process : Install(p) \/ Deliver(p)
+        \/ Agree
+        \/ \E p \in Process, to \in SUBSET Process, kind \in Kinds : Multicast(p, to, kind)
+Next == Step /\ Guarantees'
+Spec == Init /\ [][Next]_vars
+=============================================================================

@@ -1,0 +1,94 @@
+"""Each protocol module has its own specification and theorem, and the service stays short and complete."""
+
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from vsync.check.guarantees import GUARANTEES
+from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.tla.tla_source import modules_used, read_module
+from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, find_jar, find_java, run_tlc
+
+MODELS = {model.name: model for model in load_models(spec_directory())}
+SERVICES = {"Service", "GroupService"}
+PROTOCOLS = sorted({model.checks for model in MODELS.values() if not model.checks.startswith("PR")} - SERVICES)
+TIED_ELSEWHERE = {"Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "Groups", "SiteViews", "Lifecycle", "System"}
+ARGUMENTS = {
+    "Link": "(Message)",
+    "Migration": "(Process)",
+    "Transactions": r"({Asked(t, m) : t \in Askers, m \in Modes})",
+}
+COMMAND = re.compile(r"^tlc (\S+) (\w+)(?: +(\w+))?", re.MULTILINE)
+README = (spec_directory() / "README.md").read_text(encoding="utf-8")
+
+
+def test_the_service_fits_on_one_page() -> None:
+    """With its comments, and without any other module of ours."""
+    path = spec_file("Service.tla")
+    assert len(path.read_text(encoding="utf-8").splitlines()) <= 120
+    assert list(modules_used(path, module_folders())) == ["Service"]
+
+
+def test_each_guarantee_of_the_service_has_a_model_that_fails_without_it() -> None:
+    clauses = re.findall(r"\w+", read_module(spec_file("Service.tla")).definitions["Guarantees"].body)
+    bugs = [model for model in MODELS.values() if model.checks == "Service" and model.kind == "planted bug"]
+    assert set(clauses) <= {name for bug in bugs for name in re.findall(r"(\w+) <- Anything", bug.config_text)}
+
+
+def test_the_model_of_the_service_has_each_guarantee_of_the_checker() -> None:
+    used = set(re.findall(r"!(\w+)", read_module(spec_file("MCGroupService.tla")).plain))
+    assert set(GUARANTEES) <= used
+
+
+@pytest.mark.parametrize("name", PROTOCOLS)
+def test_a_protocol_has_a_specification_and_a_theorem_about_it(name: str) -> None:
+    module = read_module(spec_file(f"{name}.tla"))
+    [spec] = {"Spec", f"{name}Spec"} & module.definitions.keys()
+    assert re.search(r"Init\b.*\[\]\[\w*Next", module.definitions[spec].body, re.DOTALL)
+    assert re.search(rf"^THEOREM\b.*\b{spec}\b.*=>", module.plain, re.DOTALL | re.MULTILINE)
+
+
+@pytest.mark.slow
+@pytest.mark.java
+@pytest.mark.parametrize("name", sorted(set(PROTOCOLS) - TIED_ELSEWHERE))
+def test_a_model_takes_only_steps_of_its_module(tmp_path: Path, name: str) -> None:
+    """Otherwise what TLC finds out about the model would say nothing about the theorem."""
+    model = MODELS[f"MC{name}"]
+    steps = f"StepsProp == [][{name}Next{ARGUMENTS.get(name, '')}]_vars"
+    (tmp_path / "Tied.tla").write_text(f"---- MODULE Tied ----\nEXTENDS {model.module.stem}\n{steps}\n====\n")
+    (tmp_path / "Tied.cfg").write_text(f"{model.config_text}\nPROPERTY StepsProp\n")
+    runs = RandomRuns(runs=10, steps=40, seed=1)
+    result = run_tlc(tmp_path / "Tied.tla", tmp_path / "Tied.cfg", library=module_folders(), random=runs, brief=True)
+    assert result.verdict is Verdict.HOLDS, result
+
+
+def test_the_commands_of_the_readme_name_written_models_that_hold() -> None:
+    commands = COMMAND.findall(README)
+    assert len(commands) >= 7
+    for folder, module, config in commands:
+        model = MODELS[config or module]
+        assert (model.verdict, model.module.stem) == ("holds", module)
+        assert model.config == spec_directory() / folder / "models" / f"{model.name}.cfg"
+
+
+def test_the_service_and_the_multicasts_use_no_other_folder() -> None:
+    folders = [spec_directory() / "service", spec_directory() / "multicast"]
+    own = {path for folder in folders for path in folder.rglob("*.tla")}
+    assert {each.path for path in own for each in modules_used(path, module_folders()).values()} == own
+
+
+@pytest.mark.slow
+@pytest.mark.java
+def test_plain_tlc_checks_a_copy_of_the_two_folders(tmp_path: Path) -> None:
+    """With the shell function of the README, and nothing but the jar."""
+    for folder in ("service", "multicast"):
+        shutil.copytree(spec_directory() / folder, tmp_path / folder)
+    shutil.copy(find_jar(), tmp_path / "tla2tools.jar")
+    [function] = re.findall(r"^tlc\(\) .*?^\)$", README, re.DOTALL | re.MULTILINE)
+    script = f'PATH="{find_java().parent}:$PATH"\n{function}\ntlc multicast MCCbcast MCCbcastService'
+    done = subprocess.run(["sh", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert f"{MODELS['MCCbcastService'].states} distinct states found" in done.stdout
