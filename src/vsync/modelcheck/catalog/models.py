@@ -73,6 +73,7 @@ TIERS = ("quick", "full")
 VERDICTS = ("holds", "violated")
 DEADLOCK = "Deadlock"
 LIST = "models.toml"
+HEAP_MB = 1024
 
 LENGTHS = ("brief", "medium", "long")
 """A brief model runs without the JVM's optimizing compiler. A long one of the full tier runs alone on all cores."""
@@ -291,7 +292,7 @@ class _Catalog:
             ci=table.get("ci", False),
             note=table["note"],
             length=_length(name, table),
-            heap_mb=table.get("heap_mb", 1024),
+            heap_mb=table.get("heap_mb", HEAP_MB),
             random=random,
             fix=_fix(name, table),
             base=table.get("base"),

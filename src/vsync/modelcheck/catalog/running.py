@@ -3,8 +3,10 @@
 The number of distinct states of a complete run does not depend on the number of workers. The depth does, so it is
 compared only after runs with one worker. Small models run in parallel with one worker each. Long ones of the full tier
 run alone with all workers, but liveness is always checked with one (see `vsync.modelcheck.tlc.tlc`).
+Brief models whose result is known share a JVM for each core (see `vsync.modelcheck.tlc.shared_jvm`).
 """
 
+import contextlib
 import os
 import threading
 from collections.abc import Callable, Sequence
@@ -16,11 +18,15 @@ import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.modelcheck.catalog.models import LENGTHS, TWIN, Model, refuse_unknown_constants
+from vsync.modelcheck.catalog.models import HEAP_MB, LENGTHS, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.reached import reached_in, watched_modules
+from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, Verdict, find_jar, find_java, run_tlc
+
+SHARING_MIN = 4
+"""Fewer models than this do not repay the slower start of a shared JVM."""
 
 
 @attrs.frozen(kw_only=True)
@@ -99,11 +105,12 @@ def run_models(
     find_java()
     find_jar()
     cores = max(1, cores or os.cpu_count() or 1)
-    runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library))
+    shares = can_share() and sum(map(_can_be_confirmed, models)) >= SHARING_MIN
+    runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library), shares=shares)
     remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}
     longest_first = sorted(models, key=lambda model: (-LENGTHS.index(model.length), -(model.states or 0)))
     results: dict[str, ModelResult] = {}
-    with exit_on_signals():
+    with exit_on_signals(), contextlib.closing(runner):
         for model in longest_first:
             if model.name in remote:
                 results[model.name] = runner.run(model, max(cores, WORKERS_MIN), distributed=True)
@@ -170,6 +177,12 @@ def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     return ()
 
 
+def _can_be_confirmed(model: Model) -> bool:
+    """Whether a model suits a shared JVM, and its result is known exactly."""
+    is_known = model.verdict == "violated" or None not in (model.states, model.depth)
+    return is_known and model.brief and model.kind != "liveness" and not model.random and model.heap_mb == HEAP_MB
+
+
 def _names(tlc: TlcResult) -> str:
     return tlc.violated or " or ".join(tlc.candidates) or "an unnamed property"
 
@@ -180,8 +193,14 @@ class _Runner:
 
     on_event: Callable[[ModelEvent], None]
     library: tuple[Path, ...]
+    shares: bool
+    jvms: dict[int, SharedJvm] = attrs.field(factory=dict)
     stop: threading.Event = attrs.field(factory=threading.Event)
     lock: threading.Lock = attrs.field(factory=threading.Lock)
+
+    def close(self) -> None:
+        for jvm in self.jvms.values():
+            jvm.close()
 
     def report(self, event: ModelEvent) -> None:
         with self.lock:
@@ -197,7 +216,8 @@ class _Runner:
             refuse_unknown_constants(model, library)
             alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches, random=model.random)
             check = run_distributed if distributed else alone
-            found = check(
+            confirmed = None if distributed else self._confirm(model, library)
+            found = confirmed or check(
                 model.module,
                 model.config,
                 workers=workers,
@@ -219,3 +239,17 @@ class _Runner:
         result = ModelResult(model=model, tlc=tlc, reasons=reasons, distributed=distributed)
         self.report(ModelFinished(result=result))
         return result
+
+    def _confirm(self, model: Model, library: Sequence[Path]) -> TlcResult | None:
+        """Returns the result of a run in this thread's shared JVM, if it is the expected one."""
+        if not (self.shares and _can_be_confirmed(model)):
+            return None
+        jvm = self.jvms.setdefault(threading.get_ident(), SharedJvm())
+        check = partial(run_tlc, deadlock=model.deadlock, library=library, reaches=model.reaches, stop=self.stop)
+        try:
+            tlc = check(model.module, model.config, heap_mb=HEAP_MB, brief=True, jvm=jvm)
+        except EngineError:
+            if self.stop.is_set():
+                raise
+            return None
+        return None if differences_from(model, tlc) else tlc

@@ -5,12 +5,13 @@ run Java there. That module ends the process and removes the directory however t
 `tlc_output` then derives the verdict, the counts and the counterexample from TLC's numbered messages, and `unassigned`
 explains the errors that come from a variable without a value.
 
-Three modules add to a plain run:
+These modules add to a plain run:
 
 - `reached` reports whether a run met the cases that its model is for. A model in which no process can ever crash
   satisfies every guarantee about crashes.
 - `steps` runs TLC over a counterexample again, to find the action of each step and its arguments.
 - `distributed` runs TLC as a server with several workers.
+- `shared_jvm` runs many small models in one JVM, which lives in `shared_jvm_process`.
 
 TLC 2.15 can report success wrongly, and much of this package guards against that. With several workers it misses
 violations of temporal properties, so such a run is started again with one. Its distributed mode ignores temporal

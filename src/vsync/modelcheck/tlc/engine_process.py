@@ -23,8 +23,8 @@ from vsync.jobs.process_tree import kill_tree
 TOOL_OPTIONS = ("JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", "CLASSPATH", "TLA_PATH")
 """Environment variables that would override the options or the search path of an engine; they are not passed on."""
 
-_POLL_SECONDS = 0.1
-_OWN_GROUP = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
+POLL_SECONDS = 0.1
+OWN_GROUP = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
 """Keeps Ctrl-C from the process on Windows; on other systems, its session does."""
 
 
@@ -41,6 +41,16 @@ class EngineRun:
     program: str
     deadline: float | None = None
     stop: threading.Event | None = None
+
+    def raise_if_due(self) -> None:
+        """Raises EngineStopped or EngineTimeout if the run has to end."""
+        if self.stop is not None and self.stop.is_set():
+            raise EngineStopped(f"{self.engine} was stopped while it checked {self.subject}")
+        if self.deadline is not None and time.monotonic() > self.deadline:
+            raise EngineTimeout(
+                f"the check of {self.subject} was still running at its time limit: "
+                "allow more time, or check a smaller model"
+            )
 
 
 @contextlib.contextmanager
@@ -76,9 +86,7 @@ def execute(
     `environment` is added to the environment of this process. Returns the exit code, standard output and standard
     error. Raises EngineTimeout, EngineStopped, or EngineError if the process cannot be started.
     """
-    variables = {name: value for name, value in os.environ.items() if name not in TOOL_OPTIONS}
-    if variables.get("LC_ALL") in ("C", "POSIX"):
-        variables["LC_ALL"] = "C.UTF-8"  # otherwise Java does not find files with names outside ASCII
+    variables = engine_environment()
     variables.update(environment or {})
     with disk_needed():
         out, err = (scratch / "stdout").open("wb"), (scratch / "stderr").open("wb")
@@ -91,8 +99,21 @@ def execute(
         finally:
             if process is not None:
                 kill_tree(process)
+    return exit_code, *outputs_in(scratch)
+
+
+def engine_environment() -> dict[str, str]:
+    """Returns the environment variables for an engine."""
+    variables = {name: value for name, value in os.environ.items() if name not in TOOL_OPTIONS}
+    if variables.get("LC_ALL") in ("C", "POSIX"):
+        variables["LC_ALL"] = "C.UTF-8"  # otherwise Java does not find files with names outside ASCII
+    return variables
+
+
+def outputs_in(scratch: Path) -> tuple[str, str]:
+    """Returns the standard output and the standard error of the run in this directory."""
     stdout, stderr = ((scratch / name).read_text(encoding="utf-8", errors="replace") for name in ("stdout", "stderr"))
-    return exit_code, stdout, stderr
+    return stdout, stderr
 
 
 def _start(
@@ -113,7 +134,7 @@ def _start(
             stdout=out,
             stderr=err,
             start_new_session=True,
-            creationflags=_OWN_GROUP,
+            creationflags=OWN_GROUP,
         )
     except OSError as error:
         raise EngineError(f"cannot start {run.program} at {command[0]} ({error}): install another one") from error
@@ -129,12 +150,6 @@ def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read
             read((lines + newline).decode("utf-8", errors="replace"))
             if exit_code is not None:
                 return exit_code
-            if run.stop is not None and run.stop.is_set():
-                raise EngineStopped(f"{run.engine} was stopped while it checked {run.subject}")
-            if run.deadline is not None and time.monotonic() > run.deadline:
-                raise EngineTimeout(
-                    f"the check of {run.subject} was still running at its time limit: "
-                    "allow more time, or check a smaller model"
-                )
+            run.raise_if_due()
             with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(_POLL_SECONDS)
+                process.wait(POLL_SECONDS)

@@ -1,6 +1,6 @@
 """Runs TLC, the model checker of TLA+, as a separate process that leaves no files behind.
 
-Each run is one Java process with its own session and scratch directory. The module and its configuration are copied
+Each run has a scratch directory and, by default, its own Java process. The module and its configuration are copied
 into that directory; TLC finds other modules through `-DTLA-Library`. All files that TLC writes are removed with the
 scratch directory, whether the run ends by a verdict, a crash, a time limit, Ctrl-C or SIGTERM.
 
@@ -27,6 +27,7 @@ import threading
 import time
 import zipfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 
 import attrs
@@ -36,6 +37,7 @@ from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import Listed, read_config, with_only_property
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.modelcheck.tlc.reached import WATCH, watching
+from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc_output import (
     ActionCoverage,
     Done,
@@ -166,6 +168,7 @@ def run_tlc(
     dump: Path | None = None,
     reaches: Sequence[str] = (),
     random: RandomRuns | None = None,
+    jvm: SharedJvm | None = None,
 ) -> TlcResult:
     """Checks `module` under `config`, and returns TLC's verdict.
 
@@ -174,7 +177,8 @@ def run_tlc(
     names directories of modules, searched after the module's own. Setting `stop` from another thread ends the run.
     `coverage` counts how often each action was taken. `brief` is for runs of a few seconds. `dump` names a file, ending
     in .dot, for the state graph. `reaches` names formulas as `vsync.modelcheck.tlc.reached` describes them. With
-    `random`, the verdict is about those runs only, which one worker makes so that the seed determines them.
+    `random`, the verdict is about those runs only, which one worker makes so that the seed determines them. A run in a
+    shared `jvm` has one worker, reports no progress, and cannot check temporal properties.
 
     Raises InputError if a file is missing; EngineTimeout and EngineStopped for `timeout_seconds` and `stop`; and
     EngineError if TLC reaches no verdict, or if its output and exit code contradict each other.
@@ -190,10 +194,11 @@ def run_tlc(
         stop=stop,
         brief=brief,
         reaches=tuple(reaches),
+        jvm=jvm,
     )
     with exit_on_signals():
         try:
-            result = _check(run, 1 if liveness or random else workers, on_progress)
+            result = _check(run, 1 if liveness or random or jvm else workers, on_progress)
         except _TemporalWithSeveralWorkers:
             result = _check(run, 1, on_progress)
         return result if result.violated or len(result.candidates) < 2 else _identify_property(run, result)
@@ -243,6 +248,7 @@ class TlcRun:
     brief: bool = False
     only_property: str | None = None
     reaches: tuple[str, ...] = ()
+    jvm: SharedJvm | None = None
 
     @property
     def root(self) -> str:
@@ -272,6 +278,8 @@ def _check(run: TlcRun, workers: int, on_progress: Callable[[Progress], None] | 
         arguments += ("-metadir", str(scratch / "states"), "-config", "model.cfg", run.root)
         done = run_class(run, scratch, arguments, read)
         listed = read_config(scratch / "model.cfg")
+    if run.jvm and checks_temporal_properties(done.stdout):
+        raise EngineError(f"{run.module.stem} has temporal properties: check it in a JVM of its own")
     return result_of(done, listed, workers, time.monotonic() - started)
 
 
@@ -326,9 +334,15 @@ def run_class(
         engine="TLC", subject=run.module.stem, program="a Java runtime", deadline=run.deadline, stop=run.stop
     )
     java = find_java()
-    options = [*_java_options(run, scratch), *(f"-D{name}={value}" for name, value in (properties or {}).items())]
-    command = (str(java), *without_flight_recorder(java), *options, "-cp", str(find_jar()), *arguments)
-    exit_code, *text = execute(engine, command, scratch, read=read)
+    options, folders = [*without_flight_recorder(java), *_java_options(run)], _folders(run)
+    if run.jvm:
+        launch = (str(java), str(find_jar()), *options)
+        exit_code, *text = run.jvm.execute(engine, launch, scratch, folders, arguments[1:])
+    else:
+        given = {"java.io.tmpdir": scratch, "TLA-Library": os.pathsep.join(folders), **(properties or {})}
+        options += [f"-D{name}={value}" for name, value in given.items()]
+        command = (str(java), *options, "-cp", str(find_jar()), *arguments)
+        exit_code, *text = execute(engine, command, scratch, read=read)
     stdout, stderr = (part.replace(str(scratch), str(run.module.parent)) for part in text)
     parsed = (run.module if path.name == run.module.name else scratch / path for path in parsed_in(text[0]))
     originals = tuple(dict.fromkeys(path for path in parsed if not path.is_relative_to(scratch)))
@@ -345,17 +359,21 @@ def without_flight_recorder(java: Path) -> tuple[str, ...]:
     return (f"--limit-modules={','.join(MODULES)}",) if {*MODULES} <= {*there.strip('"').split()} else ()
 
 
-def _java_options(run: TlcRun, scratch: Path) -> Iterator[str]:
-    """Yields the options of the JVM, which the top of this module explains."""
+def _folders(run: TlcRun) -> list[str]:
+    """Returns the folders in which TLC looks for modules."""
     directories = [str(directory.resolve()) for directory in (run.module.parent, *run.library)]
     for directory in directories:
         if os.pathsep in directory:
             raise InputError(f"TLC cannot use a directory with {os.pathsep!r} in its name: rename {directory}")
+    return directories
+
+
+def _java_options(run: TlcRun) -> Iterator[str]:
+    """Yields the options of the JVM, which the top of this module explains."""
     yield from (f"-Xmx{run.heap_mb}m", "-Xss8m", "-XX:+ExitOnOutOfMemoryError")
     yield from _BRIEF_OPTIONS if run.brief else ("-XX:+UseParallelGC",)
     yield from ("-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-Duser.language=en", "-Duser.country=US")
-    yield from ("-Dtlc2.value.impl.LazyValue.off=true", f"-Djava.io.tmpdir={scratch}")
-    yield f"-DTLA-Library={os.pathsep.join(directories)}"
+    yield "-Dtlc2.value.impl.LazyValue.off=true"
 
 
 # ------------------------------------------------------------------------------------------------------- files
@@ -385,10 +403,15 @@ def _program(directory: Path, name: str) -> Path:
     return windows if windows.is_file() else directory / name
 
 
+@lru_cache(maxsize=4)
+def _read_tlc_class(jar: Path, *_version: int) -> bytes:
+    with zipfile.ZipFile(jar) as archive:
+        return archive.read("tlc2/TLC.class")
+
+
 def _tlc_class(jar: Path, remedy: str) -> bytes:
     """Returns the class file of TLC's entry point, which contains the names of its options."""
     try:
-        with zipfile.ZipFile(jar) as archive:
-            return archive.read("tlc2/TLC.class")
+        return _read_tlc_class(jar.absolute(), (status := jar.stat()).st_mtime_ns, status.st_size)
     except (OSError, zipfile.BadZipFile, KeyError) as error:
         raise EngineError(f"{jar} is not a tla2tools.jar with TLC inside ({error}): {remedy}") from error

@@ -1,0 +1,112 @@
+"""Runs TLC for one small model after another in the same JVM.
+
+Most of the time of a small model goes into starting Java and compiling TLC. A JVM that stays pays for that once.
+
+TLC was not written for this, and keeps state in static fields. The process clears the table of definitions, but the
+order of strings, which decides each CHOOSE, depends on the earlier runs, and the liveness checker remembers its errors.
+So `vsync.modelcheck.catalog.running` uses a shared JVM only to confirm an expected result, with its pinned counts,
+and never for liveness. After any other outcome, the model runs in a JVM of its own, and that run counts.
+"""
+
+import contextlib
+import importlib.util
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from pathlib import Path
+from typing import Final
+
+from vsync.errors import EngineError
+from vsync.jobs.process_tree import kill_tree
+from vsync.modelcheck.tlc import shared_jvm_process
+from vsync.modelcheck.tlc.engine_process import (
+    OWN_GROUP,
+    POLL_SECONDS,
+    EngineRun,
+    engine_environment,
+    outputs_in,
+    scratch_directory,
+)
+
+RUNS_MAX: Final = 64
+"""TLC does not free all that a run has used, so a JVM is replaced after this many."""
+
+
+def can_share() -> bool:
+    """Whether JPype is installed, and Java and TLC are the bundled ones, whose internals the process relies on."""
+    is_bundled = not (os.environ.get("VSYNC_JAVA") or os.environ.get("VSYNC_TLA2TOOLS"))
+    return is_bundled and importlib.util.find_spec("jpype") is not None
+
+
+class SharedJvm:
+    """A JVM for one thread at a time. It starts with its first run, and again after `close`."""
+
+    def __init__(self) -> None:
+        self._process: subprocess.Popen[str] | None = None
+        self._runs = 0
+        self._temporary = ""  # where TLC unpacks its standard modules
+        self._cleanup = contextlib.ExitStack()
+
+    def execute(
+        self, run: EngineRun, launch: Sequence[str], scratch: Path, folders: Sequence[str], arguments: Sequence[str]
+    ) -> tuple[int, str, str]:
+        """Runs TLC in `scratch`. Result and errors: as for `engine_process.execute`.
+
+        `launch` has the Java executable, the jar and the options with which to start the JVM, if it is not running.
+        """
+        if self._runs >= RUNS_MAX:
+            self.close()
+        self._runs += 1
+        request = json.dumps({"scratch": str(scratch), "folders": folders, "arguments": arguments})
+        try:
+            if self._process is None:
+                self._temporary = str(self._cleanup.enter_context(scratch_directory("vsync-tlc-")))
+                self._process = _start(*launch, f"-Djava.io.tmpdir={self._temporary}", directory=self._temporary)
+            exit_code = int(self._ask(self._process, request, run))
+            stdout, stderr = outputs_in(scratch)
+            return exit_code, stdout.replace(self._temporary, str(scratch)), stderr
+        except (OSError, ValueError) as error:
+            self.close()
+            raise EngineError(f"the shared JVM failed on {run.subject} ({error}): check that model alone") from error
+
+    def close(self) -> None:
+        """Ends the JVM."""
+        process, self._process, self._runs = self._process, None, 0
+        if process is not None:
+            with contextlib.suppress(OSError), process:
+                kill_tree(process)
+        self._cleanup.close()
+
+    def _ask(self, process: "subprocess.Popen[str]", request: str, run: EngineRun) -> str:
+        assert process.stdin is not None, "it is a pipe"
+        assert process.stdout is not None, "it is a pipe"
+        process.stdin.write(f"{request}\n")
+        process.stdin.flush()
+        with ThreadPoolExecutor(1) as reader:
+            answer = reader.submit(process.stdout.readline)
+            try:
+                while not wait([answer], POLL_SECONDS).done:
+                    run.raise_if_due()
+            except BaseException:
+                self.close()
+                raise
+            return answer.result()
+
+
+def _start(java: str, jar: str, *options: str, directory: str) -> "subprocess.Popen[str]":
+    found = Path(java).parent.parent.glob("*/server/*jvm.*")
+    library = next((str(path) for path in found if path.suffix in (".so", ".dylib", ".dll")), "")
+    return subprocess.Popen(
+        [sys.executable, "-P", shared_jvm_process.__file__, library, jar, *options],
+        cwd=directory,
+        env=engine_environment(),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+        start_new_session=True,
+        creationflags=OWN_GROUP,
+    )

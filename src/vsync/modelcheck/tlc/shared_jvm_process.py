@@ -1,0 +1,62 @@
+"""The process behind `vsync.modelcheck.tlc.shared_jvm`: one JVM that runs TLC for each line of its input.
+
+Its arguments are the JVM's library, the jar, and the JVM's options. A line is a JSON object with a `scratch` directory,
+the `folders` of the modules, and TLC's `arguments`. TLC's output goes into the files `stdout` and `stderr` of that
+directory, and its exit code is the answer. The process ends as soon as its input does.
+
+It calls TLC through JPype, because the Java runtime that vsync installs has no compiler for a driver in Java.
+"""
+
+import json
+import os
+import queue
+import sys
+import threading
+from pathlib import Path
+
+
+def serve(library: str, jar: str, *options: str) -> None:
+    """Starts the JVM, and answers the requests."""
+    import jpype
+
+    answers = os.fdopen(os.dup(1), "w")
+    os.dup2(2, 1)  # the JVM writes its own messages there
+    jpype.startJVM(*options, jvmpath=library, classpath=[jar], interrupt=False)
+    requests: queue.Queue[str] = queue.Queue()
+
+    def listen() -> None:
+        for line in sys.stdin:
+            requests.put(line)
+        os._exit(0)
+
+    threading.Thread(target=listen, daemon=True).start()
+    while True:
+        answers.write(f"{_run(**json.loads(requests.get()))}\n")
+        answers.flush()
+
+
+def _run(scratch: str, folders: list[str], arguments: list[str]) -> int:
+    """Does what TLC's `main` does, after clearing what TLC remembers of the run before."""
+    from jpype import JClass
+
+    for name in JClass("util.UniqueString").internTbl.toMap().values().toArray():
+        name.setLoc(-1)
+    system, tool_io = JClass("java.lang.System"), JClass("util.ToolIO")
+    out, err = (JClass("java.io.PrintStream")(str(Path(scratch, name)), "UTF-8") for name in ("stdout", "stderr"))
+    tool_io.out, tool_io.err = out, err
+    system.setOut(out)
+    system.setErr(err)
+    tool_io.setUserDir(scratch)
+    with out, err:
+        tlc = JClass("tlc2.TLC")()
+        if not tlc.handleParameters(arguments):
+            return 1
+        tlc.setResolver(JClass("util.SimpleFilenameToStream")(JClass("java.lang.String")[:](folders)))
+        return int(JClass("tlc2.output.EC$ExitStatus").errorConstantToExitStatus(tlc.process()))
+
+
+if __name__ == "__main__":
+    try:
+        serve(*sys.argv[1:])
+    finally:
+        os._exit(1)  # TLC leaves threads that the JVM would wait for
