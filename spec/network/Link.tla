@@ -388,6 +388,6 @@ LinkNext(M) ==
 
 LinkSpec(M) == LinkInit /\ [][LinkNext(M)]_vars
 
-THEOREM ASSUME NEW Fragments, NEW M \in SUBSET (Seq(Fragments) \ {<<>>})
+THEOREM ASSUME NEW Part, NEW M \in SUBSET (Seq(Part) \ {<<>>})
         PROVE  LinkSpec(M) => [](PrefixInv /\ BoundedInv)
 =============================================================================

@@ -8,6 +8,10 @@
 (* of directories, and a message is delivered under the directory under     *)
 (* which it was multicast. So the guarantees of Service hold across groups, *)
 (* and for clients, which multicast to groups that they are not in.         *)
+(*                                                                          *)
+(* Here a process is excluded from the moment at which it crashes or its    *)
+(* site is excluded, and a directory drops it only later. That one does is  *)
+(* a matter of progress. Until then, the others still see it as a member.   *)
 EXTENDS VSTypes
 
 CONSTANTS Process, Group,
@@ -18,11 +22,12 @@ VARIABLES directories, \* the agreed ones, in order
           sent, delivered,   \* as in Service; m.view is the number of a directory
           view,        \* view[p][g]: the view of g that p has installed, or NoView
           lapsed,      \* <<p, g, k>>: directory k lists p in g, but p never entered
-          stable,      \* the ids that `flush` has reported as stable
+          stable,      \* the ids whose senders have learned that they are stable
           states       \* the states that joiners have got
 vars == <<directories, excluded, installed, sent, delivered, view, lapsed, stable, states>>
 
-Base == INSTANCE Service WITH views <- directories, Founders <- FirstDirectory
+(* Only formulas of Service that mention neither of these two are used.     *)
+Base == INSTANCE Service WITH views <- <<>>, Founders <- <<>>
 
 Directory == [processes : SUBSET Process, views : [Group -> [id : Nat, members : Seq(Process)]]]
 Listed(g, k) == Members(directories[k].views[g])
@@ -52,6 +57,7 @@ Follows(v, w) == \/ w = v
                         IF v = NoView THEN Len(w.members) = 1
                         ELSE w.members = <<>> \/ Members(v) \cap Members(w) # {}
 (* Only excluded processes are dropped, and from all their groups at once.  *)
+(* A join that was in flight may still list one later; it receives nothing. *)
 DropsCleanly(gone, next) == gone \subseteq excluded /\ \A g \in Group : gone \cap Members(next.views[g]) = {}
 Agree(next) == LET last == directories[Len(directories)] IN
     /\ directories' = Append(directories, next)
@@ -78,7 +84,8 @@ Install(p, g) ==
     /\ UNCHANGED <<directories, excluded, installed, sent, delivered, lapsed, stable, states>>
 
 (* A joiner that directory k removes again, because all older members have  *)
-(* failed for example, may never enter. It gets no message of that group.   *)
+(* failed for example, may never enter. The messages to that group are then *)
+(* resolved again, without it.                                              *)
 Lapse(p, g) == \E k \in (installed[p] + 1)..Len(directories) :
     /\ view[p][g] = NoView /\ {j \in installed[p]..k : ~ In(p, g, j)} = {k}
     /\ lapsed' = lapsed \cup {<<p, g, j>> : j \in installed[p]..(k - 1)}
@@ -100,6 +107,7 @@ Deliver(p) == \E m \in Base!Pending(p) :
 
 (* The sender learns that m is stable: only excluded destinations lack it,  *)
 (* and none that the sender still sees as a member of an addressed group.   *)
+(* So a client may learn this of a message whose destinations all failed.   *)
 IsStable(m) ==
     /\ \A q \in m.to \ excluded : Base!Has(q, m)
     /\ \A g \in m.addresses \cap Group : \A q \in Listed(g, m.view) \cap Members(view[m.from][g]) : Base!Has(q, m)
@@ -107,13 +115,15 @@ ReportStable == \E m \in sent :
     /\ stable' = stable \cup {m.id} /\ IsStable(m)
     /\ UNCHANGED <<directories, excluded, installed, sent, delivered, view, lapsed, states>>
 
-(* A process that has entered g under directory k gets its state: the       *)
+(* A process that has entered g under directory k gets the state of g: the  *)
 (* effect of exactly those earlier messages to g that its members have      *)
-(* kept. It may get none, if all that had the state fail.                   *)
+(* kept, even one that the joiner has delivered under another address.      *)
+(* (Their order is that of one member, and is left out.) The state may come *)
+(* after later messages, which the joiner applies on top of it, or never.   *)
 Updates(g, k) == {m.id : m \in {x \in sent : g \in x.addresses /\ x.view < k /\
                      \E q \in x.to : In(q, g, x.view) /\ Base!Has(q, x) /\ Base!MovedOn(q, x)}}
 Transfer(p, g) == \E k \in 2..installed[p] :
-    /\ In(p, g, k) /\ ~ In(p, g, k - 1) /\ view[p][g] # NoView
+    /\ view[p][g] # NoView /\ ~ In(p, g, k - 1) /\ \A j \in {k} \cup k..(installed[p] - 1) : In(p, g, j)
     /\ states' = states \cup {[process |-> p, group |-> g, view |-> directories[k].views[g].id,
                                updates |-> Updates(g, k)]}
     /\ UNCHANGED <<directories, excluded, installed, sent, delivered, view, lapsed, stable>>

@@ -18,16 +18,16 @@ vars == <<views, excluded, installed, sent, delivered>>
 Kinds     == {"cbcast", "abcast", "uniform", "gbcast"}  \* "uniform" is an ABCAST
 Range(s)  == {s[i] : i \in DOMAIN s}
 Orders(S) == {s \in [1..Cardinality(S) -> S] : Range(s) = S}
-RECURSIVE Acyclic(_)   \* the set of pairs R has no cycle, so one order extends it
+RECURSIVE Acyclic(_)   \* removing the pairs that no pair leads to empties R
 Acyclic(R) == R = {} \/ \E Q \in {{r \in R : \E s \in R : s[2] = r[1]}} : Q # R /\ Acyclic(Q)
 
 Has(p, m)     == m.id \in Range(delivered[p])
 MovedOn(p, m) == installed[p] > m.view
-(* p is not excluded, or it has at least completed the view of m.           *)
+(* p survives the view of m: it is not excluded, or has moved on anyway.    *)
 Survives(p, m) == p \notin excluded \/ MovedOn(p, m)
 (* No destination has installed a later view without delivering m.          *)
 Kept(m) == \A q \in m.to : MovedOn(q, m) => Has(q, m)
-(* p has delivered a, and had not delivered b by then, although b is for p. *)
+(* p has delivered a, and b, which is for p, only later or not at all.      *)
 First(p, a, b) == p \in b.to /\ \E i \in DOMAIN delivered[p] :
     delivered[p][i] = a.id /\ \A j \in 1..i : delivered[p][j] # b.id
 (* The ids that p has multicast or delivered, and those of their causes.    *)
@@ -53,17 +53,18 @@ CausalOrder == \A a, b \in sent : a.id \in b.causes => \A p \in b.to : ~ First(p
 CausesKept == \A a, b \in sent : a.id \in b.causes =>
     \A p \in Process : (p = b.from \/ Has(p, b)) /\ Survives(p, a) => Kept(a)
 
-(* Survivors deliver ABCASTs and GBCASTs in one order, across destination   *)
-(* lists, and skip none that another survivor has delivered earlier.        *)
+(* There is one order of the ABCASTs and GBCASTs, across destination lists, *)
+(* in which each survivor delivers those for it, without gaps.              *)
 TotalOrder == Acyclic(Pairs(Ordered, LAMBDA p, a, b : First(p, a, b) /\ Survives(p, a)))
 
 (* For uniform ABCASTs and GBCASTs, this binds excluded processes, too.     *)
 UniformOrder == Acyclic(Pairs(Uniform, First))
 
-(* A GBCAST g is ordered against every message m: if g is first anywhere,   *)
-(* then m is first only at excluded processes that never deliver g.         *)
-GbcastOrder == \A g, m \in sent : g.kind = "gbcast" =>
-    \A p, q \in g.to : First(p, g, m) /\ First(q, m, g) => ~ Has(q, g) /\ ~ Survives(q, g)
+(* The GBCASTs cut all other messages into those before and those after,    *)
+(* alike at all processes that deliver them, and at all survivors.          *)
+GbcastOrder == Acyclic(Pairs(sent, LAMBDA p, a, b :
+    /\ a.kind = "gbcast" \/ (b.kind = "gbcast" /\ (Has(p, b) \/ Survives(p, a)))
+    /\ First(p, a, b)))
 
 Guarantees == /\ Atomicity   /\ Agreement    /\ UniformAgreement
               /\ CausalOrder /\ CausesKept
@@ -84,15 +85,15 @@ Agree == \E next \in Successors(views[Len(views)]) :
     /\ excluded' = excluded \cup (Range(views[Len(views)]) \ Range(next))
     /\ UNCHANGED <<installed, sent, delivered>>
 
-(* A process installs the views that contain it, in order, and skips none.  *)
+(* p installs the first later view that contains it: it skips none.         *)
 IsNextView(p, k) == {j \in (installed[p] + 1)..k : p \in Range(views[j])} = {k}
 Install(p) == \E k \in DOMAIN views :
     /\ IsNextView(p, k)
     /\ installed' = [installed EXCEPT ![p] = k]
     /\ UNCHANGED <<views, excluded, sent, delivered>>
 
-(* p multicasts to members of its view. If it is among them, it delivers a  *)
-(* CBCAST in the same step.                                                 *)
+(* p begins a multicast to members of its view; a call may have to wait for *)
+(* this step. If p is a destination, it delivers a CBCAST at once.          *)
 MayAddress(p, to) == installed[p] > 0 /\ to \subseteq Range(views[installed[p]])
 Multicast(p, to, kind) ==
     /\ MayAddress(p, to)
