@@ -1,4 +1,4 @@
-"""Release a663a14, from the history of this clone."""
+"""Earlier releases, from the history of this clone."""
 
 import shutil
 import subprocess
@@ -10,9 +10,9 @@ import pytest
 from support.paths import ROOT
 
 
-def command_of_previous_release(folder: Path, script: str) -> list[str]:
-    """Unpack that release into a folder, and return the command that runs a script on it. Skip without history."""
-    command = ["git", "archive", "a663a14", "src"]
+def command_of_previous_release(folder: Path, script: str, release: str = "a663a14") -> list[str]:
+    """Unpack a release into a folder, and return the command that runs a script on it. Skip without history."""
+    command = ["git", "archive", release, "src"]
     archive = shutil.which("git") and subprocess.run(command, cwd=ROOT, capture_output=True)
     if not archive or archive.returncode:
         pytest.skip("needs git, and a clone with the history")
