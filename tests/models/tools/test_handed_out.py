@@ -7,7 +7,7 @@ import pytest
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
-from vsync.node.values.eras import EPOCH_SECONDS, SECONDS_MAX
+from vsync.node.values.eras import EPOCH_SECONDS, SECONDS_MAX, next_era
 from vsync.testing import SteppedCluster
 from vsync.tools.locking import semaphores
 from vsync.tools.members import prefetch, tokens
@@ -157,3 +157,13 @@ def test_a_forced_quorum_reaches_the_tokens_of_a_service_without_a_log() -> None
         assert stepped.step(lambda cluster: cluster.force_quorum(1))
         stepped.wait(3)
         assert granted[1] > before + 3_000_000
+
+
+def test_a_later_era_is_greater_whichever_past_it_starts_from() -> None:
+    """An operator starts over every ten seconds. With a clock that is a day behind, an era still exceeds its past."""
+    eras = [7]
+    for attempt, past in enumerate([0, 1, 1, 3, 4, 4, 0, 2]):
+        clock = (EPOCH_SECONDS + 10**7 + 10 * attempt) * 10**6
+        eras.append(next_era(eras[past] + 2, clock))
+        assert eras[-1] > eras[-2]
+    assert next_era(eras[-1], clock - 86_400 * 10**6) > eras[-1] + 1000
