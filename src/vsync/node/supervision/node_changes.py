@@ -146,11 +146,27 @@ class NodeChanges:
         self._ready_seconds = self._ready_seconds + 1 if is_ready else 0
         if not (driver and me and me.role == "learner" and self._ready_seconds >= PROMOTION_SECONDS):
             return
-        if settings.directory or not settings.voting or not me.added:  # a founder has voted before
+        if settings.voting and (absent := self._absent_half(driver)):
+            if self._ready_seconds == PROMOTION_SECONDS:
+                self._peers.log.warning(
+                    "staying a learner", remedy=f"half of the voters are down: start or remove {absent}"
+                )
+        elif settings.directory or not settings.voting or not me.added:  # a founder has voted before
             promoted = replace(me, role="voter" if settings.voting else "non-voter")
             _ask_for(with_changed(self._roster.listed, promoted), driver)
         elif self._ready_seconds == PROMOTION_SECONDS:
             self._peers.log.warning("staying a learner", remedy="a new voter needs a data directory: set directory")
+
+    def _absent_half(self, driver: Driver) -> str:
+        """Name the voters that are down, if they are half of those of a cluster with a logged service.
+
+        The others would be a minority of the longer list. If they lost their disks, no node of the present list would
+        know of the new voter, and those nodes would bootstrap a second system.
+        """
+        voters, view = numbers_of(self._roster.listed, "voter"), driver.site.agreed_view()
+        absent = voters - {site.site for site in (view.sites if view else ()) if site not in driver.site.suspects()}
+        is_half = driver.voters_min and 2 * len(absent) >= len(voters)
+        return ", ".join(map(self._roster.address_of, sorted(absent))) if is_half else ""
 
     def _advance(
         self, request: Nodes, services: SiteServices, in_view: Collection[int], running: Collection[int]
