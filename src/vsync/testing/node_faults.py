@@ -142,6 +142,13 @@ class RemoveNode:
 
 
 @frozen
+class InterruptRemoval:
+    """An operator removes the node. As soon as one node has the new list, all lose power, and the others start."""
+
+    node: int
+
+
+@frozen
 class ReplaceNode:
     """An operator replaces the node by one with an empty data directory."""
 
@@ -172,7 +179,7 @@ class Restore:
 Instant = Crash | Start | Partition | Heal | Pause | LimitBandwidth | SkewClock
 DiskFault = LoseDisk | DamageDisk | HangDisk
 Command = AddNode | RemoveNode | ReplaceNode | ForceQuorum | BackUp | Restore
-Fault = Instant | Stop | Wait | DiskFault | Command
+Fault = Instant | Stop | Wait | DiskFault | Command | InterruptRemoval
 
 
 @frozen
@@ -235,6 +242,8 @@ async def inject(cluster: Cluster, *faults: Fault) -> None:
                     await _break_disk(cluster, fault)
             case AddNode() | RemoveNode() | ReplaceNode() | ForceQuorum() | BackUp() | Restore():
                 await give(cluster, fault)
+            case InterruptRemoval(node):
+                await _interrupt_removal(cluster, node)
             case _:
                 inject_now(cluster, fault)
 
@@ -295,6 +304,21 @@ def _call(cluster: Cluster, command: Command) -> Awaitable[object]:
             return cluster.restore_cluster(everywhere=everywhere)
         case _:
             assert_never(command)
+
+
+async def _interrupt_removal(cluster: Cluster, node: int) -> None:
+    address = cluster._address(node)
+    rosters = {number: site.supervisor.roster for number, site in cluster.sites.items()}
+    unaware = {number: roster for number, roster in rosters.items() if address in roster.addresses.values()}
+    removal = asyncio.create_task(give(cluster, RemoveNode(node)))
+    while not removal.done():
+        if aware := [number for number, roster in unaware.items() if address not in roster.addresses.values()]:
+            removal.cancel()
+            others = tuple(number for number in cluster.numbers if number not in aware)
+            await inject(cluster, Crash(tuple(cluster.numbers), power=False), Wait(0.1), Start(others))
+            return
+        await asyncio.sleep(0.001)
+    removal.result()
 
 
 async def _break_disk(cluster: Cluster, fault: DiskFault) -> None:

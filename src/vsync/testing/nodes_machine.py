@@ -9,6 +9,7 @@ import asyncio
 import sys
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial
+from operator import attrgetter
 from typing import Any, ClassVar, Final, Self, TypeVar
 
 import hypothesis
@@ -17,6 +18,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from vsync.errors import InputError
 from vsync.node.node import Node
+from vsync.node.values.eras import EPOCH_SECONDS
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.failures import kinds, without_warnings
@@ -27,7 +29,7 @@ T = TypeVar("T")
 Rule = TypeVar("Rule", bound=Callable[..., None])
 
 FAULTS: Final = (
-    *("crash", "stop", "restart", "fail_all", "partition"),
+    *("crash", "stop", "restart", "fail_all", "swap", "partition"),
     *("lose_disk", "damage_disk", "hang_disk"),
     *("add_node", "remove_node", "replace_node", "force_quorum", "back_up", "restore"),
 )
@@ -36,19 +38,56 @@ START_SECONDS: Final = 1
 """How long the applications get to start, after the nodes are in one view."""
 SETTLE_SECONDS: Final = 3
 """Long enough for a silent node to be excluded, with the default settings."""
+STOP_SECONDS: Final = 0.1
+"""The time between two clean stops, in which the nodes that are left can complete a call."""
 
-_NODE: Final = st.runner().flatmap(lambda machine: st.sampled_from(list(machine.cluster.numbers)))
-_NODES: Final = _NODE.map(lambda node: [node]) | st.lists(_NODE, min_size=1, unique=True)
+
+def _not_running(machine: NodesMachine) -> list[int]:
+    return [node for node in machine.cluster.numbers if machine._is_up and node not in machine.cluster.nodes]
+
+
+def _running(machine: NodesMachine) -> list[int]:
+    return [node for node in machine.cluster.numbers if node not in _not_running(machine)]
+
+
+def _with_quorum(machine: NodesMachine) -> list[int]:
+    sites = sorted(machine.cluster.sites.items())
+    return [node for node, site in sites if site.supervisor.machine.has_quorum()] if sites else _running(machine)
+
+
+def _without_quorum(machine: NodesMachine) -> list[int]:
+    in_a_view = {node for node, site in machine.cluster.sites.items() if site.supervisor.machine.view}
+    return sorted(in_a_view.difference(_with_quorum(machine)))
+
+
+def _one_of(nodes: Callable[[NodesMachine], Sequence[int]]) -> st.SearchStrategy[int]:
+    return st.runner().flatmap(lambda machine: st.sampled_from(list(nodes(machine))))
+
+
+def _some_of(nodes: Callable[[NodesMachine], Sequence[int]], *sizes: int) -> st.SearchStrategy[list[int]]:
+    orders = st.runner().flatmap(lambda machine: st.permutations(list(nodes(machine))))
+    return st.tuples(orders, st.sampled_from(sizes)).map(lambda drawn: drawn[0][: drawn[1]])
+
+
+def _may_fail_all(machine: NodesMachine) -> st.SearchStrategy[bool]:
+    return st.booleans() if "fail_all" in machine.faults else st.just(False)
+
+
+_ALL: Final = attrgetter("cluster.numbers")
+_NODE: Final = _one_of(_ALL)
+_NODES: Final = _some_of(_running, 1, 1, 1, 1, 2, 2, 3, NODES_MAX)
 """Mostly one node: a cluster that has lost its majority does little."""
-_DOWN: Final = st.runner().flatmap(lambda machine: st.sampled_from(_not_running(machine.cluster)))
-_THEN: Final = st.sampled_from([SETTLE_SECONDS, 0, 0.02])
+_THEN: Final = st.sampled_from([SETTLE_SECONDS, 1, 1, 0.3, 0.02, 0])
 _FILES: Final = st.sampled_from(["*.log.*", "*.log.*-wal", "memory.*", "*"])
 _PLACES: Final = st.sampled_from([0.9, 0.95, 0.99, 0.75, 0.5, 0.01])
 """Mostly near the end, where a write-ahead log has the updates. Its first half or so creates the tables."""
 
 
-def _not_running(cluster: Cluster) -> list[int]:
-    return [node for node in cluster.numbers if node not in cluster.nodes]
+def _stops(nodes: Sequence[int]) -> list[node_faults.Fault]:
+    steps: list[node_faults.Fault] = []
+    for node in nodes:
+        steps += node_faults.Stop((node,)), node_faults.Wait(STOP_SECONDS)
+    return steps[:-1]
 
 
 def _fault(method: Rule) -> Rule:
@@ -76,15 +115,13 @@ class NodesMachine(RuleBasedStateMachine):
     daemons: ClassVar[bool] = False
     node_settings: ClassVar[Mapping[str, Any]] = {}
     faults: ClassVar[Collection[str]] = FAULTS
+    _nodes_max: ClassVar[int] = NODES_MAX
 
     def __init__(self) -> None:
         super().__init__()
         if unknown := sorted({*self.faults} - {*FAULTS}):
             raise InputError(f"unknown fault {unknown[0]!r}: choose a list from {', '.join(FAULTS)}")
-        self._stepped = SteppedCluster(
-            self.main, nodes=self.nodes, directories=True, daemons=self.daemons, **self.node_settings
-        )
-        self.cluster: Cluster = self._stepped.cluster
+        self._create_cluster(self.nodes, self.daemons)
         self.backups = 0
         self._saved: Any = None  # what ``before_backup`` returned for the last of them
         self._is_up = False
@@ -187,47 +224,73 @@ class NodesMachine(RuleBasedStateMachine):
         """The network's delays follow from this seed."""
         self.cluster.chance.seed(seed)
 
-    @rule(seconds=st.sampled_from([SETTLE_SECONDS, 0.3, 10]))
+    @rule(seconds=st.sampled_from([SETTLE_SECONDS, 0.3, 0.3, 1, 1, 10]))
     def wait(self, seconds: float = SETTLE_SECONDS) -> None:
         """Time passes."""
         self._inject(then=seconds)
 
     @_fault
+    @precondition(_running)
     @rule(nodes=_NODES, power=st.booleans(), then=_THEN)
     def crash(self, nodes: Sequence[int], power: bool = True, then: float = SETTLE_SECONDS) -> None:
         """These nodes are killed at once. Without ``power``, only timeouts tell the others."""
         self._inject(node_faults.Crash(tuple(nodes), power), then=then)
 
     @_fault
+    @precondition(_running)
     @rule(nodes=_NODES, then=_THEN)
     def stop(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes stop cleanly, one after the other."""
-        self._inject(node_faults.Stop(tuple(nodes)), then=then)
+        self._inject(*_stops(nodes), then=then)
 
-    @precondition(lambda self: self._is_up and bool(_not_running(self.cluster)))
-    @rule(nodes=st.lists(_DOWN, min_size=1, unique=True), then=_THEN)
+    @precondition(_not_running)
+    @rule(nodes=_some_of(_not_running, 1, 2, NODES_MAX), then=_THEN)
     def start(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes start, unless they are running."""
         self._inject(node_faults.Start(tuple(nodes)), then=then)
 
     @_fault
+    @precondition(_running)
     @rule(nodes=_NODES, cleanly=st.booleans(), then=_THEN)
     def restart(self, nodes: Sequence[int], cleanly: bool = False, then: float = SETTLE_SECONDS) -> None:
         """These nodes are killed, or stop ``cleanly``, and start again a moment later."""
-        failure = node_faults.Stop(tuple(nodes)) if cleanly else node_faults.Crash(tuple(nodes))
-        self._inject(failure, node_faults.Wait(0.1), node_faults.Start(tuple(nodes)), then=then)
+        failure = _stops(nodes) if cleanly else [node_faults.Crash(tuple(nodes))]
+        self._inject(*failure, node_faults.Wait(0.1), node_faults.Start(tuple(nodes)), then=then)
 
     @_fault
-    @rule(missing=st.lists(_NODE, max_size=2, unique=True), cleanly=st.booleans(), then=_THEN)
-    def fail_all(self, missing: Sequence[int] = (), cleanly: bool = False, then: float = SETTLE_SECONDS) -> None:
-        """All nodes lose power, or stop ``cleanly``, and start again, except the ``missing`` ones."""
-        nodes = tuple(self.cluster.numbers)
-        failure = node_faults.Stop(nodes) if cleanly else node_faults.Crash(nodes, power=False)
-        back = node_faults.Start(tuple(node for node in nodes if node not in missing))
-        self._inject(failure, node_faults.Wait(0.1), back, then=then)
+    @rule(
+        missing=_some_of(_ALL, 0, 0, 1, 1, 1, 2),
+        cleanly=st.booleans(),
+        then=_THEN,
+        damaged=st.runner().flatmap(lambda machine: _some_of(_ALL, 0, int("damage_disk" in machine.faults))),
+    )
+    def fail_all(
+        self,
+        missing: Sequence[int] = (),
+        cleanly: bool = False,
+        then: float = SETTLE_SECONDS,
+        damaged: Sequence[int] = (),
+    ) -> None:
+        """All nodes lose power, or stop ``cleanly``, and start again, except the ``missing`` ones, which stop last.
+
+        The ``damaged`` ones lose power in any case, and a bit flips near the end of their logs.
+        """
+        back = tuple(node for node in self.cluster.numbers if node not in missing)
+        damage = [node_faults.DamageDisk(node, "*.log.*", 0.95) for node in damaged]
+        failure = _stops([*back, *missing]) if cleanly else [node_faults.Crash((*back, *missing), power=False)]
+        self._inject(*damage, *failure, node_faults.Wait(0.1), node_faults.Start(back), then=then)
 
     @_fault
+    @precondition(_not_running)
+    @precondition(_running)
     @rule(nodes=_NODES, then=_THEN)
+    def swap(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
+        """These nodes lose power, and those that were down start in their place."""
+        others = tuple(node for node in self.cluster.numbers if node not in nodes)
+        self._inject(node_faults.Crash(tuple(nodes), power=False), node_faults.Start(others), then=then)
+
+    @_fault
+    @rule(nodes=_some_of(_ALL, 1, 1, 2, 3), then=_THEN)
     def partition(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes are partitioned from the others."""
         self._inject(node_faults.Partition(tuple(nodes)), then=then)
@@ -251,38 +314,47 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(node_faults.DamageDisk(node, files, at), then=then)
 
     @_fault
-    @rule(node=_NODE, then=_THEN)
+    @precondition(_running)
+    @rule(node=_one_of(_running), then=_THEN)
     def hang_disk(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """Reads and writes of the node's logs no longer return, until it crashes."""
         self._inject(node_faults.HangDisk(node), then=then)
 
     @_fault
-    @precondition(lambda self: len(self.cluster.numbers) < NODES_MAX)
+    @precondition(lambda self: len(self.cluster.numbers) < self._nodes_max)
+    @precondition(_with_quorum)
     @rule(voting=st.booleans(), then=_THEN)
     def add_node(self, voting: bool = True, then: float = SETTLE_SECONDS) -> None:
         """An operator adds a node, if the cluster agrees."""
         self._inject(node_faults.AddNode(voting), then=then)
 
     @_fault
-    @rule(node=_NODE, then=_THEN)
-    def remove_node(self, node: int, then: float = SETTLE_SECONDS) -> None:
-        """An operator removes a node, if the cluster agrees."""
-        self._inject(node_faults.RemoveNode(node), then=then)
+    @precondition(_with_quorum)
+    @rule(node=_NODE, then=_THEN, interrupted=st.runner().flatmap(_may_fail_all))
+    def remove_node(self, node: int, then: float = SETTLE_SECONDS, interrupted: bool = False) -> None:
+        """An operator removes a node, if the cluster agrees.
+
+        If that is ``interrupted``, all nodes lose power as soon as one has the new list, and the others start again.
+        """
+        self._inject((node_faults.InterruptRemoval if interrupted else node_faults.RemoveNode)(node), then=then)
 
     @_fault
+    @precondition(_with_quorum)
     @rule(node=_NODE, then=_THEN)
     def replace_node(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """An operator replaces a node by one with an empty data directory, if the cluster agrees."""
         self._inject(node_faults.ReplaceNode(node), then=then)
 
     @_fault
-    @rule(node=_NODE, then=_THEN)
+    @precondition(_without_quorum)
+    @rule(node=_one_of(_without_quorum), then=_THEN)
     def force_quorum(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """An operator tells a node that has lost its majority to continue. That may lose acknowledged updates."""
         self._inject(node_faults.ForceQuorum(node), then=then)
 
     @_fault
-    @rule(node=_NODE, then=_THEN)
+    @precondition(_with_quorum)
+    @rule(node=_one_of(_with_quorum), then=_THEN)
     def back_up(self, node: int = 1, then: float = SETTLE_SECONDS) -> None:
         """An operator takes a backup through a node, if the logged services run there."""
         self._inject(then=0)
@@ -303,6 +375,11 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(then=START_SECONDS + then)
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    def _create_cluster(self, nodes: int, daemons: bool) -> None:
+        self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)
+        self.cluster: Cluster = self._stepped.cluster
+        self.cluster._wires.epoch = EPOCH_SECONDS * 1_000_000  # eras ignore an earlier clock
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
         __tracebackhide__ = True

@@ -57,6 +57,7 @@ class Wires:
         self.cut: set[tuple[str, str]] = set()
         self.rejected: set[tuple[str, str]] = set()
         self.bandwidth: dict[str, float] = {}
+        self.epoch = EPOCH
         self.skew: dict[str, float] = {}
         self.names: dict[str, list[str]] = {}
         self.keys: dict[str, Sequence[str]] = {"": ()}
@@ -138,7 +139,7 @@ class Plug(Network):
 
     def microseconds(self) -> int:
         seconds = asyncio.get_running_loop().time() + self.wires.skew.get(self.host, 0)
-        return EPOCH + int(seconds * 1e9)  # finer, for steps take no time here
+        return self.wires.epoch + int(seconds * 1e9)  # finer, for steps take no time here
 
     def name(self) -> str:
         return self.wires.chance.randbytes(16).hex()

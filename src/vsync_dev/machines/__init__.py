@@ -12,7 +12,8 @@ Begin with `state_machine`, whose class `Search` is the common base, and then wi
 - `site_model`: whole sites in the simulator. `recording` writes a failing run as a trace that can be replayed.
 
 `durability` stands apart: it searches whole nodes, with disks and an operator, on `vsync.testing.nodes_machine`.
-`durability_runs` makes many such runs, and `lifecycle_steps` has TLC validate their steps.
+`durability_runs` makes many such runs, also with the planted bugs of `durability_mutants`, and `lifecycle_steps`
+has TLC validate their steps.
 
 `strategies` has the choices that they share. The rules for what processes may see are in `oracle`, in `list_oracle` for
 multicasts to lists of members, and in `groups_oracle` for several groups. An oracle uses sets and causal pasts, and

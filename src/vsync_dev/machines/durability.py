@@ -4,10 +4,15 @@
    must wait and not serve a shorter history. So *every* read must have all such updates, as long as one disk is left.
 2. The service runs whenever more than half of the voters run with their disks. A disk that hangs has failed.
 3. There are never two leaders.
+4. No revision is handed out twice, and a removal that a restart has dropped does not take effect later.
+
+Clients run all the time: the first and the last node stand for election, each member reads when it has joined, and
+the oldest writes in each view.
 
 The oracle knows only which faults it has injected and what the calls returned. It does not ask the nodes what they
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
 and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
+If no remaining voter had a member, the operator also forces a recovery.
 One who restores a backup gives up those that were promised after the backup began.
 
 Spec: Recovery, Lease.
@@ -15,16 +20,16 @@ Spec: Recovery, Lease.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import math
-from asyncio import sleep
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from functools import partial
 from itertools import count
-from typing import Final, TypeVar
+from typing import ClassVar, Final, NamedTuple, TypeVar
 
 from hypothesis import strategies as st
-from hypothesis.stateful import rule
+from hypothesis.stateful import initialize, precondition, rule
 
 from vsync import tools
 from vsync.node import Excluded, Node, Refused
@@ -36,61 +41,125 @@ T = TypeVar("T")
 
 PATIENCE_SECONDS: Final = 30
 """How long a majority may take to serve again."""
+RESTART_SECONDS: Final = 8
+"""How long a majority of the nodes needs to restart the cluster, and then the service."""
 UNKNOWN_OUTCOME: Final = (Excluded, tools.CallFailed)
+SETTING: Final = "the setting"
+"""Stands among the keys for the change of a ``Configuration``."""
+
+
+class Store(NamedTuple):
+    """The tools of one member."""
+
+    node: Node
+    table: tools.Map[int]
+    setting: tools.Configuration[bool]
 
 
 class DurabilitySearch(NodesMachine):
-    """Writes, reads and leads, under the faults of ``NodesMachine``."""
+    """Writes, reads and leads, under the faults of ``NodesMachine``.
+
+    Attributes:
+        has_clients: If False, only ``write``, ``read`` and the end of the run make calls. That is for scripted runs.
+    """
+
+    has_clients: ClassVar[bool] = True
+    _nodes_max = 5
 
     def __init__(self) -> None:
         super().__init__()
-        self._maps: dict[int, tools.Map[int]] = {}  # of the nodes at which the service runs
+        self._stores: dict[int, Store] = {}  # of the nodes at which the service runs
         self._keys = count(1)
         self._promised: set[str] = set()  # the keys that were acknowledged or read
+        self._revisions: set[int] = set()
+        self._served_until: dict[int, float] = {}
         self._lost: set[int] = set()  # the nodes whose disks were lost or damaged, and that have not served since
         self._hung: dict[int, Node] = {}  # the nodes with a disk that hangs, each with the start at which it does
-        self._leaders: list[int] = []
+        self._leaders: dict[int, asyncio.Event] = {}  # each with the event at which it resigns
+        self._begin_list()
+
+    def _begin_list(self) -> None:
         self._list_version, self._voters = 0, list(self.cluster.numbers)
+        self._undecided: dict[str, list[list[int]]] = {}  # interrupted removals, with the voters before and after
+        self._kept: set[str] = set()  # the addresses that the cluster has listed after such a removal
 
     async def main(self, node: Node) -> None:
-        """Keep the map, and its log."""
-        service = tools.Service(node, "store")
-        table = tools.Map(service, "table", int)
+        """Keep the map and its log, and run the clients."""
+        service, has_new_view = tools.Service(node, "store"), asyncio.Event()
+        store = Store(node, tools.Map(service, "table", int), tools.Configuration(service, "setting", bool, False))
         tools.Recovery(service)
-        async with service:
-            self._maps[number := node.number] = table
-            self._lost.discard(number)
-            try:
-                await service.serve()
-            finally:
-                if self._maps.get(number) is table:
-                    del self._maps[number]
+        service.on_view(lambda view: has_new_view.set())
+        with self._client(node, partial(self._stand, node)):
+            async with service:
+                self._stores[number := node.number] = store
+                self._served_until[number] = math.inf
+                self._lost.discard(number)
+                try:
+                    with self._client(node, partial(self._use, service, store, has_new_view)):
+                        await service.serve()
+                finally:
+                    if self._stores.get(number) is store:
+                        del self._stores[number]
+                        self._served_until[number] = asyncio.get_running_loop().time()
 
-    # -- Calls ----------------------------------------------------------------------------------
+    # -- Rules ----------------------------------------------------------------------------------
 
-    @rule()
+    @initialize(
+        seed=st.integers(0, 999),
+        nodes=st.sampled_from([3, 3, 3, 3, 3, 3, 2, 2, 2, 4, 4, 5]),
+        daemons=st.booleans(),
+        non_voter=st.sampled_from([False, False, False, True]),
+    )
+    def reseed(self, seed: int = 0, nodes: int = 3, daemons: bool = False, non_voter: bool = False) -> None:
+        """The first step also chooses the cluster. Its last node may be a ``non_voter``, if two voters are left."""
+        voters = max(2, nodes - non_voter)
+        self._stepped._discard()
+        self._create_cluster(voters, daemons)
+        self._begin_list()
+        super().reseed(seed)
+        if voters < nodes:
+            self.add_node(voting=False, then=0.3)
+
+    @precondition(lambda self: self._leaders and {"partition", "restart"} <= {*self.faults})
+    @rule(place=st.sampled_from([-1, 0]))
+    def isolate_leader(self, place: int = -1) -> None:
+        """The last or the first node gets to lead. It is partitioned for a second, in which all others restart."""
+        self.lead(node := self.cluster.numbers[place])
+        self.partition([node], then=0)
+        self.restart([each for each in self.cluster.numbers if each != node], then=1)
+        self.heal(then=0)
+
+    def lead(self, node: int) -> None:
+        """Leaders resign until it is the turn of this node, if it is a candidate."""
+        self.wait(0)
+        for _ in self.cluster.numbers:
+            if node not in self._leaders:
+                self._step(self._resign, 0)
+
     def write(self) -> None:
         """Each node at which the service runs puts a new key."""
-        for node in self._serving():
-            self.call(node, partial(self._put, self._maps.get(node)), seconds=1)
+        self._call_all(self._put)
 
-    @rule()
     def read(self) -> None:
         """Each node at which the service runs reads all keys."""
-        for node in self._serving():
-            self.call(node, partial(self._scan, self._maps.get(node), node), seconds=1)
-
-    @rule(node=st.integers(1, 5))
-    def lead(self, node: int) -> None:
-        """A node stands for election, and leads for as long as it can."""
-        self.call(node, partial(self._lead, node), seconds=0.5)
+        self._call_all(self._scan)
 
     def at_end(self) -> None:
-        """The partitions end, and then all nodes start. Each time, a majority must serve, with all updates."""
+        """The partitions end; the nodes that are down replace the minority that has served last; all nodes start.
+
+        Each time, a majority must serve, with all updates. If a restart has dropped a removal, another follows.
+        """
         self.heal(then=0)
         self._expect_service()
-        self.start(self.cluster.numbers, then=0)
-        self._expect_service()
+        if not self.cluster.nodes.keys() >= {*self._voters}:
+            latest = sorted(self._voters, key=lambda n: (n not in self._able(), -self._served_until.get(n, 0)))
+            self.swap(latest[: (len(latest) - 1) // 2], then=0)
+            self._expect_service(or_wait=RESTART_SECONDS)
+        self.start(self.cluster.numbers, then=0.3)
+        self._expect_service(or_wait=2)
+        if self._kept:
+            self.fail_all(then=1)
+        self.read()
 
     def before_backup(self) -> frozenset[str]:
         """A backup has all that was promised before it began."""
@@ -100,55 +169,119 @@ class DurabilitySearch(NodesMachine):
         """The new cluster has intact disks, and all its nodes vote."""
         self._promised = set(saved)
         self._lost.clear()
-        self._maps.clear()
-        self._list_version, self._voters = 0, list(self.cluster.numbers)
+        self._stores.clear()
+        self._begin_list()
 
-    async def _put(self, table: tools.Map[int] | None) -> bool:
+    # -- Clients --------------------------------------------------------------------------------
+
+    @contextlib.contextmanager
+    def _client(self, node: Node, work: Callable[[], Awaitable[None]]) -> Iterator[None]:
+        """Run a client during the block. Its error fails the run at once, even if a hung disk keeps ``main``."""
+
+        async def run() -> None:
+            try:
+                if self.has_clients:
+                    await work()
+            except UNKNOWN_OUTCOME:
+                pass
+            except Exception as error:
+                if isinstance(error, AssertionError) or self.cluster.nodes.get(node.number) is node:
+                    self.cluster._fail(error, f"in a client at node {node.number}, ")
+
+        task = asyncio.create_task(run())
+        try:
+            yield
+        finally:
+            task.cancel()
+
+    async def _use(self, service: tools.Service, store: Store, has_new_view: asyncio.Event) -> None:
+        await self._scan(store)
+        while True:
+            has_new_view.clear()
+            if service.rank == 0 and await self._put(store) and SETTING not in (promised := self._promised):
+                await store.setting.set(True)
+                promised.add(SETTING)
+            await has_new_view.wait()
+
+    async def _put(self, store: Store) -> bool:
+        promised, key, undecided = self._promised, f"key{next(self._keys)}", [*self._undecided]
+        try:
+            revision = await store.table.put(key, 1)
+        except UNKNOWN_OUTCOME:
+            return False
+        promised.add(key)
+        if promised is self._promised:
+            if revision in self._revisions:
+                await self._scan(store)  # a loss is the better explanation
+                raise AssertionError(f"the revision {revision} is handed out twice")
+            self._revisions.add(revision)
+            self._kept |= {each for each in undecided if self._undecided.pop(each, None) and each in store.node.cluster}
+            gone = self._kept.difference(store.node.cluster)
+            assert not gone, f"the removal of {min(gone)} was dropped, but takes effect at node {store.node.number}"
+        return True
+
+    async def _scan(self, store: Store) -> None:
         with contextlib.suppress(*UNKNOWN_OUTCOME):
-            if table is not None:
-                promised, key = self._promised, f"key{next(self._keys)}"
-                await table.put(key, 1)
-                promised.add(key)
-                return True
-        return False
+            promised, expected = self._promised, set(self._promised)
+            found = set(await store.table.scan())
+            lost = ", ".join(sorted(expected.difference(found, [SETTING] * store.setting.value)))
+            assert not lost or promised is not self._promised, f"node {store.node.number} serves, but has lost {lost}"
+            promised |= found
 
-    async def _scan(self, table: tools.Map[int] | None, node: int) -> None:
-        with contextlib.suppress(*UNKNOWN_OUTCOME):
-            if table is not None:
-                promised, expected = self._promised, set(self._promised)
-                found = set(await table.scan())
-                lost = sorted(expected - found)
-                assert not lost or promised is not self._promised, f"node {node} serves, but has lost {', '.join(lost)}"
-                promised |= found
+    async def _stand(self, node: Node) -> None:
+        is_candidate = node.number in (self.cluster.numbers[0], self.cluster.numbers[-1])
+        while is_candidate:
+            with contextlib.suppress(tools.LockLost):
+                async with tools.Election(node, "leader").lead():
+                    assert not self._leaders, f"node {node.number} leads, and so does node {min(self._leaders)}"
+                    self._leaders[number := node.number] = resigns = asyncio.Event()
+                    try:
+                        await resigns.wait()
+                    finally:
+                        del self._leaders[number]
+            await asyncio.sleep(0.1)
 
-    async def _lead(self, node: int) -> None:
-        with contextlib.suppress(Excluded, Refused):  # refused if the node is not open yet
-            async with tools.Election(self.cluster.nodes[node], "leader").lead():
-                assert not self._leaders, f"node {node} leads, and so does node {self._leaders[0]}"
-                self._leaders.append(node)
-                try:
-                    await sleep(math.inf)
-                finally:
-                    self._leaders.remove(node)
+    async def _resign(self, cluster: Cluster) -> None:
+        for resigns in self._leaders.values():
+            resigns.set()
+        await asyncio.sleep(0.1)
+
+    def _call_all(self, function: Callable[[Store], Awaitable[object]]) -> None:
+        for node in self._serving():
+            if store := self._stores.get(node):
+                self.call(node, partial(function, store), seconds=1)
 
     # -- The oracle -----------------------------------------------------------------------------
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
-        """Note what each fault does to the premises."""
-        self._step(lambda cluster: sleep(0), 0)
+        """Note what each fault does to the premises. If a second or more is to pass, a majority has to serve again."""
+        super()._inject(then=0)
         for fault in steps:
             match fault:
                 case node_faults.LoseDisk(node) | node_faults.DamageDisk(node) if node in self.cluster.numbers:
                     self._lost.add(node)
                     if self._lost.issuperset(self._voters):
-                        self._promised = set()
+                        self._promised, self._revisions = set(), set()
                 case node_faults.HangDisk(node) if node in self.cluster.nodes:
                     self._hung[node] = self.cluster.nodes[node]
+                case node_faults.RemoveNode(node) | node_faults.ReplaceNode(node) | node_faults.InterruptRemoval(node):
+                    self._remove(fault, node)
+                    continue
                 case node_faults.ForceQuorum():
                     self._force(fault)
                     continue
             super()._inject(fault, then=0)
         super()._inject(then=then)
+        if self.has_clients and steps and then >= 1 and not self.cluster._wires.cut:
+            self._expect_service()
+
+    def _remove(self, fault: node_faults.Fault, node: int) -> None:
+        address, voters, running = self.cluster._address(node), self._voters, [*self.cluster.nodes.values()]
+        self._kept.discard(address)
+        undecided = self._undecided.pop(address, [])
+        super()._inject(fault, then=0)
+        if undecided or not any(each in running for each in self.cluster.nodes.values()):
+            self._undecided[address] = [*undecided, voters, [each for each in voters if each != node]]
 
     def _force(self, command: node_faults.ForceQuorum) -> None:
         promised, self._promised = self._promised, set()
@@ -156,41 +289,58 @@ class DurabilitySearch(NodesMachine):
             promised |= self._promised
             self._promised = promised
             return
-        self._promised = set()
+        self._promised, self._kept = set(), set()
         left = self.cluster.sites[command.node].status()["sites"].values()
         evicted = tuple(node for node in self.cluster.numbers if self.cluster._address(node) not in left)
+        self._voters = [node for node in self._voters if node not in evicted]
+        has_state = any(node in self._stores and node in self._able() for node in self._voters)
         if command.node % 2:
-            self._inject(*map(node_faults.LoseDisk, evicted), then=1)
+            self._inject(*map(node_faults.LoseDisk, evicted), then=0)
         else:
-            self._inject(node_faults.Heal(), node_faults.Start(evicted), then=10)
+            self._inject(node_faults.Heal(), node_faults.Start(evicted), then=0)
+            self.wait(4)
+        if not has_state:
+            self.wait(4)
+            self.call(command.node, partial(self._force_recovery, command.node))
+        self._expect_service()
 
-    def _expect_service(self) -> None:
-        voters = self._voters
-        able = [node for node in voters if node in self.cluster.nodes and not self._has_failed_disk(node)]
-        if 2 * len(able) > len(voters):
-            is_served = any(self._acknowledges_within_a_second(able) for _ in range(PATIENCE_SECONDS))
-            assert is_served, f"the nodes {able} of {voters} run with their disks, but no write succeeds"
-        else:
-            self.wait()
-        self.read()
+    async def _force_recovery(self, node: int) -> None:
+        with contextlib.suppress(Refused, Excluded):  # refused if the service has restarted by itself
+            await tools.force_recovery(self.cluster.nodes[node], "store")
 
-    def _acknowledges_within_a_second(self, nodes: Collection[int]) -> bool:
+    def _expect_service(self, or_wait: float = 0) -> None:
+        """Without a majority, the nodes get ``or_wait`` seconds, in which they must not serve a shorter history."""
+        if not self._has_majority():
+            self.wait(or_wait)
+            return
+        ends = self._now() + PATIENCE_SECONDS
+        while self._has_majority() and not self._acknowledges():
+            able, voters = self._able(), self._voters
+            assert self._now() < ends, f"the nodes {able} of {voters} run with their disks, but no write succeeds"
+            self.wait(0.25)
+
+    def _has_majority(self) -> bool:
+        """While a change of the list is undecided, that has to be a majority of both lists."""
+        able, lists = {*self._able()}, [self._voters, *(each for both in self._undecided.values() for each in both)]
+        return all(2 * len(able.intersection(voters)) > len(voters) for voters in lists)
+
+    def _acknowledges(self) -> bool:
         for node in self._serving():
-            if node in nodes and (task := self.call(node, partial(self._put, self._maps[node]), seconds=1)):
-                if not task.done():
-                    return False
-                if not task.cancelled() and task.result():
-                    return True
-                break
-        self.wait(1)
+            if node in self._able() and (task := self.call(node, partial(self._put, self._stores[node]), seconds=2)):
+                return task.done() and not task.cancelled() and task.result()
         return False
 
-    def _has_failed_disk(self, node: int) -> bool:
-        return node in self._lost or self._hung.get(node) is self.cluster.nodes[node]
+    def _able(self) -> Collection[int]:
+        """The nodes that run with their disks."""
+        running = self.cluster.nodes
+        return sorted(n for n, node in running.items() if n not in self._lost and self._hung.get(n) is not node)
 
     def _serving(self) -> Sequence[int]:
-        self._step(lambda cluster: sleep(0), 0)
-        return sorted(self._maps.keys() & self.cluster.nodes.keys())
+        self.wait(0)
+        return sorted(self._stores.keys() & self.cluster.nodes.keys())
+
+    def _now(self) -> float:
+        return self._stepped.step(lambda cluster: asyncio.get_running_loop().time())
 
     def _step(self, action: Callable[[Cluster], Awaitable[T]], seconds: float) -> T:
         """After each step, take the voters from the latest list that any node has."""

@@ -1,54 +1,105 @@
 """Many runs of ``DurabilitySearch``: ``python -m vsync_dev.machines.durability_runs --runs 3000``.
 
-The runs come in batches, each with a seed of its own. The seed also chooses from two to five nodes, embedded or at
-daemons. A batch ends with its first failure, which is printed as a program.
+Each run has a number, which determines all its choices. Hypothesis's own choices would often repeat the beginning of
+an earlier run, which is too expensive here. Each failure is printed as a program. With ``--mutants``, the same runs
+are made with each fix of ``durability_mutants`` taken out, until one fails.
 """
 
 from __future__ import annotations
 
 import argparse
+import gc
 import sys
 import traceback
-from itertools import count
-from typing import Final
+from collections.abc import Iterable
+from typing import Final, NamedTuple
 
 import hypothesis
 
 from vsync_dev.machines.durability import DurabilitySearch
+from vsync_dev.machines.durability_mutants import MUTANTS
+from vsync_dev.machines.mutant_search import BACKEND, NumberedRuns
 
-BATCH_RUNS: Final = 25
+STEPS: Final = 8
+"""The length of a run, with the step that chooses the cluster."""
+REPORT_RUNS: Final = 50
 
 
-def run_batch(seed: int, runs: int = BATCH_RUNS) -> int:
-    """Return how many runs were checked to their end, or raise the error of one that fails."""
-    checked = count()
+class Outcome(NamedTuple):
+    """How many runs were checked to their end, the number of the next run, and the error of the last one, if any."""
+
+    held: int
+    next_run: int
+    error: Exception | None
+
+    @property
+    def steps(self) -> list[str]:
+        """The shrunk program of the error."""
+        lines = (line.strip() for note in getattr(self.error, "__notes__", ()) for line in note.splitlines())
+        return [line for line in lines if line.startswith("state.")]
+
+
+def search(first: int, runs: int) -> Outcome:
+    """Make runs from the number ``first`` on, until so many have held or one has failed."""
+    begun, held = {first}, []
 
     class Search(DurabilitySearch):
-        nodes, daemons = 2 + seed % 4, seed % 8 >= 4
+        def teardown(self) -> None:
+            """Replays, dropped runs and the simplest run, with which Hypothesis begins, are not counted."""
+            counts = NumberedRuns.number not in begun and sys.exception() is None
+            begun.add(NumberedRuns.number)
+            super().teardown()
+            if counts:
+                held.append(NumberedRuns.number)
 
-        def at_end(self) -> None:
-            super().at_end()
-            next(checked)
+    Search.__name__, NumberedRuns.number = DurabilitySearch.__name__, first
+    settings = hypothesis.settings(backend=BACKEND, max_examples=runs + 1, stateful_step_count=STEPS, database=None)
+    try:
+        Search.search(settings)
+    except Exception as error:
+        return Outcome(len(held), NumberedRuns.number, error)
+    return Outcome(len(held), NumberedRuns.number, None)
 
-    settings = hypothesis.settings(max_examples=runs, stateful_step_count=12, database=None, derandomize=False)
-    hypothesis.seed(seed)(Search).search(settings)
-    return next(checked)
+
+def check_promise(first: int, runs: int) -> bool:
+    """Print each failure, and return whether there is none."""
+    held = failed = 0
+    while (left := runs - held - failed) > 0:
+        outcome = search(first, min(left, REPORT_RUNS))
+        if outcome.error:
+            traceback.print_exception(outcome.error, limit=-4, chain=False, file=sys.stdout)
+        held, failed, first = held + outcome.held, failed + bool(outcome.error), outcome.next_run
+        print(f"up to run {first - 1}: {held} runs hold, {failed} fail", flush=True)
+    return not failed
+
+
+def find_mutants(names: Iterable[str], first: int, runs: int) -> bool:
+    """Print a table of the examples and steps that each mutant takes, and return whether all are found."""
+    print("| Mutant | Examples | Steps | Error | Program |\n|---|---|---|---|---|")
+    are_found = True
+    for name in names:
+        with MUTANTS[name].applied():
+            outcome = search(first, runs)
+        examples, steps = outcome.next_run - first + 1, outcome.steps
+        verdict = str(outcome.error or "NOT FOUND").splitlines()[0]
+        if outcome.error and search(outcome.next_run - 1, 1).error:
+            verdict, are_found = f"FAILS WITH THE FIX, TOO: {verdict}", False
+        are_found &= outcome.error is not None
+        print(f"| `{name}` | {examples} | {len(steps)} | {verdict} | `{'; '.join(steps)}` |", flush=True)
+    return are_found
 
 
 def main() -> int:
     """Make the runs, and return the exit code."""
     parser = argparse.ArgumentParser(description="Search for a run in which the promise of durability is broken.")
-    parser.add_argument("--runs", type=int, default=8 * BATCH_RUNS, help="how many runs to make")
-    parser.add_argument("--seed", type=int, default=0, help="the seed of the first batch")
-    arguments, held, failed = parser.parse_args(), 0, 0
-    for seed, done in enumerate(range(0, arguments.runs, BATCH_RUNS), arguments.seed):
-        try:
-            held += run_batch(seed, min(BATCH_RUNS, arguments.runs - done))
-        except Exception:
-            failed += 1
-            traceback.print_exc(limit=-4, chain=False, file=sys.stdout)
-        print(f"after seed {seed}: {held} runs hold, {failed} fail", flush=True)
-    return int(failed > 0)
+    parser.add_argument("--runs", type=int, default=300, help="how many runs to make")
+    parser.add_argument("--seed", type=int, default=0, help="the number of the first run")
+    parser.add_argument("--mutants", nargs="*", choices=MUTANTS, metavar="NAME", help="take out these fixes, or each")
+    arguments = parser.parse_args()
+    gc.set_threshold(50_000)
+    if arguments.mutants is None:
+        return int(not check_promise(arguments.seed, arguments.runs))
+    return int(not find_mutants(arguments.mutants or MUTANTS, arguments.seed, arguments.runs))
 
 
 if __name__ == "__main__":

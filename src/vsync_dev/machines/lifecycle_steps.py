@@ -1,7 +1,7 @@
 """Validates the lifecycle's steps in random runs: ``python -m vsync_dev.machines.lifecycle_steps --runs 200``.
 
-The runs are those of ``DurabilitySearch``, in batches with a seed each, which also chooses from two to five nodes. TLC
-replays their recorded steps. The trace of a run that it rejects is kept, for ``vsync check --spec``.
+The runs are those of ``DurabilitySearch``, in batches with a seed each. TLC replays their recorded steps. The trace of
+a run that it rejects is kept, for ``vsync check --spec``.
 
 Spec: TraceLifecycle.
 """
@@ -63,8 +63,6 @@ def record_batch(seed: int, runs: int, folder: Path) -> list[Path]:
     traces: list[Path] = []
 
     class Search(RecordedSearch):
-        nodes = 2 + seed % 4
-
         def at_end(self) -> None:
             super().at_end()
             traces.append(shutil.copyfile(self.trace(), folder / f"{seed}-{len(traces)}.jsonl"))

@@ -3,21 +3,36 @@
 import contextlib
 
 import pytest
-from hypothesis import settings
 
 from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
 from vsync.tools.logs.marks import Mark
 from vsync_dev.machines.durability import DurabilitySearch
+from vsync_dev.machines.durability_mutants import MUTANTS
+from vsync_dev.machines.durability_runs import search
 
 pytestmark = pytest.mark.slow
 
 
-def test_the_promise_holds_under_crashes_and_partitions() -> None:
-    class Search(DurabilitySearch):
-        faults = ("crash", "partition")
+class Quiet(DurabilitySearch):
+    has_clients = False
 
-    Search.search(settings(max_examples=settings().max_examples // 20, stateful_step_count=10))
+
+def test_the_promise_holds_in_a_few_random_runs() -> None:
+    outcome = search(0, 4)
+    assert (outcome.held, outcome.error) == (4, None)
+
+
+def test_a_learner_gets_no_vote_while_half_of_the_voters_are_down() -> None:
+    """Else the loss of one disk of three would let nodes 1 and 2 bootstrap a second system, which refuses node 3."""
+    with DurabilitySearch() as state:
+        state.reseed(nodes=2)
+        state.stop([2], then=0)
+        state.add_node()
+        assert state._voters == [1, 2]
+        state.start([2], then=2)
+        assert state._voters == [1, 2, 3]
+        state.lose_disk(1, then=0)
 
 
 def test_the_promise_holds_while_the_list_of_nodes_changes() -> None:
@@ -33,7 +48,7 @@ def test_the_promise_holds_while_the_list_of_nodes_changes() -> None:
 def test_a_log_that_drops_updates_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     append = LogFile.append
     monkeypatch.setattr(LogFile, "append", lambda file, mark, changes: append(file, mark, []))
-    state = DurabilitySearch()
+    state = Quiet()
     state.write()
     with pytest.raises(AssertionError, match="serves, but has lost key1, key2, key3"), state:
         state.fail_all()
@@ -45,8 +60,7 @@ def test_two_leaders_are_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("vsync.tools.coordination.elections.in_background", lambda *_: contextlib.nullcontext())
     state = DurabilitySearch()
     state.lead(1)
-    state.lead(2)
-    with pytest.raises(AssertionError, match="node 2 leads, and so does node 1"), state:
+    with pytest.raises(AssertionError, match="node 3 leads, and so does node 1"), state:
         state.partition([1])
 
 
@@ -87,16 +101,13 @@ def test_a_damaged_log_neither_restarts_the_service_nor_needs_an_operator() -> N
 
 
 def test_a_majority_of_the_present_list_restarts_beside_an_election() -> None:
-    class Five(DurabilitySearch):
-        nodes = 5
-
-    with Five() as state:
+    with DurabilitySearch() as state:
+        state.reseed(nodes=5)
         state.remove_node(5, then=0)
         state.remove_node(4, then=0)
-        state.lead(2)
-        state.crash([1])
+        state.crash([2])
         state.crash([3], then=0)
-        state.start([1])
+        state.start([2])
 
 
 def test_one_voter_of_three_waits_until_an_operator_forces_a_quorum_and_then_restarts_alone() -> None:
@@ -111,7 +122,7 @@ def test_one_voter_of_three_waits_until_an_operator_forces_a_quorum_and_then_res
 
 
 def test_evicted_nodes_that_have_restarted_by_themselves_give_way_to_the_later_era() -> None:
-    with DurabilitySearch() as state:
+    with Quiet() as state:
         state.crash([2, 3])
         assert state._step(lambda cluster: cluster.force_quorum(1), 0)
         state.write()
@@ -124,7 +135,7 @@ def test_evicted_nodes_that_have_restarted_by_themselves_give_way_to_the_later_e
 
 
 def test_one_member_of_three_acknowledges_nothing_and_its_node_says_why() -> None:
-    class Daemons(DurabilitySearch):
+    class Daemons(Quiet):
         daemons = True
 
     with Daemons() as state:

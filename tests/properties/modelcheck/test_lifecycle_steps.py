@@ -44,6 +44,8 @@ vsync.run(main)
 
 
 class Scripted(RecordedSearch):
+    has_clients = False
+
     def at_end(self) -> None:
         """Only the steps are checked."""
 
