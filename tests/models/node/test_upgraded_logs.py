@@ -9,9 +9,26 @@ import pytest
 
 from models.node.r8f337303 import orders
 from support.previous_release import command_of_previous_release
+from vsync import Refused, tools
 from vsync.testing.local import PYTHON, LocalCluster
 from vsync.testing.node_faults import Crash, LoseDisk, Start, Wait, inject
 from vsync.testing.stepping import SteppedCluster
+
+
+def unpack(folder: Path) -> None:
+    with tarfile.open(Path(orders.__file__).with_name("directories.tar.xz")) as archive:
+        for file in filter(tarfile.TarInfo.isfile, archive):
+            (path := folder / file.name).parent.mkdir(exist_ok=True)
+            path.write_bytes(archive.extractfile(file).read())
+
+
+def test_a_directory_is_restored_only_with_its_write_ahead_logs(tmp_path: Path) -> None:
+    unpack(tmp_path)
+    assert asyncio.run(tools.restore(tmp_path / "3", tmp_path / "whole")).services["shop"] >= len(orders.KEYS)
+    for wal in tmp_path.glob("3/*-wal"):
+        wal.unlink()
+    with pytest.raises(Refused, match=r"shop\.log\.sqlite-wal, which is missing"):
+        asyncio.run(tools.restore(tmp_path / "3", tmp_path / "empty"))
 
 
 @pytest.mark.slow
@@ -31,10 +48,7 @@ def test_stopped_directories_open_whole(late: tuple[int, ...], early: set[int]) 
         return serving
 
     with SteppedCluster(partial(orders.keep, report=report), directories=True) as stepped:
-        with tarfile.open(Path(orders.__file__).with_name("directories.tar.xz")) as archive:
-            for file in filter(tarfile.TarInfo.isfile, archive):
-                (path := stepped.cluster.directory(1).parent / file.name).parent.mkdir(exist_ok=True)
-                path.write_bytes(archive.extractfile(file).read())
+        unpack(stepped.cluster.directory(1).parent)
         assert serving_after(Crash(late), Wait(10 if late else 1)) == early
         assert early or "127.0.0.1:7003" in stepped.cluster.sites[1].status()["waits_for"]
         assert serving_after(Start(late), Wait(2)) == {1, 2, 3}

@@ -20,6 +20,7 @@ from vsync.node.storage.progress import Progress, progress_of, recorded_progress
 from vsync.node.storage.wal import count_commits
 
 FORMAT_TABLE: Final = "CREATE TABLE format (name, version)"
+PAGE_BYTES: Final = 4096
 WITHOUT_LOCKS: Final = "win32-none" if sys.platform == "win32" else "unix-none"
 
 
@@ -40,6 +41,11 @@ def has_remains(path: Path) -> bool:
     """Whether the files beside a database show that it has had content."""
     wal = companion(path, "-wal")
     return bool(recorded_progress(path) or (wal.exists() and wal.stat().st_size))
+
+
+def lacks_its_wal(path: Path) -> bool:
+    """Whether a database has only its first page, and no write-ahead log with its tables, as after a partial copy."""
+    return path.is_file() and path.stat().st_size == PAGE_BYTES and not companion(path, "-wal").exists()
 
 
 def check_files(path: Path, schema: Schema) -> None:

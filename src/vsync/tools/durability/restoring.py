@@ -24,6 +24,7 @@ from vsync.node.storage import persistent_state
 from vsync.node.storage.atomic import new_directory
 from vsync.node.storage.database import StorageError, check_restore_finished
 from vsync.node.storage.file_locks import LOCK_SUFFIX
+from vsync.node.storage.integrity import lacks_its_wal
 from vsync.node.storage.scratch_copy import reading, scratch_copy
 from vsync.node.values.eras import next_era
 from vsync.node.values.watermark_names import ERA, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
@@ -47,6 +48,7 @@ class _Source:
         self.is_directory = os.path.isdir(path)
         self.watermarks: dict[str, int] = {}
         self.clock = 0
+        self.incomplete: list[Path] = []  # the files that lack their write-ahead logs
 
     def services(self, scratch: Path) -> Generator[tuple[str, Batch]]:
         """Yield each service with its content. The files of a directory are read from copies in ``scratch``."""
@@ -57,6 +59,7 @@ class _Source:
         check_restore_finished(self.path)
         with reading(self.path):
             logs, state = logs_in(self.path), self.path / persistent_state.FILE
+            self.incomplete = [*filter(lacks_its_wal, [*logs.values(), state])]
         with contextlib.ExitStack() as held:
             if os.path.lexists(state):
                 copy = held.enter_context(scratch_copy(state, scratch))  # no node starts until all logs are read
@@ -167,6 +170,11 @@ def _check_one_history(sources: list[_Source]) -> None:
 
 def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
     """The watermarks of a backup are left out: they were read after its checkpoints, and may be a view ahead."""
+    if incomplete := [path for source in sources for path in source.incomplete]:
+        raise Refused(
+            f"nothing was restored, because the content of {incomplete[0]} is in {incomplete[0].name}-wal, which is "
+            "missing. Copy the whole directory. If that file is lost, pass --accept-loss (in Python, accept_loss=True)"
+        )
     watermarks = _greatest(source.watermarks for source in sources if source.is_directory)
     for name in logged_services(watermarks):
         if restart.position(marks.get(name, Mark())) < watermarks[VIEW + name]:
