@@ -147,16 +147,22 @@ class DurabilitySearch(NodesMachine):
     def at_end(self) -> None:
         """The partitions end; the nodes that are down replace the minority that has served last; all nodes start.
 
-        Each time, a majority must serve, with all updates. If a restart has dropped a removal, another follows.
+        Each time, a majority must serve, with all updates. A list that has changed is tried further: a voter fails
+        if none has, a non-voter leads while the voters restart, and a dropped removal meets another restart.
         """
         self.heal(then=0)
         self._expect_service()
+        if self._list_version and len(self._voters) > 2 and {*self._able()} >= {*self._voters}:
+            self.crash(self._voters[:1], then=0.3)
         if not self.cluster.nodes.keys() >= {*self._voters}:
             latest = sorted(self._voters, key=lambda n: (n not in self._able(), -self._served_until.get(n, 0)))
             self.swap(latest[: (len(latest) - 1) // 2], then=0)
             self._expect_service(or_wait=RESTART_SECONDS)
         self.start(self.cluster.numbers, then=0.3)
         self._expect_service(or_wait=2)
+        if self._leaders and self.cluster._non_voters:
+            self.isolate_leader()
+            self._expect_service()
         if self._kept:
             self.fail_all(then=1)
         self.read()

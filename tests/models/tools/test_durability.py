@@ -8,7 +8,6 @@ from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
 from vsync.tools.logs.marks import Mark
 from vsync_dev.machines.durability import DurabilitySearch
-from vsync_dev.machines.durability_mutants import MUTANTS
 from vsync_dev.machines.durability_runs import search
 
 pytestmark = pytest.mark.slow
