@@ -191,7 +191,7 @@ def test_a_failed_restore_names_the_damaged_source_and_leaves_the_directory_empt
     """It does not name the copy that it has read."""
     Path("data").mkdir()
     Path("old/other.log.sqlite").write_bytes(b"x" * 5000)
-    with pytest.raises(StorageError, match=r"cannot use old/other\.log\.sqlite .* damaged"):
+    with pytest.raises(StorageError, match=r"cannot use old/other\.log\.sqlite .* damaged; leave old out"):
         restore("old", "data")
     assert os.listdir("data") == []
 

@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from vsync.node import Refused
 from vsync.node.storage import persistent_state
 from vsync.node.storage.atomic import new_directory
-from vsync.node.storage.database import StorageError, check_restore_finished
+from vsync.node.storage.database import DAMAGED, DamagedError, StorageError, check_restore_finished
 from vsync.node.storage.file_locks import LOCK_SUFFIX
 from vsync.node.storage.integrity import lacks_its_wal
 from vsync.node.storage.scratch_copy import reading, scratch_copy
@@ -144,6 +144,9 @@ async def _services_of(source: _Source, scratch: Path) -> AsyncGenerator[tuple[s
         try:
             while found := await run(functools.partial(next, services, None)):
                 yield found
+        except DamagedError as error:
+            advice = f"leave {source.path} out, or name a copy of it without that file"
+            raise DamagedError(str(error).replace(DAMAGED, advice)) from None
         finally:
             if source.is_directory:
                 await thread.finish(services.close)
