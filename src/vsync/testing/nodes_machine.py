@@ -121,6 +121,7 @@ class NodesMachine(RuleBasedStateMachine):
         super().__init__()
         if unknown := sorted({*self.faults} - {*FAULTS}):
             raise InputError(f"unknown fault {unknown[0]!r}: choose a list from {', '.join(FAULTS)}")
+        self.cluster: Cluster
         self._create_cluster(self.nodes, self.daemons)
         self.backups = 0
         self._saved: Any = None  # what ``before_backup`` returned for the last of them
@@ -378,7 +379,7 @@ class NodesMachine(RuleBasedStateMachine):
 
     def _create_cluster(self, nodes: int, daemons: bool) -> None:
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)
-        self.cluster: Cluster = self._stepped.cluster
+        self.cluster = self._stepped.cluster
         self.cluster._wires.epoch = EPOCH_SECONDS * 1_000_000  # eras ignore an earlier clock
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
