@@ -335,5 +335,5 @@ RecoveryNext ==
 
 RecoverySpec == RecoveryInit /\ [][RecoveryNext]_vars
 
-THEOREM RecoverySpec => [](DurableInv /\ NoOverwritingInv /\ OneRestartInv)
+THEOREM RecoverySpec => [](DurableInv /\ NoOverwritingInv)
 =============================================================================

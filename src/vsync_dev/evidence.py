@@ -26,6 +26,7 @@ from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
 
 COMPOSED: Final = "System"
 """The module that composes the others."""
+MULTICASTING = ("Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "Groups", COMPOSED)
 WITH_OWN_TEST: Final = ("TraceTools", "TraceLease", "TraceWatermarks")
 """The trace modules for which a test has TLC check every action that they name."""
 
@@ -90,6 +91,14 @@ class Evidence:
             in_ci, of_all = self._largest(model for model in explored if model.in_ci), self._largest(explored)
             if explored:
                 yield each.name, in_ci, "the same" if in_ci == of_all else of_all
+
+    def refinements(self) -> Iterator[Row]:
+        """Yields for each model in which a protocol with multicasts refines the service: its bounds and size."""
+        for model in self.models:
+            is_listed = re.fullmatch(rf"MC{model.checks}(Service.*|Full|RefinesFull|Random)", model.name)
+            if is_listed and model.kind == "refinement" and model.checks in MULTICASTING:
+                size = f"{model.random.runs} random runs" if model.random else f"{model.states or 0:,}"
+                yield f"`{model.checks}`", _marked(f"`{model.name}`", model.in_ci), model.note, size
 
     def proofs(self) -> Iterator[Row]:
         """Yields for each proof: its name, what it proves, and what it leaves out."""

@@ -14,6 +14,7 @@ EVIDENCE_HEADINGS = {
     "bounds": ["Behaviour", "Largest model in CI", "Largest model"],
     "proofs": ["Proof", "Proves", "Leaves out"],
     "ties": ["Model", "Bounds", "States"],
+    "refinements": ["Protocol", "Model", "Bounds", "States"],
     "seams": ["Assumption", "Invariant", "Planted bug", "Holds without the bug", "States"],
     "apalache": ["Proof", "Sizes", "Invariants", "Planted mistakes"],
 }
