@@ -108,14 +108,13 @@ CatchUp == \E f \in {facts} : \E path \in {Path(shown, f)} : shown' = path[Len(p
 (****************************************************************************)
 
 (* Going from x to y is [GroupService!Step]_vars. `both` is x, and y where  *)
-(* it is primed. The last two disjuncts give TLC the values that Step       *)
-(* quantifies over.                                                         *)
+(* it is primed. It names the arguments of Agree and Multicast for TLC.     *)
 IsStep(x, y) ==
     \E now \in {shown} : LET both == IF shown = now THEN x ELSE y IN
         \/ On(x)!vars = On(y)!vars
-        \/ On(both)!LocalStep
         \/ On(both)!Agree(y.directories[Len(y.directories)])
         \/ \E m \in y.sent \ x.sent : On(both)!Multicast(m.from, m.addresses, m.kind)
+        \/ On(both)!LocalStep
 
 (* `shown` changes by steps of GroupService, after each of which Holds is   *)
 (* true.                                                                    *)

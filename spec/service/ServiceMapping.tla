@@ -51,13 +51,19 @@ observed == <<views, history, lists>>
 
 (* The step is [On(Mapped)!Step]_Mapped, and Holds(Mapped') if it changes   *)
 (* Mapped. It is written so that TLC computes the mapping once for each of  *)
-(* the two states, and not at each use of a variable: the IF is `before`    *)
-(* where it is not primed, and `after` where it is.                         *)
+(* the two states: `both` is `before`, and `after` where it is primed. And  *)
+(* it names the arguments of Multicast, for which Step has TLC search.      *)
 IsStep(Holds(_)) ==
     \/ UNCHANGED observed
     \/ \E now \in {observed}, before \in {Mapped}, after \in {Mapped'} :
+        LET both == IF observed = now THEN before ELSE after IN
         \/ after = before
-        \/ On(IF observed = now THEN before ELSE after)!Step /\ Holds(after)
+        \/ /\ \/ \E m \in after.sent \ before.sent :
+                    m.kind \in On(both)!Kinds /\ On(both)!Multicast(m.from, m.to, m.kind)
+              \/ \E p \in Process :
+                    history'[p] # history[p] /\ (On(both)!Install(p) \/ On(both)!Deliver(p))
+              \/ On(both)!Agree
+           /\ Holds(after)
 
 (* The behavior is one of Service: this is On(Mapped)!Spec.                 *)
 Refines == On(Mapped)!Init /\ [][IsStep(LAMBDA x : On(x)!Guarantees)]_observed

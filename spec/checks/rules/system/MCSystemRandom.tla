@@ -77,6 +77,13 @@ RandomNext ==
 
 RandomSpec == MCInit /\ dice \in 1..20 /\ [][RandomNext]_<<mcVars, dice>>
 
+(* Both refinements. With this many messages the guarantees take long, so   *)
+(* they are evaluated after one in twenty steps of the service. A violation *)
+(* stays, unless a process that it concerns is excluded.                    *)
+SampledServiceProp ==
+    [][/\ SiteService!IsStep(LAMBDA x : Throw(20) = 0 => SiteService!On(x)!Guarantees)
+       /\ AsService!AreSteps(LAMBDA x : Throw(20) = 0 => AsService!On(x)!Guarantees)]_mcVars
+
 (* The same runs, while sites lose and get their votes. At least three      *)
 (* running voters remain.                                                   *)
 RandomRelist ==

@@ -14,6 +14,7 @@ import hashlib
 import re
 import tomllib
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
@@ -128,6 +129,7 @@ class _Source:
         return order
 
 
+@lru_cache(maxsize=512)
 def _parts_of(module: Module) -> dict[str, _Part]:
     """Returns the definitions of a module by name, and the rest under the empty name."""
     text, parts, rest, done = module.plain, {}, "", 0

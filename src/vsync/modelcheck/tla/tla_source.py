@@ -45,7 +45,7 @@ class Module:
     plain: str
     header_end: int
     extends: tuple[str, ...]
-    definitions: Mapping[str, Definition]
+    definitions: Mapping[str, Definition] = attrs.field(hash=False)
 
     @cached_property
     def includes(self) -> tuple[str, ...]:
