@@ -147,11 +147,14 @@ class DurabilitySearch(NodesMachine):
     def at_end(self) -> None:
         """The partitions end; the nodes that are down replace the minority that has served last; all nodes start.
 
-        Each time, a majority must serve, with all updates. A list that has changed is tried further: a voter fails
-        if none has, a non-voter leads while the voters restart, and a dropped removal meets another restart.
+        Each time, a majority must serve, with all updates. Of four voters, one is removed first. A list that has
+        changed is tried further: a voter fails if none has, a non-voter leads while the voters restart, and a dropped
+        removal meets another restart.
         """
         self.heal(then=0)
         self._expect_service()
+        if len(self._voters) == 4 and self._has_majority():
+            self.remove_node(min(self._voters, key=lambda node: (node in self._able(), -node)), then=0)
         if self._list_version and len(self._voters) > 2 and {*self._able()} >= {*self._voters}:
             self.crash(self._voters[:1], then=0.3)
         if not self.cluster.nodes.keys() >= {*self._voters}:

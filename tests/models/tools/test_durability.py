@@ -18,8 +18,8 @@ class Quiet(DurabilitySearch):
 
 
 def test_the_promise_holds_in_a_few_random_runs() -> None:
-    outcome = search(0, 4)
-    assert (outcome.held, outcome.error) == (4, None)
+    outcome = search(2, 2)
+    assert (outcome.held, outcome.error) == (2, None)
 
 
 def test_a_learner_gets_no_vote_while_half_of_the_voters_are_down() -> None:

@@ -1,0 +1,71 @@
+"""The search notices each removed fix. The programs are those that `durability_runs --mutants` has printed."""
+
+import pytest
+
+from vsync_dev.machines.durability import DurabilitySearch
+from vsync_dev.machines.durability_mutants import MUTANTS
+
+pytestmark = pytest.mark.slow
+
+PROGRAMS = {
+    "counts_only_the_view": [
+        "state.reseed(non_voter=False, seed=997, nodes=4, daemons=False)",
+        "state.add_node(then=0.02, voting=True)",
+        "state.fail_all(cleanly=True, damaged=[], missing=[4], then=3)",
+    ],
+    "configuration_is_not_logged": ["state.crash(nodes=[3, 2])"],
+    "files_are_not_checked": [
+        "state.crash(nodes=[1], then=3)",
+        "state.fail_all(cleanly=False, damaged=[2], missing=[], then=0)",
+        "state.crash(nodes=[1, 2, 5], power=False, then=1)",
+    ],
+    "shorter_log_wins": [
+        "state.crash(nodes=[1], then=3)",
+        "state.fail_all(damaged=[2], missing=[], then=0)",
+        "state.crash(nodes=[1, 2, 5], then=1)",
+    ],
+    "restart_needs_the_last_view": [
+        "state.reseed(non_voter=False, seed=997, nodes=4, daemons=False)",
+        "state.fail_all(cleanly=True, damaged=[], missing=[4], then=3)",
+    ],
+    "disk_has_no_deadline": ["state.hang_disk(node=3)"],
+    "damaged_log_is_awaited": [
+        "state.reseed(seed=796, non_voter=False, daemons=True)",
+        "state.fail_all(cleanly=False, damaged=[3], missing=[1, 2], then=0.3)",
+    ],
+    "election_prevents_a_restart": ["state.add_node(then=1, voting=True)"],
+    "removed_nodes_still_count": [
+        "state.reseed(non_voter=False, seed=900, daemons=False, nodes=4)",
+        "state.damage_disk(at=0.95, files='*.log.*-wal', node=2, then=0.3)",
+        "state.wait(seconds=1)",
+        "state.start(nodes=[2], then=1)",
+    ],
+    "full_restart_ignores_leases": ["state.add_node(voting=False)"],
+    "any_restart_ignores_leases": ["state.add_node(voting=False)"],
+    "proposed_list_survives": [
+        "state.add_node(then=0.3, voting=True)",
+        "state.replace_node(node=1, then=1)",
+        "state.stop(nodes=[2, 3, 1], then=0)",
+        "state.swap(nodes=[4], then=3)",
+        "state.wait(seconds=1)",
+        "state.start(nodes=[4], then=0.3)",
+        "state.remove_node(interrupted=True, node=3, then=1)",
+    ],
+    "forced_quorum_keeps_the_era": [
+        "state.reseed(seed=585, non_voter=False, nodes=2, daemons=False)",
+        "state.wait(seconds=1)",
+        "state.isolate_leader(place=-1)",
+        "state.force_quorum(node=2, then=1)",
+        "state.crash(nodes=[2, 1], power=True, then=1)",
+        "state.start(nodes=[2, 1], then=0)",
+        "state.hang_disk(node=1, then=1)",
+    ],
+    "revisions_ignore_the_era": ["state.back_up(then=0.02)", "state.stop(nodes=[2, 1])", "state.restore(then=3)"],
+}
+
+
+@pytest.mark.parametrize("name", MUTANTS)
+def test_the_shrunk_program_fails_without_the_fix(name: str) -> None:
+    mutant = MUTANTS[name]
+    with mutant.applied(), pytest.raises(AssertionError, match=mutant.killer), DurabilitySearch() as state:
+        exec("\n".join(PROGRAMS[name]), {"state": state})
