@@ -9,7 +9,7 @@
 (* formulas that earlier links prove:                                       *)
 (*                                                                          *)
 (*   site_views -> flush -> causal_order -> virtual_synchrony               *)
-(*              -> numbering -> same_numbers -> total_order                 *)
+(*              -> numbering -> same_numbers -> total_order -> service      *)
 (*                                                                          *)
 (* Each theorem is named after a guarantee of the link that its comment     *)
 (* names. The links are about two first-order transition systems,           *)
@@ -30,34 +30,27 @@
 -------------------------- MODULE TheoremsOfSiteViews --------------------------
 EXTENDS SiteViews
 
-(* Every action except Overrule, without bounds. The two theorems are       *)
-(* schemas: they are proved for any constant predicate in place of          *)
+(* These two are what the multicasts need of Service!Agree. The rest of     *)
+(* that action, that a member stays and how members are ordered, is only    *)
+(* model-checked.                                                           *)
+(*                                                                          *)
+(* Both are schemas: they are proved for any constant predicate in place of *)
 (* Remembers, which says which sites have persistent state. (SiteViews      *)
 (* itself defines it as FALSE.)                                             *)
-AnyStep ==
-    \E s \in Site :
-        \/ React(s) \/ Forget(s) \/ Crash(s)
-        \/ \E Q \in SUBSET Site : Suspect(s, Q) \/ Trust(s, Q)
-        \/ \E t \in Site : Ask(s, Join(t))
-        \/ \E p \in DOMAIN SiteOf : Ask(s, Start(p)) \/ Ask(s, Stop(p))
-        \/ \E q \in Site : Dismiss(s, q) \/ Summon(s, q) \/ Testify(s, q) \/ Lose(s, q)
-        \/ net' \in Faulty(net) /\ UNCHANGED <<crashed, sites, decided, history>>
-
-Unbounded == SiteViewsInit /\ [][AnyStep]_vars
 
 (* One view is decided for each number, and sites have only decided views.  *)
 OneSequenceInv ==
     /\ AgreementInv
     /\ \A s \in Site : known[s] # <<>> => Current(s) \in decided
 
-THEOREM AgreementOnViews == Unbounded => []OneSequenceInv           \* site_views
+THEOREM AgreementOnViews == SiteViewsSpec => []OneSequenceInv       \* site_views
 
 (* A site that is in two views is in all views between them.                *)
 NoReturnInv ==
     \A u, w \in decided : \A k \in u.id..w.id :
         \E v \in decided : v.id = k /\ Sites(u) \cap Sites(w) \subseteq Sites(v)
 
-THEOREM NoReturn == Unbounded => []NoReturnInv                      \* site_views
+THEOREM NoReturn == SiteViewsSpec => []NoReturnInv                  \* site_views
 ===============================================================================
 
 ------------------------- MODULE TheoremsOfMulticasts --------------------------
@@ -66,94 +59,33 @@ EXTENDS Abcast, ListProperties
 (* Links deliver a packet at most once. One that is lost never arrives.     *)
 ASSUME Guarantee \in {"fifo", "unordered"}
 
-(* The next view may be any that the two theorems above allow.              *)
-AnyView ==
-    \E next \in SUBSET Process : \E order \in Orders(next \ Members(LastView)) :
-        /\ \A k \in DOMAIN views : Members(views[k]) \cap next \subseteq Members(LastView)
-        /\ Agree(View(Len(views) + 1, Without(LastView.members, Process \ next) \o order))
+Addressed == AbcastSpec /\ Addressing(lists)
 
-AnyMulticast(p) ==
-    \E n \in {Cardinality(Places(p, "multicast")) + 1}, to \in SUBSET Process \ {{}} :
-        /\ MulticastAtOnce(p, n, to) \/ \E kind \in Abcasts : MulticastInOrder(p, n, to, kind)
-        /\ lists' = lists \cup {[id |-> <<p, n>>, to |-> to]}
+Mapping == INSTANCE ServiceMapping
 
-(* Every action of Flush, CbcastLists and Abcast, without bounds.           *)
-AnyStep ==
-    \E p \in Process :
-        \/ AnyMulticast(p)
-        \/ AbcastReact(p) /\ UNCHANGED lists
-        \/ Acknowledgements(p) /\ UNCHANGED <<numbering, lists>>
-        \/ /\ AnyView \/ Crash(p) \/ \E q \in Process : Lose(p, q)
-           /\ UNCHANGED <<ordering, numbering, lists>>
+(* The guarantees of Service, on the state that the protocol maps to. Only  *)
+(* GbcastOrder is missing, as Abcast has no GBCAST.                         *)
+MappedAtomicity        == \A x \in {Mapping!Mapped} : Mapping!On(x)!Atomicity
+MappedAgreement        == \A x \in {Mapping!Mapped} : Mapping!On(x)!Agreement
+MappedUniformAgreement == \A x \in {Mapping!Mapped} : Mapping!On(x)!UniformAgreement
+MappedCausalOrder      == \A x \in {Mapping!Mapped} : Mapping!On(x)!CausalOrder
+MappedCausesKept       == \A x \in {Mapping!Mapped} : Mapping!On(x)!CausesKept
+MappedTotalOrder       == \A x \in {Mapping!Mapped} : Mapping!On(x)!TotalOrder
+MappedUniformOrder     == \A x \in {Mapping!Mapped} : Mapping!On(x)!UniformOrder
 
-Unbounded == AbcastInit /\ lists = {} /\ [][AnyStep]_<<vars, ordering, numbering, lists>>
+THEOREM AtomicityHolds        == Addressed => []MappedAtomicity        \* service
+THEOREM AgreementHolds        == Addressed => []MappedAgreement        \* service
+THEOREM UniformAgreementHolds == Addressed => []MappedUniformAgreement \* service
+THEOREM CausalOrderHolds      == Addressed => []MappedCausalOrder      \* service
+THEOREM CausesKeptHolds       == Addressed => []MappedCausesKept       \* service
+THEOREM TotalOrderHolds       == Addressed => []MappedTotalOrder       \* service
+THEOREM UniformOrderHolds     == Addressed => []MappedUniformOrder     \* service
 
-(* The theorems speak of histories only. m and x are identifiers.           *)
-Sending(m)      == At(CHOOSE e \in Happened("multicast") : At(e).message = m)
-DeliveriesOf(p) == {history[p][i].message : i \in Places(p, "deliver")}
-
-(* p has installed a later view than that in which m was multicast.         *)
-Past(p, m) == CurrentView(p).id > Sending(m).view.id
-
-(* The pairs of such messages of which p delivered the first one first.     *)
-OrderAt(p, primitives) == DeliveryOrder(p, 0, Len(history[p]) + 1, primitives)
-
-(****************************************************************************)
-(* Virtual synchrony                                                        *)
-(****************************************************************************)
-
-(* Two processes that have left a view have delivered the same messages of  *)
-(* it, among those addressed to both.                                       *)
-SameDeliveriesInv ==
-    \A p, q \in Process : \A m \in DeliveriesOf(p) :
-        Past(p, m) /\ Past(q, m) /\ q \in For(m) => m \in DeliveriesOf(q)
-
-THEOREM VirtualSynchronyHolds == Unbounded => []SameDeliveriesInv   \* virtual_synchrony
-
-(* The same holds for all that p has multicast, and for all causes of what  *)
-(* it has multicast or delivered, whether or not they were for p.           *)
-NothingLostInv ==
-    \A p, q \in Process : \A m \in CausalPast(p) :
-        Past(p, m) /\ Past(q, m) /\ q \in For(m) => m \in DeliveriesOf(q)
-
-THEOREM NothingLost == Unbounded => []NothingLostInv                \* virtual_synchrony
-
-(****************************************************************************)
-(* Causal order, across views and primitives                                *)
-(****************************************************************************)
-
-(* No process delivers a message before one in its causal past.             *)
-THEOREM CausalHolds == Unbounded => []CausalAcrossPrimitives        \* causal_order
-
-(* Nor does it skip one that is addressed to it, even of an earlier view.   *)
-NoCauseSkippedInv ==
-    \A p \in Process : \A m \in DeliveriesOf(p) : \A x \in Sending(m).past :
-        p \in For(x) => x \in DeliveriesOf(p)
-
-THEOREM ReliableCausalHolds == Unbounded => []NoCauseSkippedInv     \* virtual_synchrony
-
-(****************************************************************************)
-(* Total order, across views                                                *)
-(****************************************************************************)
-
-(* The ABCASTs of all views have one order, in which each process has       *)
-(* delivered those of the views that it has left.                           *)
-OneOrderInv ==
-    WithoutCircle(UNION {{c \in OrderAt(p, Abcasts) : Past(p, c[1])} : p \in Process})
-
-THEOREM WeakTotalOrderHolds == Unbounded => []OneOrderInv           \* total_order
-
-(* The uniform ABCASTs have one order, in which all processes deliver them, *)
-(* even if they crash or are excluded.                                      *)
-THEOREM StrongTotalOrderHolds == Unbounded => []StrongTotalOrder    \* total_order
-
-(* If any process delivers a uniform ABCAST, each destination does so       *)
-(* before it leaves the view.                                               *)
-UniformDeliveryInv ==
-    \A p, q \in Process : \A m \in DeliveriesOf(p) :
-        Sending(m).primitive = "uniform" /\ Past(q, m) /\ q \in For(m) => m \in DeliveriesOf(q)
-
-THEOREM UniformAgreementHolds == Unbounded => []UniformDeliveryInv  \* total_order
+(* The link `service` also proves that a process installs a view,           *)
+(* multicasts and delivers only under the conditions of Service!Install,    *)
+(* Multicast and Deliver. The whole of Mapping!Refines, which includes the  *)
+(* effects of these actions on sequences and identifiers, is only model-    *)
+(* checked.                                                                 *)
 ===============================================================================
 
 ===============================================================================

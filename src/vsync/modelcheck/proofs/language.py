@@ -26,6 +26,7 @@ from z3 import And, Not, Or
 
 __all__ = [
     "Action",
+    "Acyclic",
     "Assumption",
     "Change",
     "Constant",
@@ -289,11 +290,46 @@ class Least:
 
 
 @attrs.frozen
+class Acyclic:
+    """The formula that a set, unless it is empty, has an element to which none of its elements has an edge.
+
+    That holds if a strict order contains the edges, by the same theorem as `Least`. `among` gets the state and an
+    element; `edge` gets the state and two elements.
+    """
+
+    sort: Sort
+    among: Callable[..., Formula]
+    edge: Callable[..., Formula]
+
+    def __call__(self, s: State) -> Formula:
+        """Returns the formula."""
+        return given(exists(self.sort)(lambda x: self.among(s, x)))(
+            exists(self.sort)(
+                lambda b: And(
+                    self.among(s, b), forall(self.sort)(lambda a: given(self.among(s, a))(Not(self.edge(s, a, b))))
+                )
+            )
+        )
+
+    def contained_in(self, s: State, less: Callable[..., Formula]) -> Formula:
+        """Returns the formula that `less` is a strict order of the set, and contains the edges."""
+        sort = self.sort
+        return forall(sort, sort, sort)(
+            lambda a, b, c: given(self.among(s, a), self.among(s, b), self.among(s, c))(
+                Not(less(s, a, a)),
+                given(less(s, a, b), less(s, b, c))(less(s, a, c)),
+                given(self.edge(s, a, b))(less(s, a, b)),
+            )
+        )
+
+
+@attrs.frozen
 class Invariant:
     """A property of every reachable state, as a sentence and as a formula.
 
     `because` names the invariants from which it follows, and `also` those that only some actions need. z3 tries
-    `because` first, then `also`, and then all invariants. A lemma or a guarantee may use `least`.
+    `because` first, then `also`, and then all invariants. A lemma or a guarantee may use `least`. If its formula
+    is `Acyclic`, it may name an `order`; the solver is then asked whether that is a strict order with all the edges.
     """
 
     name: str
@@ -302,6 +338,7 @@ class Invariant:
     because: tuple[str, ...] = ()
     also: tuple[str, ...] = ()
     least: Least | None = None
+    order: Callable[..., Formula] | None = None
 
 
 @attrs.frozen(eq=False)

@@ -11,6 +11,7 @@ from vsync.modelcheck.proofs.multicasts import (
     flush,
     numbering,
     same_numbers,
+    service,
     total_order,
     virtual_synchrony,
 )
@@ -18,7 +19,7 @@ from vsync.modelcheck.proofs.multicasts.system import SYSTEM
 
 PROOFS: dict[str, Proof] = {
     module.PROOF.name: module.PROOF
-    for module in (site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order)
+    for module in (site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order, service)
 }
 
 MULTICASTS = without_ghosts(SYSTEM)
@@ -31,7 +32,7 @@ TRUSTED = (
     "that a site with a data directory stores its votes before it sends them, and never loses or reverts them",
     "that processes fail only by stopping, and that links neither forge, corrupt nor duplicate packets",
     "that a coordinator handles its own Commit before anything else: that is no packet, and cannot be lost",
-    "that the theorems in Theorems.tla say of histories what the guarantees of the same names say of relations",
+    "that the formulas of the links mean those of Theorems.tla and Service.tla: TLC checks guarantees in random runs",
     "z3 (and cvc5, where it confirms), and the code that writes the questions",
 )
 """What the chain as a whole rests on, and no link proves."""
@@ -40,6 +41,7 @@ NOT_PROVED = (
     "liveness: that a view is ever installed, or a message ever delivered",
     "anything after a forced quorum (`vsync force-quorum`), which can violate agreement on views",
     "changes of the list of nodes and sites without a vote (SiteViewsNodes); a restart of the whole cluster",
+    "the order of the members of a view, and that a view keeps a member of the one before it",
     "GBCAST and epochs; groups, clients and state transfer; links, failure detection, discovery, leases and the tools",
     "that counters and acknowledgements tell correctly what is delivered and stable, which is only model-checked",
     "the Python code, which trace validation ties to the specification",

@@ -20,6 +20,7 @@ import z3
 from vsync.jobs.interrupts import deliver_deferred
 from vsync.modelcheck.proofs.language import (
     Action,
+    Acyclic,
     Assumption,
     Definition,
     Formula,
@@ -251,6 +252,9 @@ def _question(
     """
     deliver_deferred()
     claim = after.of(invariant)
+    if invariant.order:
+        assert isinstance(invariant.formula, Acyclic), f"{invariant.name} has an order, but is not Acyclic"
+        claim = invariant.formula.contained_in(after.state, invariant.order)
     itself = [before.of(holding[name]) for name in (invariant.name,) if name in holding]
     because = [before.of(holding[name]) for name in invariant.because if name in holding]
     also = [before.of(holding[name]) for name in invariant.also if name in holding]

@@ -8,6 +8,7 @@ from vsync.cli import main
 from vsync.modelcheck.proofs.chain import assume, link, without_ghosts
 from vsync.modelcheck.proofs.induction import Kind, Verdict, check_proof
 from vsync.modelcheck.proofs.language import (
+    Acyclic,
     Assumption,
     Invariant,
     Least,
@@ -133,6 +134,25 @@ def test_the_least_element_principle_gives_nothing_for_a_relation_that_is_no_ord
     least = Least(JOB, (), lambda s, j: s.queued(j), lambda s, i, j: z3.BoolVal(True))
     wrong = Invariant("Idle", "", lambda s: z3.Not(exists(JOB)(lambda j: s.queued(j))), least=least)
     assert failed(attrs.evolve(FIRST, lemmas=[wrong])) == [(Kind.GUARANTEE, "Idle")]
+
+
+def _ahead(s, i, j):
+    return z3.And(s.started(i), z3.Not(s.started(j)))
+
+
+@pytest.mark.parametrize(
+    ("edge", "order", "holds"),
+    [
+        (_ahead, _ahead, True),
+        (lambda s, i, j: i != j, _ahead, False),
+        (lambda s, i, j: i != j, lambda s, i, j: i != j, False),
+        (lambda s, i, j: i != j, lambda s, i, j: z3.BoolVal(True), False),
+    ],
+)
+def test_a_relation_is_acyclic_only_by_a_strict_order_that_contains_it(edge, order, holds) -> None:
+    """The wrong orders lack an edge, are not transitive, or are reflexive."""
+    lemma = Invariant("NoCycle", "", Acyclic(JOB, lambda s, j: s.queued(j), edge), order=order)
+    assert failed(attrs.evolve(FIRST, lemmas=[lemma])) == ([] if holds else [(Kind.GUARANTEE, "NoCycle")])
 
 
 def test_cvc5_contradicts_a_wrong_answer(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:

@@ -11,31 +11,34 @@ from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
 
 TEXT = spec_file("Theorems.tla").read_text(encoding="utf-8")
-THEOREM = re.compile(r"^THEOREM (\w+?)(?:Holds)? == Unbounded => \[\](\w+) +\\\* (\w+)$", re.MULTILINE)
+THEOREM = re.compile(r"^THEOREM (\w+?)(?:Holds)? +== \w+ => \[\](\w+) +\\\* (\w+)$", re.MULTILINE)
 
 
 def test_each_theorem_is_a_guarantee_of_the_link_that_it_names() -> None:
-    """And the guarantees that no later link assumes are theorems, except for the order outside a flush."""
+    """And all guarantees of the last link about each of the two systems are theorems."""
     stated = {(link, name) for name, _, link in THEOREM.findall(TEXT)}
     assert len(stated) == len(re.findall("^THEOREM", TEXT, re.MULTILINE))
-    proved = {(proof.name, each.name) for proof in PROOFS.values() for each in proof.guarantees}
-    assumed = {(each.by.name, each.name) for proof in PROOFS.values() for each in proof.assumes}
-    assert stated <= proved
-    assert proved - assumed - stated == {("numbering", "TotalOrder")}
+    assert stated == {(link, each.name) for link in ("site_views", "service") for each in PROOFS[link].guarantees}
+
+
+def test_a_theorem_about_multicasts_states_the_clause_of_the_service_with_its_name() -> None:
+    """The module has no copy of the formula."""
+    for name, formula, link in THEOREM.findall(TEXT):
+        assert link != "service" or re.search(rf"^{formula} +== .* : Mapping!On\(x\)!{name}$", TEXT, re.MULTILINE)
 
 
 @pytest.mark.slow
 @pytest.mark.java
 @pytest.mark.parametrize(
-    ("inner", "bounds", "model", "variables", "bug"),
+    ("inner", "bounds", "model", "within", "bug"),
     [
-        ("TheoremsOfSiteViews", "MCSiteViews", "MCProveSiteViews", "vars", None),
-        ("TheoremsOfSiteViews", "MCSiteViews_Memory", "MCProveSiteViewsWitnesses", "vars", None),
-        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "all", None),
-        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "all", "Deliverable <- Hasty"),
+        ("TheoremsOfSiteViews", "MCSiteViews", "MCProveSiteViews", "SiteViewsSpec", None),
+        ("TheoremsOfSiteViews", "MCSiteViews_Memory", "MCProveSiteViewsWitnesses", "SiteViewsSpec", None),
+        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "WithinSpecProp", None),
+        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "WithinSpecProp", "Deliverable <- Hasty"),
     ],
 )
-def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, variables, bug) -> None:
+def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, within, bug) -> None:
     """The bounded models take only steps of the unbounded specification. TLC needs an inner module as a file."""
     [text] = re.findall(rf"^-+ MODULE {inner} -+$.*?^=+$", TEXT, re.MULTILINE | re.DOTALL)
     (tmp_path / f"{inner}.tla").write_text(text)
@@ -45,7 +48,7 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
         else "Hasty(p, m, delivered) == p \\in m.to /\\ ~ HasDelivered(delivered, m.id)"
     )
     (tmp_path / "Stated.tla").write_text(
-        f"---- MODULE Stated ----\nEXTENDS {bounds}, {inner}\nStepsProp == [][AnyStep]_{variables}\n{helper}\n====\n"
+        f"---- MODULE Stated ----\nEXTENDS {bounds}, {inner}\nStepsProp == {within}\n{helper}\n====\n"
     )
     constants = select(load_models(spec_directory()), [model])[0].config_text.partition("SPECIFICATION")[0]
     spec = "MemorySpec" if bounds == "MCSiteViews_Memory" else "Spec"
@@ -63,4 +66,4 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
         brief=True,
     )
     assert result.verdict is (Verdict.INVARIANT if bug else Verdict.HOLDS), result
-    assert not bug or result.violated in {"CausalAcrossPrimitives", "NoCauseSkippedInv"}
+    assert not bug or result.violated == "MappedCausalOrder"

@@ -1,4 +1,4 @@
-"""The proofs about the flush, CBCAST to lists and ABCAST: one transition system, and a chain of six proofs about it.
+"""The proofs about the flush, CBCAST to lists and ABCAST: one transition system, and a chain of proofs about it.
 
 Begin with `state`, which has the relations. `order_actions` begins, numbers and delivers messages, and `flush_actions`
 receives, flushes and forgets them. `system` puts these together with the axioms, and with what is assumed of the site
@@ -13,6 +13,7 @@ before it have established:
 4. `numbering`: outside a flush, ABCASTs are delivered in the order of their numbers.
 5. `same_numbers`: the members that complete a flush know the same numbers.
 6. `total_order`: ABCASTs are delivered in one order, also across views.
+7. `service`: the guarantees of the service hold. `service_clauses` has their formulas.
 
 `exchange` has the argument that the first and the fifth share. The order of the chain matters: two proofs that assumed
 each other's result could both succeed although neither result is true.

@@ -88,6 +88,8 @@ RELATIONS = (
     ),
     Relation("kept", (M,), "the number of the message survives the flush of its view", ghost=True),
     Relation("prior", (M, M), "the first ABCAST comes before the second in the final order of their view", ghost=True),
+    # The service
+    Relation("subset", (M,), "the message is in a set about which nothing is assumed", rigid=True, ghost=True),
 )
 
 
