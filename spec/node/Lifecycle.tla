@@ -41,12 +41,20 @@ Records(Q) == [n \in Q |-> disk[n]]
 Views      == {each.view : each \in decided}
 NewName    == Max({0} \cup {p.system.name : p \in pledges} \cup {view.system.name : view \in Views}) + 1
 
+(* With its list, a node announces the system of its current attempt. That  *)
+(* on its disk may be one of an earlier era.                                *)
+Announced(m) == [list |-> disk[m].list, system |-> SystemOf(m)]
+
 (* Any list may follow another, except that a voter has been a member.      *)
-NextLists(list) ==
+(* After a forced quorum, a learner must have joined the view: until then   *)
+(* it may have votes of the earlier era, which it would keep as a voter.    *)
+Eligible(view) ==
+    view.list.voters \cup {n \in view.list.learners : view.list.era > 0 => n \in NodesOf(view.sites)}
+NextLists(list, eligible) ==
     UNION {UNION {{List(list.era, list.version + 1, voters, learners, others) :
                        others \in SUBSET (Node \ (voters \cup learners))} :
                   learners \in SUBSET (Node \ voters)} :
-           voters \in SUBSET Members(list)}
+           voters \in SUBSET eligible}
 
 Next ==
     \/ \E n \in Node :
@@ -55,12 +63,12 @@ Next ==
         \/ \E offer \in offers[n] : Pledge(n, offer) \/ Join(n, offer)
         \/ \E ballot \in ballots : Accept(n, ballot) \/ Commit(n, ballot)
         \/ \E each \in decided : Install(n, each.view, each.marks) \/ Testify(n, each.view)
-        \/ \E m \in Node : Learn(n, disk[m]) \/ Forget(n, disk[m])
+        \/ \E m \in Node : Learn(n, Announced(m)) \/ Forget(n, disk[m])
         \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Guard(n)
         \/ Restart(n) \/ Cease(n) \/ LoseDisk(n)
         \/ \E Q \in SUBSET Node : Force(n, Q)
         \/ \E view \in {disk[n].view} :
-            \E sites \in SUBSET Candidates(view), list \in {view.list} \cup NextLists(view.list) :
+            \E sites \in SUBSET Candidates(view), list \in {view.list} \cup NextLists(view.list, Eligible(view)) :
                 Propose(n, sites, list)
     \/ \E lease \in leases : Expire(lease)
     \/ \E view \in Views : Raise(view)

@@ -20,6 +20,9 @@ AnyList(view, list) == TRUE
 NeverGuarded(R) == FALSE
 IgnoresViews(R) == TRUE
 BlocksOneView(R) == \E view \in LastViews(R) : Blocks(R, view)
+OneSystemEnded(R) ==
+    \E d \in Range(R) : \E views \in {LastViews([n \in {m \in DOMAIN R : R[m].system = d.system} |-> R[n]])} :
+        views # {} /\ \A view \in views : Blocks(R, view)
 IgnoresProposals(R) == {d.view : d \in {e \in Latest(R) : \A f \in Latest(R) : f.view.id <= e.view.id}} \ {NoView}
 CountsEmptyDisks(R) == R
 HalfRestarts(R, list) == \A each \in Lists(R, list) : Half(DOMAIN R, each.voters)
@@ -55,5 +58,7 @@ KeepsTimer(n) == leases
 (* Eras                                                                     *)
 (****************************************************************************)
 KeepsEra(list, Q) == Changed(list, list.voters \cap Q, Members(list) \ (list.voters \cap Q), list.others)
+AnyLearner(view) == Members(view.list)
+StoredSystem(m) == disk[m]
 KeepsVotes(d) == d
 =============================================================================

@@ -44,11 +44,24 @@ Skipped    == <<Stops(n2), Relists(n1, Node), Proposes(n1, {n1, n4}), Does(n1, "
 Returns    == <<Invites(n2, {n2, n3}), Stops(n2), Grants(n1, n2), Proposes(n1, {n1, n2})>>
 Wiped      == <<Invites(n2, {n2, n3}), Loses(n2), Grants(n1, n2), Proposes(n1, {n1, n2})>>
 Overruled  == <<Invites(n2, {n2, n3}), Does(n1, "forces"), Stops(n2), Grants(n1, n2), Proposes(n1, {n1, n2})>>
-Unsealed   == <<Stops(n2), Invites(n2, {n2, n3, n4}), Stops(n2)>>
+Unsealed   == <<Stops(n2), Invites(n2, {n2, n3, n4}), Stops(n2), Proposes(n1, {n1})>>
 Exchanged  == <<Relists(n1, {n1, n2, n4}), Stops(n2), Invites(n2, {n2, n3, n4}), Stops(n1)>>
 Unnoticed  == <<Relists(n3, {n1}), Stops(n1), Stops(n2), Invites(n1, {n1, n2})>>
 Refounded  == <<Relists(n1, FirstVoters), Stops(n2), Invites(n2, {n2, n3}), Stops(n3), Stops(n1), Invites(n1, {n1, n3})>>
+Shrunk     == <<Proposes(n3, {n3}), Stops(n1), Stops(n2), Invites(n1, {n1, n2})>>
+TwoSystems == <<Stops(n2), Invites(n2, {n2, n3}), Proposes(n3, {n3}), Stops(n2), Stops(n1), Invites(n1, {n1, n2})>>
+Removed    == <<Relists(n1, {n2, n3}), Relists(n1, {n2}), Stops(n2), Stops(n3), Invites(n2, {n2, n3}), Relists(n3, {n3})>>
+Absent     == <<Invites(n2, {n2, n3}), Does(n1, "forces"), Stops(n2), Relists(n1, {n1, n2})>>
+Relayed    == <<Invites(n2, {n2, n3}), Grants(n2, n4), Proposes(n2, {n2, n3, n4}), Stops(n2), Does(n1, "forces")>>
 Outgrown   == <<Stops(n3), Does(n1, "leases"), Relists(n1, {n3}), Invites(n3, {n3})>>
+
+(* The promotions that Next allows in the last view with this list.         *)
+Promoted(list) ==
+    {next \in Promotions(list) : \A view \in Views : view.list = list /\ After(view) = {} => next.voters \subseteq Eligible(view)}
+
+(* BoundedNext passes a disk to Learn, where Next passes an announcement.   *)
+(* That matters only for a non-voter after a forced quorum.                 *)
+LearnAnnounced(n, e) == \E m \in Node : disk[m] = e /\ MayKeepVotes(n, Announced(m)) /\ Adopt(n, disk[n], e)
 
 (* The operator hands the cluster over to one node.                         *)
 Successors(list) == {Changed(list, {n}, {}, {}) : n \in Members(list)}

@@ -10,5 +10,4 @@ Forked    == <<Relists(n2, Node), Relists(n2, Node), Does(n1, "forces")>>
 AllLost   == <<Loses(n1), Loses(n2), Loses(n3), Invites(n1, Node)>>
 Excluded  == <<Proposes(n1, {n1, n2}), Stops(n2), Invites(n3, {n2, n3}), Stops(n3), Stops(n2), Grants(n1, n3)>>
 Unfounded == <<Proposes(n1, {n1, n2}), Stops(n2), Invites(n3, {n2, n3}), Stops(n3), Stops(n2), Invites(n3, {n2, n3})>>
-Leased    == <<Does(n3, "leases"), Stops(n1), Stops(n2), Invites(n1, {n1, n2})>>
 =============================================================================

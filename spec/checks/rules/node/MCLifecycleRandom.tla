@@ -188,7 +188,8 @@ AbleInv ==
         /\ \A next \in Views :
             /\ Phase(n) = "joining" /\ next.system = SystemOf(n) /\ SiteOf(n) \in next.sites => ENABLED (Install(n, next, {}) /\ Runs(n)')
             /\ Seeks(n) /\ HasVote(n, next) /\ next.id > view.id => ENABLED (Testify(n, next) /\ disk'[n].view = next)
-        /\ \A e \in Range(disk) : LearningIsDue(n, e) => ENABLED ((Learn(n, e) \/ Forget(n, e)) /\ disk'[n].list = e.list)
+        /\ \A m \in Node : \E e \in {disk[m]} :
+            LearningIsDue(n, Announced(m)) => ENABLED ((Learn(n, e) \/ Forget(n, e)) /\ disk'[n].list = e.list)
         /\ Runs(n) /\ AllLogged(view) => ENABLED (Guard(n) /\ disk'[n].guarded)
         /\ ENABLED (Restart(n) /\ Seeks(n)')
 =============================================================================

@@ -20,6 +20,9 @@ RandomNext ==
 
 RandomSpec == WatermarksInit(Founders) /\ [][RandomNext]_vars
 
+(* Fencing as a user sees it, without the decision MayIssue.                *)
+FencingProp == [][issued' > issued]_issued
+
 Runs(n) == admitted[n] > 0 /\ installed[n] >= admitted[n]
 Has(n)  == service[n].next > 0
 
