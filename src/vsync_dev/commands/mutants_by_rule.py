@@ -68,7 +68,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         refuse_beside(arguments, option, ["--effort", "--only", "--again"], why="it makes no new search")
     if absent := [package for module, package in NEEDED.items() if importlib.util.find_spec(module) is None]:
         raise EngineError(how_to_install(*absent))
-    from vsync_dev.mutants.by_rule.survey import NOT_RUN, UNEXPLAINED, Survey
+    from vsync_dev.mutants.by_rule.survey import NOT_RUN, Survey
 
     directory = (arguments.spec_directory or spec_directory()).resolve()
     survey = Survey(directory, results.Store(arguments.results))
@@ -80,8 +80,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     for side, mutants in chosen.items():
         if not arguments.list:
             _search(survey, side, mutants, arguments, terminal)
-    open_ = [mutant for each in chosen.values() for mutant in each if survey.status(mutant) in (UNEXPLAINED, NOT_RUN)]
-    _show(survey, chosen, [mutant for mutant in open_ if survey.status(mutant) == UNEXPLAINED], terminal)
+    open_ = [m for each in chosen.values() for m in each if survey.is_unexplained(m) or survey.status(m) == NOT_RUN]
+    _show(survey, chosen, [mutant for mutant in open_ if survey.is_unexplained(mutant)], terminal)
     fields = {side: [_json(survey, mutant) for mutant in chosen.get(side, ())] for side in ("code", "spec")}
     return Outcome(exit=Exit.VIOLATED if open_ and not arguments.list else Exit.HOLDS, fields=fields)
 
@@ -104,13 +104,15 @@ def _search(
     survey: Survey, side: Side, mutants: Sequence[RuleMutant], arguments: argparse.Namespace, terminal: Terminal
 ) -> None:
     from vsync_dev.mutants.by_rule.run import run_code, run_spec
-    from vsync_dev.mutants.by_rule.survey import KILLERS
 
     effort = arguments.effort or 1
     if arguments.again:
         due = list(mutants)
+        for mutant in due:
+            if survey.kind(mutant) and not arguments.only:
+                survey.store.forget(side, mutant.protocol, mutant.key)
     elif arguments.only:
-        due = [mutant for mutant in mutants if survey.status(mutant) not in KILLERS[side]]
+        due = [mutant for mutant in mutants if survey.sought(mutant)]
     else:
         due = [mutant for mutant in mutants if survey.is_due(mutant, effort)]
     survey.forget_removed(side)
@@ -152,7 +154,7 @@ def _show(
     survey: Survey, chosen: dict[Side, list[RuleMutant]], unexplained: Sequence[RuleMutant], terminal: Terminal
 ) -> None:
     if unexplained:
-        terminal.show(_list(survey, "Unexplained survivor", unexplained))
+        terminal.show(_list(survey, "Unexplained: survives, or breaks only a rule", unexplained))
     for side, mutants in chosen.items():
         heading, *rows = survey.table(side, mutants)
         table = Table(side, *heading[1:])
@@ -177,6 +179,8 @@ def _json(survey: Survey, mutant: RuleMutant) -> dict[str, Any]:
         "protocol": mutant.protocol,
         "place": f"{mutant.path.name}:{mutant.line}",
         "status": survey.status(mutant),
+        "kind": survey.kind(mutant),
+        "weakens_guard": mutant.weakens,
         "outcome": result.finding.outcome.value if result else None,
         "check": result.finding.check if result else None,
         "by": result.finding.by if result else None,

@@ -13,9 +13,10 @@ from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
+from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
 from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
-from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, UNEXPLAINED, Survey
+from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, OPEN, REASONED, Survey
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="mutants of the code run in forks")
 
@@ -163,6 +164,87 @@ def test_a_module_without_models_of_its_own_is_mutated(tank):
     ]
 
 
+def test_a_mutant_weakens_a_guard_if_it_lets_an_action_happen_in_more_states(tank):
+    """A negation or a premise turns that around. The value of an update and the condition of an IF are no guards."""
+    (tank / "Pipe.tla").write_text(
+        r"""---- MODULE Pipe ----
+VARIABLE x
+Shut == x = 1 \/ (x = 2 /\ x = 3)
+Idle == {n \in x : n = 4}
+Flow == /\ ~ Shut
+        /\ x \subseteq {5} => \A n \in x : n = 6
+        /\ \E n \in Idle : x' = IF x = 7 THEN {m \in x : m = 8} ELSE x
+====
+"""
+    )
+    assert {each.key for each in spec_mutants(tank) if each.protocol == "Pipe" and each.weakens} == {
+        "Shut: never x = 1",
+        r"Shut: never (x = 2 /\ x = 3)",
+        "Idle: always n = 4",
+        "Flow: always ~ Shut",
+        r"Flow: always x \subseteq {5} => \A n \in x : n = 6",
+        r"Flow: one \A n \in x : n = 6",
+    }
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_the_search_continues_past_a_rule_to_a_guarantee(tank, tmp_path):
+    """Each of these breaks the rule first. A mutant inside the text of a guarantee does not violate it."""
+    (tank / "Tank.tla").write_text(
+        r"""---- MODULE Tank ----
+EXTENDS Naturals
+VARIABLE level
+Low(n) == n < 1 /\ n < 5
+Fill == /\ \A n \in {2, 9} : /\ level < n
+                             /\ level < 20
+        /\ level' = level + 1
+Pour == {level, 0} \subseteq 0..1 /\ level' = level + 1
+Drip == Low(level) /\ level' = level + 1
+Spec == level = 0 /\ [][Fill \/ Pour \/ Drip]_level
+RuleInv == level <= 2
+LevelInv == level < 8 /\ (Low(level) => level = 0)
+====
+"""
+    )
+    (tank / "mutants").mkdir()
+    (tank / "mutants" / "properties.toml").write_text('guarantee = ["LevelInv"]')
+    for name in MODELS:
+        (tank / "models" / "Tank" / f"{name}.cfg").write_text("SPECIFICATION Spec INVARIANTS RuleInv LevelInv")
+    report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path, "--effort", "3")[1]
+    kinds = {each["mutant"]: each["kind"] for each in report["spec"]}
+    ones = [mutant for mutant in spec_mutants(tank) if mutant.rule == "one"]
+    assert [kinds[each.key] for each in ones] == ["guarantee", "guarantee"]
+    assert kinds["Low: always n < 1"] == "rule"
+    (tmp_path / "Tank.tla").write_bytes(ones[0].source())
+    config = tank / "models" / "Tank" / "MCTank.cfg"
+    assert run_tlc(tmp_path / "Tank.tla", config, brief=True).verdict is Verdict.INVARIANT
+
+
+def test_a_guard_of_the_node_that_only_a_rule_kills_needs_a_reason(tank, tmp_path):
+    """An update needs none, and a kill by a guarantee refutes the reason."""
+    for folder in ("node", "mutants"):
+        (tank / folder).mkdir()
+    (tank / "Tank.tla").rename(tank / "node" / "Tank.tla")
+    store, mutants = Store(tmp_path), {mutant.key: mutant for mutant in spec_mutants(tank)}
+    three = [mutants[f"Fill: {key}"] for key in ("always open", "always level < 2", "drop Count")]
+    for mutant in three:
+        put(store, mutant, Outcome.KILLED, "MCTank", "LevelInv")
+    store.write("explained", "spec", "Tank", {three[1].key: "Because."})
+    survey = Survey(tank, store)
+    assert ([*map(survey.is_unexplained, three)], survey.outdated_explanations("spec")) == ([True, False, False], [])
+    (tank / "mutants" / "properties.toml").write_text('guarantee = ["Tank!LevelInv"]\nrule = ["LevelInv"]')
+    assert Survey(tank, store).outdated_explanations("spec") == [("Tank", three[1].key)]
+
+
+@pytest.mark.parametrize("text", ["[", 'lemma = ["A"]', 'rule = ["A"]\nguarantee = ["A"]'])
+def test_a_damaged_classification_is_refused(text, tmp_path):
+    (tmp_path / "mutants").mkdir()
+    (tmp_path / "mutants" / "properties.toml").write_text(text)
+    with pytest.raises(InputError, match=r"properties\.toml"):
+        Properties(tmp_path)
+
+
 def test_a_module_that_does_not_parse_is_refused(tank):
     (tank / "Tank.tla").write_text(TANK.replace("level + 1", "(level +"))
     with pytest.raises(InputError, match=r"Tank\.tla is not valid TLA\+"):
@@ -288,15 +370,30 @@ def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
 # -- The stored results -----------------------------------------------------------------------------------
 
 
+def test_each_checked_property_has_a_kind():
+    """Types, tidiness and restatements with ENABLED are rules."""
+    survey = Survey(spec_directory(), Store())
+    kinds, listed = survey.properties.kinds, [(each, each.configuration.listed) for each in survey.models.values()]
+    used = {
+        survey.properties.entry(model, name) for model, its in listed for name in (*its.invariants, *its.properties)
+    }
+    assert used - kinds.keys() == set(), "add these to spec/mutants/properties.toml"
+    assert {kinds[name] for name in kinds if name.endswith(("TypeOK", "TidyInv", "AbleInv"))} == {Kind.RULE}
+
+
 @pytest.mark.slow
 def test_exactly_the_survivors_are_explained():
-    """Every mutant has a current result. An explanation is a whole sentence, and false if its mutant is killed."""
+    """So is each weakened guard of the views, the multicasts and the node that only a rule kills.
+
+    Every mutant has a current result. An explanation is a whole sentence, and any other kill refutes it.
+    """
     survey = Survey(spec_directory(), Store())
-    assert [each.key for side in KILLERS for each in survey.mutants(side) if survey.status(each) == UNEXPLAINED] == []
+    assert [each.key for side in KILLERS for each in survey.mutants(side) if survey.is_unexplained(each)] == []
     stale = {each.protocol for side in KILLERS for each in survey.mutants(side) if survey.status(each) == NOT_RUN}
     assert not stale, f"run: vsync dev mutants --by-rule {' '.join(sorted(stale))}"
     explained = [mutant for side in KILLERS for mutant in survey.mutants(side) if survey.store.explanation(mutant)]
-    assert [each.key for each in explained if survey.status(each) in KILLERS[each.side]] == []
+    killed = [each for each in explained if survey.status(each) in KILLERS[each.side]]
+    assert [each.key for each in killed if survey.column(each) not in (REASONED, OPEN)] == []
     assert [each.key for each in explained if not survey.store.explanation(each).endswith(".")] == []
 
 

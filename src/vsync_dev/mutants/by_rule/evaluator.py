@@ -97,6 +97,9 @@ class Evaluator:
         ]
         self._constrained = bool(tool.hasStateOrActionConstraints())
         self._liveness = None if tool.livenessIsTrue() else Liveness(tool)
+        self.names = [name for name, _ in (*self._invariants, *self._step_properties)]
+        """The names under which violations are reported."""
+        self.names += [self._property or LIVENESS] if self._liveness else []
 
     def initial(self) -> dict[int, State]:
         """The initial states, by fingerprint."""
@@ -137,17 +140,17 @@ class Evaluator:
         finally:
             self._override(self._switches, self._truth.ValFalse)
 
-    def violated_in(self, state: State, mutant: int | None = None) -> str | None:
-        """The first invariant that a state violates. A mutant that is given also applies inside the invariants."""
-        return self._first_violated(self._invariants, mutant, state)
+    def violated_in(self, state: State, names: Sequence[str], mutant: int | None = None) -> str | None:
+        """The first of these invariants that a state violates. A mutant that is given also applies inside them."""
+        return self._first_violated(self._invariants, names, mutant, state)
 
-    def violated_by_step(self, state: State, successor: State) -> str | None:
-        """The first action property, such as a refinement, that a step violates."""
-        return self._first_violated(self._step_properties, None, state, successor)
+    def violated_by_step(self, state: State, successor: State, names: Sequence[str]) -> str | None:
+        """The first of these action properties, such as a refinement, that a step violates."""
+        return self._first_violated(self._step_properties, names, None, state, successor)
 
-    def violated_by_run(self, states: Sequence[State], mutant: int) -> str | None:
+    def violated_by_run(self, states: Sequence[State], names: Sequence[str], mutant: int) -> str | None:
         """The temporal properties, if a fair behaviour that stops or loops within these states violates one."""
-        if self._liveness is None:
+        if self._liveness is None or (self._property or LIVENESS) not in names:
             return None
         self._choose(mutant)  # fairness is about the actions that the mutant has
         try:
@@ -155,7 +158,10 @@ class Evaluator:
         except jpype.JException as error:
             raise EvaluationError(str(error)) from None
 
-    def _first_violated(self, properties: Sequence[tuple[str, Any]], mutant: int | None, *states: State) -> str | None:
+    def _first_violated(
+        self, formulas: Sequence[tuple[str, Any]], names: Sequence[str], mutant: int | None, *states: State
+    ) -> str | None:
+        properties = sorted((each for each in formulas if each[0] in names), key=lambda each: names.index(each[0]))
         self._choose(mutant)
         try:
             return next((name for name, formula in properties if not self._tool.isValid(formula, *states)), None)

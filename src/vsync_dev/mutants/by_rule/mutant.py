@@ -11,7 +11,7 @@ from typing import Final, Literal
 from attrs import evolve, frozen
 
 Side = Literal["spec", "code"]
-Rule = Literal["drop", "always", "never", "boundary", "swap"]
+Rule = Literal["drop", "always", "never", "one", "boundary", "swap"]
 
 QUOTED_MAX: Final = 100
 """How many characters of the mutated text a key quotes."""
@@ -32,6 +32,7 @@ class RuleMutant:
         line: The line of the mutated text.
         span: Its first byte, and the one after its last.
         replacement: The text that the mutant has in its place.
+        weakens: Whether it weakens a guard of the specification, so that an action may be taken in more states.
     """
 
     side: Side
@@ -43,6 +44,7 @@ class RuleMutant:
     line: int
     span: tuple[int, int]
     replacement: str
+    weakens: bool = False
 
     @property
     def definition(self) -> str:

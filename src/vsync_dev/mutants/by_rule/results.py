@@ -4,8 +4,9 @@ The records are in ``spec/mutants``. Each protocol has two files, with a section
 and in it one line for each mutant, under its key:
 
 - ``results/PROTOCOL.json`` is written by the search. It has no timings, so it changes only with the results.
-- ``explained/PROTOCOL.json`` says in one sentence why no check can tell a mutant from the original. These sentences are
-  model-written; nothing checks them, except that an explained mutant must not be killed.
+- ``explained/PROTOCOL.json`` says in one sentence why no check can tell a mutant from the original. For a weakened
+  guard that only a rule kills, it says why no guarantee does. These sentences are model-written; nothing checks them,
+  except that no result may contradict them.
 
 Version 1 of the format had a file for each side, ``KIND/SIDE/PROTOCOL.json``. Such files are still read for a protocol
 that has no file of the present version, and are never changed.

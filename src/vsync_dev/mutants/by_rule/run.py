@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from vsync.errors import InputError
@@ -10,6 +10,7 @@ from vsync.locate import module_folders
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.code_checks import OWN_TESTS, Check, is_for, with_checks
 from vsync_dev.mutants.by_rule.mutant import RuleMutant
+from vsync_dev.mutants.by_rule.properties import Kind
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result
 from vsync_dev.mutants.by_rule.spec_rules import extended_by
 from vsync_dev.mutants.by_rule.survey import Survey, size_of
@@ -25,28 +26,42 @@ NO_EFFECT: Final = Finding(outcome=Outcome.NO_EFFECT)
 
 
 def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
-    """Try the mutants in one model after the other; with ``only``, in those models whose names contain it."""
+    """Try the mutants in one model after the other; with ``only``, in those models whose names contain it.
+
+    A stored kill is replaced only by one of a stronger kind.
+    """
     from vsync_dev.mutants.by_rule.spec_search import search_model  # needs JPype
 
     names = _matching(list(survey.models), only, "model") if only else _models_for(survey, effort)
     findings, first = dict.fromkeys(mutants, NO_EFFECT), dict.fromkeys(mutants, 0)
     for mutant in mutants:
-        if not only and (result := survey.result(mutant)) and result.after in names and result.effort >= effort:
+        if (result := survey.result(mutant)) and result.finding.outcome is Outcome.KILLED:
+            findings[mutant] = result.finding
+        elif not only and result and result.after in names and result.effort >= effort:
             findings[mutant], first[mutant] = result.finding, names.index(result.after) + 1
+    killed: set[RuleMutant] = set()
 
     def add(mutant: RuleMutant, finding: Finding) -> None:
-        findings[mutant] = findings[mutant].or_stronger(finding)
+        if finding.outcome is Outcome.KILLED:
+            findings[mutant] = finding
+            killed.add(mutant)
+            _store(survey, mutant, finding, effort, partial=bool(only))
+        else:
+            findings[mutant] = findings[mutant].or_stronger(finding)
+
+    def store_survivors(tried: Iterable[RuleMutant], after: str) -> None:
+        for mutant in tried:
+            if findings[mutant].outcome is not Outcome.KILLED:
+                _store(survey, mutant, findings[mutant], effort, after, partial=bool(only))
+        survey.store.save()
 
     for index, name in enumerate(names):
-        alive = [m for m in mutants if findings[m].outcome is not Outcome.KILLED and first[m] <= index]
-        if search_model(survey.models[name], alive, survey.directory, effort, add):
-            for mutant in alive:
-                _store(survey, mutant, findings[mutant], effort, after=name, partial=bool(only))
-            survey.store.save()
-            report(f"{name} killed {sum(findings[mutant].outcome is Outcome.KILLED for mutant in alive)}")
-    for mutant in mutants:
-        _store(survey, mutant, findings[mutant], effort, partial=bool(only))
-    survey.store.save()
+        killed.clear()
+        sought = {mutant: survey.sought(mutant) for mutant in mutants if first[mutant] <= index}
+        if search_model(survey.models[name], sought, survey.directory, effort, add):
+            store_survivors(sought, after=name)
+            report(f"{name} killed {len(killed)}")
+    store_survivors(mutants, after="")
 
 
 def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
@@ -72,7 +87,10 @@ def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
 
 
 def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMutant]:
-    """Try each of these killed mutants with the check that killed it, and return those that survive it now."""
+    """Try each of these killed mutants with the check that killed it, and return those that survive it now.
+
+    A mutant of the specification must violate a property of the same kind again.
+    """
     results = {mutant: result for mutant in mutants if (result := survey.result(mutant))}
     killed: set[RuleMutant] = set()
 
@@ -95,7 +113,8 @@ def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMuta
 
         for more in (1, 4, 16):  # after any change of a model, the random choices differ
             if alive := [m for m, result in results.items() if result.finding.check == name and m not in killed]:
-                search_model(survey.models[name], alive, survey.directory, more * results[alive[0]].effort, add)
+                sought = {mutant: [survey.kind(mutant) or Kind.RULE] for mutant in alive}
+                search_model(survey.models[name], sought, survey.directory, more * results[alive[0]].effort, add)
     return [mutant for mutant in mutants if mutant not in killed]
 
 

@@ -1,4 +1,4 @@
-"""Makes the mutants of the specification, from the syntax trees of its protocol modules.
+r"""Makes the mutants of the specification, from the syntax trees of its protocol modules.
 
 The rules apply to the actions, and to all operators that actions use:
 
@@ -6,6 +6,8 @@ The rules apply to the actions, and to all operators that actions use:
   operator that only updates, such as ``SendTo``.
 - ``always``: a conjunct of a guard, the filter of a set, or the condition of an IF or a CHOOSE becomes TRUE.
 - ``never``: a disjunct of a guard, or the condition of an IF, becomes FALSE.
+- ``one``: where all are required, one is enough. ``\A x \in S : P`` also holds if ``\E x \in S : P`` does, and
+  ``S \subseteq T`` if the two intersect. Both still hold of an empty S, so that this rule only weakens a formula.
 
 They also apply to the operators that a model which holds puts in place of others. Initial states, properties and
 fairness are not mutated, and nor are the modules in ``NOT_PROTOCOLS``.
@@ -45,6 +47,19 @@ _TEMPORAL: Final = frozenset(("always", "eventually", "leads_to", "fairness", "s
 _COMMENTS: Final = ("comment", "block_comment")
 _DEFINITIONS: Final = ("operator_definition", "function_definition")
 _JUNCTIONS: Final[Mapping[str, Rule]] = {"conj_list": "always", "land": "always", "disj_list": "never", "lor": "never"}
+_MONOTONE: Final[Mapping[str, Mapping[str, bool]]] = {
+    "lnot": {"rhs": False},
+    "implies": {"lhs": False, "rhs": True},
+    "in": {"rhs": True},
+    "notin": {"rhs": False},
+    "subseteq": {"lhs": False, "rhs": True},
+    "cup": {"lhs": True, "rhs": True},
+    "cap": {"lhs": True, "rhs": True},
+    "setminus": {"lhs": True, "rhs": False},
+    "set_filter": {"filter": True},
+    "let_in": {"expression": True},
+    "if_then_else": {"then": True, "else": True},
+}
 
 
 def spec_mutants(directory: Path) -> list[RuleMutant]:
@@ -55,9 +70,10 @@ def spec_mutants(directory: Path) -> list[RuleMutant]:
     protocols = _protocols(modules, {model.checks for model in models})
     scopes = {name: _Scope(_visible(name, modules), _instantiated(name, modules)) for name in protocols}
     used = {node.id for name, scope in scopes.items() for node in scope.used_by_actions(_replacements(name, models))}
+    signs = {each for name, scope in scopes.items() for each in scope.guards(_replacements(name, models))}
     return list(
         with_unique_keys(
-            _mutant(modules[name].path, protocol, definition, *change)
+            _mutant(modules[name].path, protocol, definition, change, signs)
             for name, protocol in protocols.items()
             for definition in modules[name].definitions.values()
             if definition.id in used
@@ -105,6 +121,7 @@ def switchable(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
         before, after = {
             "always": ("(IF", f" THEN TRUE ELSE {chosen})"),
             "never": ("(IF", f" THEN ~ {chosen} ELSE FALSE)"),
+            "one": ("(IF", f" THEN TRUE ELSE IF {mutant.replacement} THEN {chosen} ELSE FALSE)"),
             "drop": (f"(IF {chosen} THEN {mutant.replacement.strip()} ELSE", ")"),
         }[mutant.rule]
         start, end = mutant.span
@@ -117,7 +134,23 @@ def _to_column(text: bytes, place: int) -> str:
     return "\n" + " " * len(text[text.rfind(b"\n", 0, place) + 1 : place].decode())
 
 
-def _mutant(path: Path, protocol: str, definition: Node, rule: Rule, quoted: Node, node: Node, new: str) -> RuleMutant:
+def _one_is_enough(node: Node) -> str:
+    """The text of a formula about all elements of a set, weakened so that one of them is enough."""
+
+    def copy(part: Node) -> str:
+        text = (part.text or b"")[: _last_token(part).end_byte - part.start_byte].decode()
+        return f"(\n{' ' * part.start_point[1]}{text})"
+
+    if _symbol(node) == "subseteq":
+        one = rf"{copy(_field(node, 'lhs'))} \cap {copy(_field(node, 'rhs'))} # {{}}"
+    else:
+        every = _text(_field(node, "quantifier"))
+        one = copy(node).replace(every, r"\E".ljust(len(every)), 1)
+    return f"(IF {copy(node)} THEN TRUE ELSE {one})\n{' ' * _last_token(node).end_point[1]}"
+
+
+def _mutant(path: Path, protocol: str, definition: Node, change: _Change, signs: Collection[_Signed]) -> RuleMutant:
+    rule, quoted, node, new = change
     return RuleMutant(
         side="spec",
         protocol=protocol,
@@ -128,6 +161,7 @@ def _mutant(path: Path, protocol: str, definition: Node, rule: Rule, quoted: Nod
         line=node.start_point[0] + 1,
         span=(node.start_byte, _last_token(node).end_byte),
         replacement=new,
+        weakens=rule != "drop" and (node, rule != "never") in signs,
     )
 
 
@@ -211,6 +245,8 @@ def _instantiated(name: str, modules: Mapping[str, _Module]) -> frozenset[tuple[
 
 _Change = tuple[Rule, Node, Node, str]
 """The rule, the expression that the key quotes, the expression that is replaced, and what replaces it."""
+_Signed = tuple[Node, bool]
+"""An expression, and whether an action allows more (True) or less if it becomes true or, as a set, grows."""
 
 
 class _Scope:
@@ -225,15 +261,34 @@ class _Scope:
 
     def used_by_actions(self, replacements: frozenset[str]) -> Iterator[Node]:
         """The definitions of the actions and of these replacements, and of all operators that they use."""
+        for definition in self._actions(replacements):
+            yield from (each for each in self._expanded(definition) if each.type in _DEFINITIONS)
+
+    def guards(self, replacements: frozenset[str]) -> set[_Signed]:
+        """The parts of the guards of the actions, also inside operators. An expression may have both signs."""
+        found: set[_Signed] = set()
+        waiting = [(self, definition, True) for definition in self._actions(replacements)]
+        for scope, node, sign in waiting:
+            if (node, sign) in found:
+                continue
+            found.add((node, sign))
+            if node.type in _DEFINITIONS:
+                waiting.append((scope.with_local(node), _field(node, "definition"), sign))
+            elif node.type in ("bound_op", "identifier_ref"):
+                called = scope.definitions.get(_text(_name(node)))
+                actions = filter(scope.is_action, _parts(node)[1:])
+                waiting += [(scope, each, sign) for each in (called, *actions) if each]
+            elif not _updated(node):
+                waiting += [(scope, part, sign == same) for part, same in _monotone_parts(node)]
+        return found
+
+    def _actions(self, replacements: frozenset[str]) -> Iterator[Node]:
         for name, definition in self.definitions.items():
-            inside = self._expanded(definition)
-            is_property = name.endswith(("Inv", "Prop", "Step")) or any(each.type in _TEMPORAL for each in inside)
-            if (
-                not is_property
-                and not _is_unbounded(name, definition)
-                and (name in replacements or any(map(_has_updates, self._roots(definition))))
-            ):
-                yield from (each for each in inside if each.type in _DEFINITIONS)
+            roots = self._roots(definition)
+            is_property = name.endswith(("Inv", "Prop", "Step")) or any(map(_is_temporal, roots))
+            acts = name in replacements or any(map(_has_updates, roots))
+            if acts and not is_property and not _is_unbounded(name, definition):
+                yield definition
 
     def is_action(self, node: Node) -> bool:
         """Whether an expression determines a variable. A parameter that stands for an action is named ``action``."""
@@ -252,6 +307,8 @@ class _Scope:
             yield "drop", node, _field(node, "rhs"), variable
         elif node.type == "except" and len(clauses := [n for n in node.children if n.type == "except_update"]) > 1:
             yield from (("drop", clause, _field(clause, "new_val"), "@") for clause in clauses)
+        elif (_is_universal(node) or _symbol(node) == "subseteq") and not self.is_action(node):
+            yield "one", node, node, _one_is_enough(node)
         elif name := {"set_filter": "filter", "choose": "expression", "if_then_else": "if"}.get(node.type):
             condition = _field(node, name)
             if not _junction(condition) and _text(condition) != "TRUE":
@@ -285,6 +342,22 @@ class _Scope:
         return roots
 
 
+def _monotone_parts(node: Node) -> list[tuple[Node, bool]]:
+    """The parts with which a formula or a set grows (True) or shrinks. The condition of an IF does neither."""
+    if _junction(node):
+        return [(part, True) for part in _operands(node)]
+    if node.type == "bounded_quantification":
+        sets = [_field(each, "set") for each in _parts(node) if each.type == "quantifier_bound"]
+        return [(_field(node, "expression"), True), *((each, not _is_universal(node)) for each in sets)]
+    if node.type == "case":
+        return [(_parts(arm)[-1], True) for arm in _parts(node) if arm.type in ("case_arm", "other_arm")]
+    if node.type == "parentheses":
+        return [(_parts(node)[0], True)]
+    if _symbol(node) in ("eq", "neq") and _text(_field(node, "rhs")) == "{}":
+        return [(_field(node, "lhs"), _symbol(node) == "neq")]
+    return [(_field(node, name), same) for name, same in _MONOTONE.get(_symbol(node) or node.type, {}).items()]
+
+
 # -- Syntax trees -----------------------------------------------------------------------------------------
 
 
@@ -309,6 +382,11 @@ def _has_updates(node: Node) -> bool:
 
 
 @cache
+def _is_temporal(node: Node) -> bool:
+    return any(each.type in _TEMPORAL for each in _below(node))
+
+
+@cache
 def _prefixed(node: Node) -> frozenset[tuple[str, str]]:
     """The operators of instances that an expression uses, each with the name of its instance."""
     uses = [each for each in _below(node) if each.type == "prefixed_op"]
@@ -325,6 +403,10 @@ def _updated(node: Node) -> str:
     if _symbol(node) in ("eq", "in") and _symbol(primed := _field(node, "lhs")) == "prime" and not _is_tested(node):
         return _text(_field(primed, "lhs"))
     return ""
+
+
+def _is_universal(node: Node) -> bool:
+    return node.type == "bounded_quantification" and _field(node, "quantifier").type == "forall"
 
 
 def _is_tested(node: Node) -> bool:

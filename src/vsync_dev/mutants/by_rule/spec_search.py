@@ -7,6 +7,9 @@ To check each model in full for each mutant would take weeks. So the search begi
 2. For a mutant, the successors of some of these states are computed again. Where they are the same, nothing is to find.
 3. From states where they differ, the mutant takes a few random steps, and from some it continues until none is left.
    TLC evaluates the invariants and action properties on the way, and the temporal properties on the whole run.
+4. If a mutant that weakens a guard violates a rule or progress, the search is repeated with only the stronger kinds of
+   property. A guarantee is evaluated without the mutant, so that a change of its own text kills nothing.
+5. With enough effort, the mutant's own state graph is explored as well, in a model without random runs.
 
 A kill is thus a real behaviour of the mutant from an initial state. Survival proves nothing: the search is a sample,
 whose size grows with ``effort``. Its choices are seeded.
@@ -15,7 +18,7 @@ whose size grows with ``effort``. Its choices are seeded.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import cycle, islice
 from pathlib import Path
 from random import Random
@@ -27,6 +30,7 @@ from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
 from vsync_dev.mutants.by_rule.mutant import RuleMutant
+from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
 from vsync_dev.mutants.by_rule.spec_rules import SWITCHES, extended_by, switchable, switches
 
@@ -38,31 +42,34 @@ PROBES: Final = 8
 """From how many states a mutant takes ``STRIDE`` steps, for each unit of effort: most wrong steps show at once."""
 WALKS: Final = 2
 """How many whole runs it then makes, for each unit of effort."""
+THOROUGH: Final = 3
+"""From this effort on, a mutant's own states are explored: as many as those of the model."""
 OTHERS: Final = 2
 """In a model of another protocol, a mutant gets this fraction of the comparisons and runs."""
 ERRORS_MAX: Final = 10
 """After this many errors, a mutant is given up in a model: they are slow, above all an endless recursion."""
 SPEED_MAX: Final = 100.0
 STEPS_MAX: Final = 200
-"""The length of a run, from the state where the mutant first differs; less if a model's random runs are shorter."""
+"""The length of a run, from the state where the mutant first differs; less if a model's own runs are shorter."""
 STRIDE: Final = 4
 """The invariants, which take most of the time, are evaluated once in so many steps, and at the end of a run."""
 
 
 def search_model(
     model: Model,
-    mutants: Sequence[RuleMutant],
+    mutants: Mapping[RuleMutant, Sequence[Kind]],
     directory: Path,
     effort: int,
     on_finding: Callable[[RuleMutant, Finding], None],
 ) -> bool:
     """Try those of the mutants in a model whose modules it extends, and return whether there are any.
 
+    Each mutant comes with the kinds of property to check, the strongest first.
     Raises EngineError if TLC cannot load or explore the model.
     """
     folders = module_folders(directory)
     files = extended_by(model.module, folders)
-    numbered = dict(enumerate(mutant for mutant in mutants if mutant.path in files))
+    numbered = dict(enumerate(mutant for mutant in mutants if mutant.path in files and mutants[mutant]))
     if not numbered:
         return False
 
@@ -70,9 +77,16 @@ def search_model(
 
     def search() -> None:
         graph = Graph(Evaluator(model, (scratch, model.module.parent, *folders), numbered), states)
+        properties = Properties(directory)
+        kinds = {name: properties.kind(model, name) for name in graph.evaluator.names + [DEADLOCK] * model.deadlock}
         for number, mutant in numbered.items():
             own = mutant.protocol.startswith(model.checks)  # SystemLease is checked by the models of System
-            on_finding(mutant, _Search(graph, number, Random(mutant.key)).run(effort, own=own))
+            sought = mutants[mutant]
+            while names := {name: kind for kind in sought for name in kinds if kinds[name] is kind}:
+                finding = _Search(graph, number, names, Random(mutant.key)).run(effort, own=own)
+                on_finding(mutant, finding)
+                stronger = kinds[finding.by].stronger if finding.by and mutant.weakens else ()
+                sought = [kind for kind in sought if kind in stronger]
 
     with scratch_directory("vsync-mutants-") as scratch:
         (scratch / f"{SWITCHES}.tla").write_text(switches(numbered), encoding="utf-8")
@@ -111,8 +125,6 @@ class Graph:
         """For each expanded state, its successors by each enabled action."""
         self.affected: dict[int, dict[int, list[int]]] = defaultdict(dict)
         """For each mutant, the states and actions in which it would change the value of an expression."""
-        self.checked: set[int] = set()
-        """The states outside the graph in which the invariants are known to hold."""
         chance, waiting = Random(0), list(self.states)
         with evaluator.watching() as reached:
             while waiting and len(self.successors) < states_max:
@@ -151,11 +163,18 @@ class Graph:
 class _Search:
     """The search for one mutant in one model."""
 
-    def __init__(self, graph: Graph, mutant: int, chance: Random) -> None:
+    def __init__(self, graph: Graph, mutant: int, kinds: Mapping[str, Kind], chance: Random) -> None:
         self.graph, self.evaluator, self.mutant, self.chance = graph, graph.evaluator, mutant, chance
         self.affected = graph.affected[mutant]
         self.computed: dict[tuple[int, int], dict[int, State]] = {}
         self.errors = 0
+        self.names = list(kinds)
+        self.unmutated = [name for name in kinds if kinds[name] is not Kind.PROGRESS]
+        self.mutated = [name for name in kinds if kinds[name] is not Kind.GUARANTEE]
+        self.walks = WALKS if Kind.RULE in kinds.values() else PROBES
+        """A wrong step breaks a rule at once, but a guarantee only later."""
+        self.checked: set[int] = set()
+        """The states outside the graph in which the invariants are known to hold."""
 
     def run(self, effort: int, *, own: bool) -> Finding:
         model, starts = self.evaluator.model, list[list[int]]()
@@ -165,8 +184,8 @@ class _Search:
             for start in islice(self._differences(COMPARED * effort // share), PROBES * effort // share):
                 starts.append(start)
                 yield start, STRIDE
-            steps = min(STEPS_MAX, model.random.steps) if model.random else STEPS_MAX
-            yield from ((start, steps) for start in islice(cycle(starts), WALKS * effort // share))
+            steps = min(STEPS_MAX, model.random.steps if model.random else (model.depth or STEPS_MAX) + STRIDE)
+            yield from ((start, steps) for start in islice(cycle(starts), self.walks * effort // share))
 
         for start, steps in plan():
             if self.errors > ERRORS_MAX:
@@ -176,9 +195,30 @@ class _Search:
                     return Finding(outcome=Outcome.KILLED, check=name, by=violated)
             except EvaluationError:
                 self.errors += 1
+        if starts and effort >= THOROUGH and not model.random and (violated := self._explore(starts, STATES * effort)):
+            return Finding(outcome=Outcome.KILLED, check=name, by=violated)
         if self.errors or starts:
             return Finding(outcome=Outcome.ERROR if self.errors else Outcome.SURVIVED, check=name)
         return Finding(outcome=Outcome.NO_EFFECT)
+
+    def _explore(self, starts: Sequence[list[int]], states_max: int) -> str | None:
+        """Visit the states that the mutant reaches from these paths, in random order, up to a violated property."""
+        states = {key: self.graph.states[key] for path in starts for key in path}
+        waiting = list(states)
+        while waiting and len(self.checked) < states_max and self.errors <= ERRORS_MAX:
+            here = waiting.pop(self.chance.randrange(len(waiting)))
+            state, original = states[here], self.graph.after(here)
+            after = dict(each for action in self.evaluator.actions for each in self._by(action, here, state).items())
+            new = (after[key] for key in after if key not in original)
+            by_steps = filter(None, (self.evaluator.violated_by_step(state, each, self.names) for each in new))
+            try:
+                if found := self._violated_in(here, state) or next(by_steps, None) or self._violated_with_mutant(state):
+                    return found
+            except EvaluationError:
+                self.errors += 1
+            waiting += [key for key in after if key not in states]
+            states |= after
+        return None
 
     def _differences(self, compared_max: int) -> Iterator[list[int]]:
         """Paths that the mutant can take, to states in which its successors differ from the original ones."""
@@ -209,7 +249,7 @@ class _Search:
             successors = self._in_graph(here) if here in self.graph.successors else {}
             if successors.keys() <= original:  # otherwise the mutant has a step of its own, which is taken
                 successors = self._some(here, run[-1], visited, speeds)
-            if not successors and self.evaluator.model.deadlock and not self.errors:
+            if not successors and DEADLOCK in self.names and not self.errors:
                 return DEADLOCK
             fresh = [each for each in successors if each not in visited]
             choices = [each for each in fresh if each not in original] or fresh or sorted(successors.keys() - {here})
@@ -223,29 +263,29 @@ class _Search:
             run.append(successors[here])
             if step % STRIDE == 0 and (violated := self._violated_in(here, run[-1])):
                 return violated
-            if here not in original and (violated := self.evaluator.violated_by_step(*run[-2:])):
+            if here not in original and (violated := self.evaluator.violated_by_step(run[-2], run[-1], self.names)):
                 return violated
             if here in visited:
                 break
             visited.add(here)
         if (violated := self._violated_in(here, run[-1])) or steps == STRIDE:
             return violated
-        return self.evaluator.violated_by_run(run, self.mutant)
+        return self._violated_with_mutant(run[-1]) or self.evaluator.violated_by_run(run, self.names, self.mutant)
 
     def _violated_with_mutant(self, state: State) -> str | None:
         """The invariant that a state violates if ENABLED asks about the actions of the mutant."""
         try:
-            return self.evaluator.violated_in(state, self.mutant)
+            return self.evaluator.violated_in(state, self.mutated, self.mutant)
         except EvaluationError:
             self.errors += 1
             return None
 
     def _violated_in(self, key: int, state: State) -> str | None:
         """The invariant that a state violates. The model holds, so its own states need no check."""
-        if key not in self.graph.states and key not in self.graph.checked:
-            if violated := self.evaluator.violated_in(state):
+        if key not in self.graph.states and key not in self.checked:
+            if violated := self.evaluator.violated_in(state, self.unmutated):
                 return violated
-            self.graph.checked.add(key)
+            self.checked.add(key)
         return None
 
     def _in_graph(self, key: int) -> dict[int, State]:

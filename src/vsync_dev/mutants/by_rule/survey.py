@@ -12,6 +12,7 @@ from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync_dev.mutants.by_rule import code_checks
 from vsync_dev.mutants.by_rule.code_rules import code_mutants
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
+from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import LIVENESS, Outcome, Result, Store
 from vsync_dev.mutants.by_rule.spec_rules import protocol_models, spec_mutants
 
@@ -21,6 +22,11 @@ KILLERS: Final[dict[Side, tuple[str, ...]]] = {
     "code": ("scenario", "seeded run", "state machine", "other test"),
 }
 """The kinds of check that kill mutants. Together with the four names above, these are the statuses of a mutant."""
+REASONED: Final = "rule, with a reason"
+OPEN: Final = "open"
+"""The column for a sentence that begins with "Open:": a guarantee may depend on the text, in a run not yet found."""
+NEED_REASONS: Final = ("multicast", "node", "views")
+"""The folders of the specification in which a weakened guard needs a reason if only a rule kills it."""
 
 
 def size_of(model: Model) -> int:
@@ -33,6 +39,7 @@ class Survey:
 
     def __init__(self, directory: Path, store: Store) -> None:
         self.directory, self.store = directory, store
+        self.properties = Properties(directory)
         self._mutants: dict[Side, list[RuleMutant]] = {}
 
     @cached_property
@@ -56,7 +63,7 @@ class Survey:
         return result if (check in self.models if mutant.side == "spec" else code_checks.exists(check)) else None
 
     def status(self, mutant: RuleMutant) -> str:
-        """The column of the table in which a mutant counts."""
+        """The form of the check that killed a mutant, or why there is none."""
         result = self.result(mutant)
         if result is None or result.after:
             return NOT_RUN
@@ -75,10 +82,36 @@ class Survey:
             return "state machine" if " batch " in finding.check else "other test"
         return "scenario" if finding.check.startswith("scenario ") else "seeded run"
 
-    def is_due(self, mutant: RuleMutant, effort: int) -> bool:
-        """Whether a mutant has no complete result, or is unexplained after a search with less effort."""
+    def kind(self, mutant: RuleMutant) -> Kind | None:
+        """The kind of the property that killed a mutant of the specification; None for all other mutants."""
         result = self.result(mutant)
-        return result is None or bool(result.after) or (self.status(mutant) == UNEXPLAINED and result.effort < effort)
+        if mutant.side == "code" or result is None or result.finding.outcome is not Outcome.KILLED:
+            return None
+        return self.properties.kind(self.models[result.finding.check], result.finding.by)
+
+    def sought(self, mutant: RuleMutant) -> tuple[Kind, ...]:
+        """The kinds of kill that a search still looks for: any for a survivor, stronger ones for a weakened guard."""
+        if self.status(mutant) not in KILLERS[mutant.side]:
+            return tuple(Kind)
+        return kind.stronger if (kind := self.kind(mutant)) and mutant.weakens else ()
+
+    def is_unexplained(self, mutant: RuleMutant) -> bool:
+        """Whether a mutant lacks the sentence that it needs as a survivor, or because only a rule kills it."""
+        needs_reason = mutant.weakens and mutant.path.parent.name in NEED_REASONS
+        return self.status(mutant) == UNEXPLAINED or (needs_reason and self.column(mutant) == Kind.RULE)
+
+    def column(self, mutant: RuleMutant) -> str:
+        """The column of the table in which a mutant counts."""
+        kind, status, sentence = self.kind(mutant), self.status(mutant), self.store.explanation(mutant)
+        if status == EXPLAINED or (kind is Kind.RULE and mutant.weakens and sentence):
+            return OPEN if sentence.startswith("Open:") else REASONED if kind else EXPLAINED
+        return kind.value if kind else status
+
+    def is_due(self, mutant: RuleMutant, effort: int) -> bool:
+        """Whether a mutant has no complete result, or is unexplained or open after a search with less effort."""
+        result = self.result(mutant)
+        is_open = self.is_unexplained(mutant) or self.column(mutant) == OPEN
+        return result is None or bool(result.after) or (is_open and result.effort < effort)
 
     def forget_removed(self, side: Side) -> None:
         """Remove the results of mutants that the source no longer has."""
@@ -86,9 +119,10 @@ class Survey:
             self.store.forget(side, protocol, key)
 
     def outdated_explanations(self, side: Side) -> list[tuple[str, str]]:
-        """The protocols and keys of the explanations whose mutants are killed, or gone."""
+        """The protocols and keys of the explanations whose mutants are gone, or killed so that they need none."""
         killed = [m for m in self.mutants(side) if self.store.explanation(m) and self.status(m) in KILLERS[side]]
-        return [*((each.protocol, each.key) for each in killed), *self._without_mutant(side, "explained")]
+        needless = [(each.protocol, each.key) for each in killed if self.column(each) not in (REASONED, OPEN)]
+        return [*needless, *self._without_mutant(side, "explained")]
 
     def _without_mutant(self, side: Side, kind: str) -> Iterator[tuple[str, str]]:
         made = {(mutant.protocol, mutant.key) for mutant in self.mutants(side)}
@@ -100,8 +134,9 @@ class Survey:
         """A heading, a row for each protocol and one for all: how many mutants there are, and with which status."""
         counts: dict[str, Counter[str]] = {}
         for mutant in mutants:
-            counts.setdefault(mutant.protocol, Counter()).update(("made", self.status(mutant)))
+            counts.setdefault(mutant.protocol, Counter()).update(("made", self.column(mutant)))
         counts["total"] = sum(counts.values(), Counter())
-        columns = ("made", *KILLERS[side], ERRORS, EXPLAINED, UNEXPLAINED, NOT_RUN)
+        kills = (*(kind.value for kind in Kind), REASONED) if side == "spec" else KILLERS[side]
+        columns = ("made", *kills, ERRORS, EXPLAINED, OPEN, UNEXPLAINED, NOT_RUN)
         rows = [[name, *(str(count[column] or "") for column in columns)] for name, count in counts.items()]
         return [["protocol", *columns], *rows]
