@@ -17,6 +17,7 @@ Does the code do what the specification says?
 Would the checks notice a bug?
 
 - `mutants` plants bugs in the code and the specification, and records which check finds each.
+- `witnesses` shows that a model reaches the premises of its guarantees.
 - `negatives` alters accepted traces, and compares the verdicts of the Python checker and TLC.
 - `conformance` tests `vsync conform` on the reference and on its mutants.
 

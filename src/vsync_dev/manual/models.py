@@ -22,10 +22,12 @@ def models() -> str:
                 "holds" if model.verdict == "holds" else f"violates `{model.by}`",
                 f"{model.states:,}" if model.states else f"{model.random.runs} random runs" if model.random else "",
                 sentence(model.note),
+                ", ".join(model.unclaimed),
             )
             for model in group
         )
-        sections.append(f"## {module}\n\n" + table(["Model", "Kind", "Tier", "Expected", "States", "Bounds"], rows))
+        headings = ["Model", "Kind", "Tier", "Expected", "States", "Bounds", "Premises not reached"]
+        sections.append(f"## {module}\n\n" + table(headings, rows))
     total = (
         f"There are {len(everything)} models. `vsync verify` checks the {sum(model.verify for model in everything)} of "
         f"the tier *verify*. CI checks those, and the {sum(model.ci and not model.verify for model in everything)} of "

@@ -51,6 +51,12 @@ def of_steps(steps: Sequence[Step]) -> Iterator[Hanging]:
     return in_columns((f"{step.state:>2} {step.action}", "; ".join(step.changes)) for step in steps)
 
 
+def unclaimed(model: Model) -> Iterator[Text]:
+    """Yield which guarantees a model is no evidence for, and why."""
+    if parts := [f"{name} (for {', '.join(guarantees)})" for name, guarantees in model.unclaimed.items()]:
+        yield Text(f"Premises that it is not known to reach: {'; '.join(parts)}", style="dim")
+
+
 def files_read(of_runs: Iterable[Iterable[Path]]) -> Iterator[Text]:
     """Yield which files the model checker has read: the author's, and those of the bundled specification."""
     files = list(dict.fromkeys(path for each in of_runs for path in each))

@@ -160,6 +160,8 @@ def _check(
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
         terminal.show(*(model_report.of_modules if many else model_report.of_models)(results))
     terminal.show(*([model_report.summary(results)] if len(results) != 1 else []), *([more] if more else []))
+    if len(results) == 1 and results[0].as_expected:
+        terminal.show(*model_report.unclaimed(results[0].model))
     if arguments.distributed:
         terminal.show(Text(_how_distributed(results)))
     fields: dict[str, Any] = {
@@ -210,7 +212,7 @@ def _how_distributed(results: Sequence[ModelResult]) -> str:
     some = f"TLC's distributed mode checked {len(results) - len(ordinary)} of them"
     if not ordinary:
         return f"{some}."
-    return f"{some}. It cannot check temporal properties, so these ran in ordinary mode: {', '.join(ordinary)}."
+    return f"{some}. These have temporal properties or unrecorded premises, and ran in ordinary mode: {', '.join(ordinary)}."
 
 
 def _exit(result: ModelResult) -> Exit:

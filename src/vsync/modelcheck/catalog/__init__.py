@@ -9,16 +9,17 @@ People write `models.toml`, with a table for each model, and a few `.cfg` files.
 4. `running` checks the models in parallel, and compares each result with the expected one.
 5. `reports` presents the results, and `findings` describes a counterexample step by step.
 6. `pins` stores the state count and the depth, and `checked` a digest of the text that was checked. `results` has the
-   format of the file for both, and `toml_files` does the writing.
+   format of the file for both, and `toml_files` does the writing. `digests` decides which text counts.
 
 Instead of running a model, `export` writes it into a folder for plain TLC.
 
-A verdict alone says too little, so there are three more checks:
+A verdict alone says too little, so there are four more checks:
 
 - The state count is pinned. A guard that is too strong by mistake removes runs, and every invariant still holds in the
   rest. Only the count shows that something has changed.
 - A planted bug has a twin that must hold. If the bounds of the bug's model violated the property even without the bug,
   the bug would count as found although the property never noticed it.
+- A model must reach the `premises` of its guarantees, or say that it does not. With one message, any order is total.
 - The digest must be current. Most models take too long for CI, so a change of a shared definition could break a model
   that nobody runs. A test fails until `vsync models --changed --pin` has checked each model that uses the definition.
 """

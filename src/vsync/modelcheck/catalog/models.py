@@ -10,6 +10,7 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     tier = "quick"                   # quick: in every run; full: in thorough runs only
     verdict = "holds"                # holds, violated
     reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.modelcheck.tlc.reached`
+    unreached = ["CausalPair"]       # premises that it need not reach: see `vsync.modelcheck.catalog.premises`
     verify = true                    # whether `vsync verify` runs it; false if left out
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
     deadlock = false                 # whether a state without successors is an error; false if left out
@@ -57,11 +58,12 @@ import attrs
 from vsync.errors import InputError
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
-from vsync.modelcheck.catalog.results import MODELS, find_results, read_results
+from vsync.modelcheck.catalog.premises import Premises
+from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, read_results
 from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import modules_used
-from vsync.modelcheck.tlc.reached import kind_of
+from vsync.modelcheck.tlc.reached import Premise, kind_of
 from vsync.modelcheck.tlc.tlc import (
     RandomRuns,
 )
@@ -105,6 +107,8 @@ class Model:
 
     `listed_in` is the `models.toml` with its table, and `pinned_in` the file that has its counts. A model that is given
     as a `.cfg` file has neither. `sources` says where the modules that it uses are.
+
+    `premises` are those of its guarantees, and `witnessed` is the recorded digest of the text on which it reached them.
     """
 
     name: str
@@ -118,6 +122,9 @@ class Model:
     states: int | None
     depth: int | None
     reaches: tuple[str, ...] = ()
+    premises: tuple[Premise, ...] = ()
+    unreached: tuple[str, ...] = ()
+    witnessed: str | None = None
     fix: tuple[tuple[str, str], ...] = ()
     deadlock: bool
     verify: bool
@@ -156,6 +163,16 @@ class Model:
     def folder(self) -> Path:
         """The folder in which the model is stated."""
         return (self.listed_in or self.config).parent
+
+    @property
+    def claimed(self) -> tuple[Premise, ...]:
+        """The premises that it must reach."""
+        return tuple(each for each in self.premises if each.name not in self.unreached)
+
+    @property
+    def unclaimed(self) -> dict[str, tuple[str, ...]]:
+        """The other premises, each with the guarantees that may therefore hold trivially, in whole or in part."""
+        return {each.name: each.guarantees for each in self.premises if each.name in self.unreached}
 
     @property
     def in_ci(self) -> bool:
@@ -244,7 +261,7 @@ _TYPES: dict[str, tuple[type, ...]] = {
     **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed"), (int,)),
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
-    "reaches": (list,),
+    **dict.fromkeys(("reaches", "unreached"), (list,)),
     "fix": (dict,),
 }
 _REQUIRED = ("checks", "kind", "tier", "verdict", "note")
@@ -255,7 +272,8 @@ class _Catalog:
 
     def __init__(self, directory: Path, lists: Sequence[Path]) -> None:
         self._results = find_results(directory)
-        self._counts = read_results(self._results)[MODELS] if self._results else {}
+        recorded = read_results(self._results) if self._results else {}
+        self._counts, self._witnessed = recorded.get(MODELS, {}), recorded.get(PREMISES, {})
         root = self._results.parent if self._results else directory
         own = {file.resolve() for file in lists}
         others = [file for file in _lists_below(root) if file.resolve() not in own] if self._results else []
@@ -266,6 +284,7 @@ class _Catalog:
                     raise InputError(f"the model {name} appears twice in {root}: rename one of them")
                 self.tables[name] = (file, table)
         self._sources = Sources.below(root)
+        self._premises = Premises(self._sources.folders)
         self._configurations = Configurations({name: (file.parent, each) for name, (file, each) in self.tables.items()})
 
     def model(self, name: str) -> Model:
@@ -275,10 +294,12 @@ class _Catalog:
         in_table = self._results is None or "states" in table or "depth" in table
         has_counts = table["verdict"] == "holds" and random is None
         counts: Mapping[str, Any] = table if in_table else self._counts.get(name, {}) if has_counts else {}
+        config, module = self._configurations.source(name), self._module(name)
+        listed = self._configurations.content(name).listed
         model = Model(
             name=name,
-            config=self._configurations.source(name),
-            module=self._module(name),
+            config=config,
+            module=module,
             checks=table["checks"],
             kind=table["kind"],
             tier=table["tier"],
@@ -287,6 +308,9 @@ class _Catalog:
             states=counts.get("states"),
             depth=counts.get("depth"),
             reaches=tuple(table.get("reaches", ())),
+            premises=self._premises.of(table["checks"], module.stem, listed) if table["verdict"] == "holds" else (),
+            unreached=tuple(map(str, table.get("unreached", ()))),
+            witnessed=str(self._witnessed.get(name, {}).get("digest", "")) or None,
             deadlock=table.get("deadlock", False),
             verify=table.get("verify", False),
             ci=table.get("ci", False),
@@ -301,7 +325,7 @@ class _Catalog:
             pinned_in=file if in_table else self._results,
             sources=self._sources,
         )
-        _check_verdict(model, self._configurations.content(name).listed)
+        _check_verdict(model, listed)
         _check_reaches(model)
         return model
 

@@ -58,6 +58,8 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "workers": result.tlc.workers if result.tlc else None,
             "distributed": result.distributed,
             "tlc": result.tlc.version if result.tlc else None,
+            "premises": [each.name for each in result.model.claimed if result.witnessed],
+            "unreached": result.model.unclaimed | {each.name: each.guarantees for each in result.missed},
             "files": list(map(str, result.files)),
         }
         for result in results

@@ -18,10 +18,11 @@ import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
+from vsync.modelcheck.catalog.digests import premise_digests
 from vsync.modelcheck.catalog.models import HEAP_MB, LENGTHS, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.reached import reached_in, watched_modules
+from vsync.modelcheck.tlc.reached import Premise, reached_in, watched_modules
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, Verdict, find_jar, find_java, run_tlc
 
@@ -34,13 +35,16 @@ class ModelResult:
     """The result of a model.
 
     `reasons` lists the differences from what is expected. `tlc` is None if TLC failed. `distributed` says whether TLC's
-    distributed mode checked it.
+    distributed mode checked it. `missed` has the premises that the model claims, and that the run did not reach. If it
+    is known to reach all, by this run or by the record, `witnessed` is their digest.
     """
 
     model: Model
     tlc: TlcResult | None
     reasons: tuple[str, ...]
     distributed: bool = False
+    missed: tuple[Premise, ...] = ()
+    witnessed: str | None = None
 
     @property
     def as_expected(self) -> bool:
@@ -177,6 +181,19 @@ def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     return ()
 
 
+def _missed(premises: Sequence[Premise], tlc: TlcResult) -> tuple[Premise, ...]:
+    """Returns the premises that a run has not reached, although it went on to its end."""
+    reached = set(reached_in(tlc.printed))
+    return tuple(each for each in premises if tlc.verdict is Verdict.HOLDS and each.label not in reached)
+
+
+def _vacuity(premise: Premise) -> str:
+    return (
+        f"it never reaches {premise.name}, a premise of {', '.join(premise.guarantees)}: "
+        f'raise its bounds, or add "{premise.name}" to `unreached` in its table'
+    )
+
+
 def _can_be_confirmed(model: Model) -> bool:
     """Whether a model suits a shared JVM, and its result is known exactly."""
     is_known = model.verdict == "violated" or None not in (model.states, model.depth)
@@ -209,47 +226,58 @@ class _Runner:
     def run(self, model: Model, workers: int, *, distributed: bool = False) -> ModelResult:
         """Checks one model. If TLC fails, the result has the reason, unless TLC was stopped on purpose."""
         self.report(ModelStarted(model=model, workers=workers))
-        tlc: TlcResult | None = None
         try:
-            library = model.sources.search_path(self.library)
-            modules = modules_of(model, library)
-            refuse_unknown_constants(model, library)
-            alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches, random=model.random)
-            check = run_distributed if distributed else alone
-            confirmed = None if distributed else self._confirm(model, library)
-            found = confirmed or check(
-                model.module,
-                model.config,
-                workers=workers,
-                deadlock=model.deadlock,
-                heap_mb=model.heap_mb,
-                on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
-                library=library,
-                stop=self.stop,
-                brief=model.brief,
-            )
-            refuse_other_text(found, modules)
-            tlc = found
-            # what a distributed run prints stays with its workers
-            reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
+            result = self._check(model, workers, distributed=distributed)
         except (EngineError, InputError) as error:
             if self.stop.is_set():
                 raise
-            reasons = (str(error),)
-        result = ModelResult(model=model, tlc=tlc, reasons=reasons, distributed=distributed)
+            result = ModelResult(model=model, tlc=None, reasons=(str(error),), distributed=distributed)
         self.report(ModelFinished(result=result))
         return result
 
-    def _confirm(self, model: Model, library: Sequence[Path]) -> TlcResult | None:
+    def _check(self, model: Model, workers: int, *, distributed: bool) -> ModelResult:
+        library = model.sources.search_path(self.library)
+        modules = modules_of(model, library)
+        refuse_unknown_constants(model, library)
+        digest = premise_digests([model], library).get(model.name)
+        due = () if digest == model.witnessed else model.claimed
+        distributed = distributed and not due  # what a distributed run prints stays with its workers
+        is_live = model.kind == "liveness"
+        alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=due, random=model.random)
+        confirmed = None if distributed else self._confirm(model, library, due)
+        tlc = confirmed or (run_distributed if distributed else alone)(
+            model.module,
+            model.config,
+            workers=workers,
+            deadlock=model.deadlock,
+            heap_mb=model.heap_mb,
+            on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
+            library=library,
+            stop=self.stop,
+            brief=model.brief,
+        )
+        refuse_other_text(tlc, modules)
+        missed = _missed(due, tlc)
+        reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
+        return ModelResult(
+            model=model,
+            tlc=tlc,
+            reasons=(*reasons, *map(_vacuity, missed)),
+            distributed=distributed,
+            missed=missed,
+            witnessed=digest if tlc.verdict is Verdict.HOLDS and not missed else None,
+        )
+
+    def _confirm(self, model: Model, library: Sequence[Path], premises: Sequence[Premise]) -> TlcResult | None:
         """Returns the result of a run in this thread's shared JVM, if it is the expected one."""
         if not (self.shares and _can_be_confirmed(model)):
             return None
         jvm = self.jvms.setdefault(threading.get_ident(), SharedJvm())
         check = partial(run_tlc, deadlock=model.deadlock, library=library, reaches=model.reaches, stop=self.stop)
         try:
-            tlc = check(model.module, model.config, heap_mb=HEAP_MB, brief=True, jvm=jvm)
+            tlc = check(model.module, model.config, heap_mb=HEAP_MB, brief=True, premises=premises, jvm=jvm)
         except EngineError:
             if self.stop.is_set():
                 raise
             return None
-        return None if differences_from(model, tlc) else tlc
+        return None if differences_from(model, tlc) or _missed(premises, tlc) else tlc

@@ -8,20 +8,42 @@ false.
 A name that ends with `Inv` is a formula about a state, one that ends with `Step` about a step. They are defined in the
 module of the model, in one that it extends, or in one that extends these and whose name ends with `_Reached`.
 
-Spec: the modules `MC..._Reached`.
+The premises of the model's guarantees are watched in the same way. TLC orders strings by their first mention, and that
+order decides each CHOOSE and each random run. So their formulas stand in a module that is parsed last, as an instance.
+
+Spec: the modules `MC..._Reached`, and `spec/checks/premises/`.
 """
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
+import attrs
+
 from vsync.modelcheck.tla.tla_source import modules_used, read_module, resolve
 
 WATCH: Final = "VsyncWatches"
 """The name of the module that TLC runs."""
 
+HISTORY_PREMISES: Final = "HistoryPremises"
+"""A module that the formulas of premises can use under this name."""
+
 _SECTIONS: Final = {"Inv": "INVARIANT", "Step": "ACTION_CONSTRAINT"}
 _PREFIX: Final = "vsync: reached "
+
+
+@attrs.frozen(kw_only=True)
+class Premise:
+    """A situation without which some guarantees hold trivially. The formula is about a step if it has a prime."""
+
+    name: str
+    formula: str
+    guarantees: tuple[str, ...]
+
+    @property
+    def label(self) -> str:
+        """The name of the formula that says "this never happens"."""
+        return f"VsyncNever{self.name}" + ("Step" if "'" in self.formula else "Inv")
 
 
 def kind_of(name: str) -> str | None:
@@ -30,23 +52,44 @@ def kind_of(name: str) -> str | None:
 
 
 def watching(
-    module: Path, reaches: Sequence[str], library: Sequence[Path] = (), *, once: bool = True
+    module: Path,
+    reaches: Sequence[str],
+    library: Sequence[Path] = (),
+    *,
+    once: bool = True,
+    premises: Sequence[Premise] = (),
 ) -> tuple[str, str]:
     """Returns the text of a module that watches these formulas in `module`, and what its configuration needs for that.
 
-    `library` names further directories of modules. Without `once`, a formula is reported each time that it is false:
-    the workers of TLC's simulation mode do not see the registers that remember a report.
+    `library` names further directories of modules. Without `once`, a formula may be reported repeatedly: the
+    workers of TLC's simulation mode do not see what an ASSUME puts into the registers that remember a report. With
+    `premises`, the module needs those of `premise_modules`.
     """
-    extended = [path.stem for path in watched_modules(module, reaches, library)]
+    extended = [path.stem for path in watched_modules(module, reaches, library)] + ["VsyncLast"] * bool(premises)
+    formulas = {name: name for name in reaches} | {each.label: f"VsyncPremises!{each.label}" for each in premises}
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
-    lines += [f"ASSUME \\A i \\in 1..{len(reaches)} : VsyncTLC!TLCSet(i, FALSE)"]
+    lines += [f"ASSUME \\A i \\in 1..{len(formulas)} : VsyncTLC!TLCSet(i, FALSE)"]
     config = []
-    for number, name in enumerate(reaches, 1):
+    for number, (name, formula) in enumerate(formulas.items(), 1):
         report = f'VsyncTLC!PrintT("{_PREFIX}{name}") /\\ VsyncTLC!TLCSet({number}, TRUE)'
-        reported = f"VsyncTLC!TLCGet({number})" if once else "FALSE"
-        lines.append(f"VsyncWatch{number} == {reported} \\/ {name} \\/ ({report})")
+        reported = f"VsyncTLC!TLCGet({number})"
+        if not once:
+            cleared = f"~ VsyncTLC!TLCSet({number}, FALSE)"
+            reported = f"(IF VsyncPremises!VsyncAtStart(0) THEN {cleared} ELSE {reported})" if premises else "FALSE"
+        lines.append(f"VsyncWatch{number} == {reported} \\/ {formula} \\/ ({report})")
         config.append(f"{kind_of(name)} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
+
+
+def premise_modules(module: Path, premises: Sequence[Premise]) -> dict[str, str]:
+    """Returns the texts of the modules with the formulas of some premises, by name."""
+    needs_histories = any(f"{HISTORY_PREMISES}!" in each.formula for each in premises)
+    units = [f"{HISTORY_PREMISES} == INSTANCE {HISTORY_PREMISES}"] * needs_histories
+    # without a parameter, TLC would evaluate it only once
+    units += ["VsyncTLC == INSTANCE TLC", 'VsyncAtStart(vsyncAny) == VsyncTLC!TLCGet("level") <= 2']
+    units += [f"{each.label} == ~ (\n{each.formula}\n)" for each in premises]
+    bodies = {"VsyncPremises": "\n".join(units), "VsyncLast": "VsyncPremises == INSTANCE VsyncPremises"}
+    return {name: f"---- MODULE {name} ----\nEXTENDS {module.stem}\n{body}\n====\n" for name, body in bodies.items()}
 
 
 def watched_modules(module: Path, reaches: Sequence[str], library: Sequence[Path]) -> tuple[Path, ...]:

@@ -36,7 +36,7 @@ from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.jobs.interrupts import exit_on_signals
 from vsync.modelcheck.tla.configurations import Listed, read_config, with_only_property
 from vsync.modelcheck.tlc.engine_process import EngineRun, disk_needed, execute, scratch_directory
-from vsync.modelcheck.tlc.reached import WATCH, watching
+from vsync.modelcheck.tlc.reached import WATCH, Premise, premise_modules, watching
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc_output import (
     ActionCoverage,
@@ -168,6 +168,7 @@ def run_tlc(
     dump: Path | None = None,
     reaches: Sequence[str] = (),
     random: RandomRuns | None = None,
+    premises: Sequence[Premise] = (),
     jvm: SharedJvm | None = None,
 ) -> TlcResult:
     """Checks `module` under `config`, and returns TLC's verdict.
@@ -176,7 +177,7 @@ def run_tlc(
     properties need; without it, TLC may have to start twice. `heap_mb` limits the Java heap, in megabytes. `library`
     names directories of modules, searched after the module's own. Setting `stop` from another thread ends the run.
     `coverage` counts how often each action was taken. `brief` is for runs of a few seconds. `dump` names a file, ending
-    in .dot, for the state graph. `reaches` names formulas as `vsync.modelcheck.tlc.reached` describes them. With
+    in .dot, for the state graph. `vsync.modelcheck.tlc.reached` describes `reaches` and `premises`. With
     `random`, the verdict is about those runs only, which one worker makes so that the seed determines them. A run in a
     shared `jvm` has one worker, reports no progress, and cannot check temporal properties.
 
@@ -194,6 +195,7 @@ def run_tlc(
         stop=stop,
         brief=brief,
         reaches=tuple(reaches),
+        premises=tuple(premises),
         jvm=jvm,
     )
     with exit_on_signals():
@@ -248,12 +250,13 @@ class TlcRun:
     brief: bool = False
     only_property: str | None = None
     reaches: tuple[str, ...] = ()
+    premises: tuple[Premise, ...] = ()
     jvm: SharedJvm | None = None
 
     @property
     def root(self) -> str:
         """The module that TLC runs: that of the model, or one that watches it."""
-        return WATCH if self.reaches else self.module.stem
+        return WATCH if self.reaches or self.premises else self.module.stem
 
 
 class _TemporalWithSeveralWorkers(Exception):
@@ -307,9 +310,11 @@ def scratch_for(run: TlcRun) -> Iterator[Path]:
                 text = run.config.read_text(encoding="utf-8", errors="replace")
                 if run.only_property is not None:
                     text = with_only_property(text, run.only_property)
-                if run.reaches:
-                    watch, more = watching(run.module, run.reaches, run.library, once="-simulate" not in run.options)
-                    (scratch / f"{run.root}.tla").write_text(watch, encoding="utf-8")
+                if run.reaches or run.premises:
+                    once = "-simulate" not in run.options
+                    watch, more = watching(run.module, run.reaches, run.library, once=once, premises=run.premises)
+                    for name, each in {run.root: watch, **premise_modules(run.module, run.premises)}.items():
+                        (scratch / f"{name}.tla").write_text(each, encoding="utf-8")
                     text += more
                 (scratch / "model.cfg").write_text(text, encoding="utf-8")
         yield scratch

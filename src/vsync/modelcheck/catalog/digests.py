@@ -1,0 +1,125 @@
+"""Computes a digest of the text of a model, which tells whether a recorded result still applies.
+
+The digest covers only what can affect the result: no comments, no unnamed theorems, no definition that the model does
+not use, and no module that only such a definition instantiates. A definition counts as used if its name occurs in
+anything that is used, in whichever module.
+"""
+
+import hashlib
+import re
+from collections.abc import Sequence
+from functools import lru_cache
+from pathlib import Path
+from typing import Final
+
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, without_comments
+from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, watched_modules
+
+_WORD: Final = re.compile(r"\w+")
+_SUBSCRIPT: Final = re.compile(r"^(?:[WS]F)?_")
+"""What precedes a name in a subscript, as in `WF_vars` and `[Next]_vars`."""
+_INSTANCE: Final = re.compile(r"\bINSTANCE\s+(\w+)")
+
+
+def model_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
+    """Returns the digest of each model by name. Raises InputError if a module is missing or ambiguous."""
+    return {model.name: _digest(model, source) for model, source in _with_sources(models, library)}
+
+
+def premise_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
+    """Returns, for each model that claims premises, a digest of these and of its runs, but not of its properties."""
+    digests = {}
+    for model, source in _with_sources([each for each in models if each.claimed], library, HISTORY_PREMISES):
+        settings = sorted(map(" ".join, model.configuration.settings.items()))
+        options = model.random.options if model.random else ()
+        digests[model.name] = _hash(source, *settings, *options, *(each.formula for each in model.claimed))
+    return digests
+
+
+def _with_sources(models: Sequence[Model], library: Sequence[Path], *more: str) -> list[tuple[Model, "_Source"]]:
+    """Returns each model with its modules, and with those named in `more` that exist."""
+    paths = {each: each.search_path(library) for each in {model.sources for model in models}}
+    added = {
+        each: [path for folder in folders for name in more if (path := folder / f"{name}.tla").is_file()][:1]
+        for each, folders in paths.items()
+    }
+    keys = [
+        ((*watched_modules(model.module, model.reaches, paths[model.sources]), *added[model.sources]), model.sources)
+        for model in models
+    ]
+    sources = {key: _Source(*key, library) for key in set(keys)}
+    return [(model, sources[key]) for model, key in zip(models, keys, strict=True)]
+
+
+class _Part:
+    """A definition, or the rest of a module: its text, and the names and modules that it mentions."""
+
+    def __init__(self, text: str, extends: Sequence[str] = (), heading: str = "") -> None:
+        words = set(_WORD.findall(text))
+        self.text = heading + text
+        self.names = words | {_SUBSCRIPT.sub("", word) for word in words}
+        self.modules = {*extends, *_INSTANCE.findall(text)}
+
+
+class _Source:
+    """Some modules and all that they use."""
+
+    def __init__(self, roots: Sequence[Path], sources: Sources, library: Sequence[Path]) -> None:
+        modules = {name: module for root in roots for name, module in sources.modules(root, library).items()}
+        self._roots = [root.stem for root in roots]
+        self._uses = {name: module.uses for name, module in modules.items()}
+        self._parts = {name: _parts_of(module) for name, module in modules.items()}
+
+    def used_by(self, text: str) -> str:
+        """Returns all that this text uses, directly or not."""
+        used: set[tuple[str, str]] = set()
+        names, modules = {"", *_Part(text).names}, set(self._roots)
+        while found := {(each, name) for each in modules for name in self._parts.get(each, {}).keys() & names} - used:
+            used |= found
+            for module, name in found:
+                names |= self._parts[module][name].names
+                modules |= self._parts[module][name].modules
+        order = self._in_order(modules & self._parts.keys())
+        in_order = sorted(used, key=lambda part: (part[1], order.index(part[0])))
+        return "".join(self._parts[module][name].text for module, name in in_order)
+
+    def _in_order(self, modules: set[str]) -> list[str]:
+        """Returns these modules breadth-first from each root, so that their order depends on no other module."""
+        order: list[str] = []
+        for root in self._roots:
+            for name in (reached := [root]):
+                reached += [each for each in self._uses[name] if each in modules and each not in reached]
+            order += reached
+        return order
+
+
+@lru_cache(maxsize=512)
+def _parts_of(module: Module) -> dict[str, _Part]:
+    """Returns the definitions of a module by name, and the rest under the empty name."""
+    text, parts, rest, done = module.plain, {}, "", 0
+    for each in sorted(module.definitions.values(), key=lambda each: each.start):
+        begins = text.rfind("\n", 0, each.start) + 1
+        rest += UNNAMED_THEOREM.sub("", _compact(text[done:begins]))
+        done = each.start + len(each.body)
+        parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
+        if "==" in each.body.partition("LET")[0]:  # an indented definition follows, which any model may use
+            rest += _compact(each.body)
+    return parts | {"": _Part(rest + UNNAMED_THEOREM.sub("", _compact(text[done:])), module.extends)}
+
+
+def _digest(model: Model, source: _Source) -> str:
+    config = _compact(without_comments(model.config_text))
+    options = model.random.options if model.random else ()
+    return _hash(source, config, model.verdict, str(model.by), str(model.deadlock), *model.reaches, *options)
+
+
+def _hash(source: _Source, *texts: str) -> str:
+    asked = " ".join(texts)
+    return hashlib.blake2b((asked + source.used_by(asked)).encode(), digest_size=8).hexdigest()
+
+
+def _compact(text: str) -> str:
+    """Returns the text without blank lines. Columns are kept, because they have a meaning in TLA+."""
+    return "".join(f"{line.rstrip()}\n" for line in text.splitlines() if line.strip())

@@ -1,0 +1,66 @@
+r"""Reads `premises.toml`: the situations in which each guarantee has something to say.
+
+Total order holds in any model with one message. So a model counts for a guarantee only if it reaches its premises.
+
+    [Lease]                                     # for the models that check this module
+    guarantees.ExclusionInv = ["Lease"]         # the names of its premises
+    premises.Lease = '\E x \in Asker : Holds(x)'  # about a state of the model; with a prime, about a step
+
+The table `default` has what a module's table leaves out. `"Module!Name"` applies only to models that run that module.
+A premise without a formula is an operator of `HistoryPremises`, and must be true of an element of the set `histories`.
+
+Spec: `spec/checks/premises/`.
+"""
+
+import tomllib
+from collections import defaultdict
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from vsync.errors import InputError
+from vsync.modelcheck.tla.configurations import Listed
+from vsync.modelcheck.tlc.reached import HISTORY_PREMISES, Premise
+
+FILE: Final = "premises.toml"
+_DEFAULT: Final = "default"
+
+
+class _Table(msgspec.Struct, forbid_unknown_fields=True):
+    guarantees: dict[str, list[str]] = {}
+    premises: dict[str, str] = {}
+    histories: str = ""
+
+
+class Premises:
+    """The premises that are stated in some folders. Raises InputError if a file is not as described above."""
+
+    def __init__(self, folders: Sequence[Path]) -> None:
+        self._tables: dict[str, _Table] = defaultdict(_Table)
+        for path in (folder / FILE for folder in reversed(folders) if (folder / FILE).is_file()):
+            try:
+                self._tables |= msgspec.convert(tomllib.loads(path.read_text(encoding="utf-8")), dict[str, _Table])
+            except (OSError, ValueError, msgspec.ValidationError) as error:
+                raise InputError(f"cannot read {path} ({error}): correct it") from error
+
+    def of(self, checks: str, module: str, listed: Listed) -> tuple[Premise, ...]:
+        """Returns the premises of the `listed` formulas, for a model that runs `module` to check `checks`."""
+        stated = self._tables[_DEFAULT].guarantees | self._tables[checks].guarantees
+        needed_by: dict[str, list[str]] = defaultdict(list)
+        for guarantee in (*listed.invariants, *listed.properties):
+            for name in stated.get(f"{module}!{guarantee}", stated.get(guarantee, ())):
+                needed_by[name].append(guarantee)
+        return tuple(
+            Premise(name=name, formula=self._formula(checks, name), guarantees=tuple(guarantees))
+            for name, guarantees in sorted(needed_by.items())
+        )
+
+    def _formula(self, checks: str, name: str) -> str:
+        own, default = self._tables[checks], self._tables[_DEFAULT]
+        if formula := own.premises.get(name) or default.premises.get(name):
+            return formula
+        if histories := own.histories or default.histories:
+            return f"\\E vsyncHistory \\in {histories} : {HISTORY_PREMISES}!{name}(vsyncHistory)"
+        raise InputError(f"the premise {name} has no formula: add premises.{name} to [{checks}] in {FILE}")
