@@ -212,7 +212,7 @@ def _how_distributed(results: Sequence[ModelResult]) -> str:
     some = f"TLC's distributed mode checked {len(results) - len(ordinary)} of them"
     if not ordinary:
         return f"{some}."
-    return f"{some}. These have temporal properties or unrecorded premises, and ran in ordinary mode: {', '.join(ordinary)}."
+    return f"{some}. Temporal properties or new premises needed the ordinary mode: {', '.join(ordinary)}."
 
 
 def _exit(result: ModelResult) -> Exit:
