@@ -32,7 +32,7 @@ def resident_bytes(pid: int) -> int:
     return pages * os.sysconf("SC_PAGE_SIZE")
 
 
-def kill_tree(process: "subprocess.Popen[bytes]") -> None:
+def kill_tree(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> None:
     """Kill a child process with all that it has started, and wait until they have exited."""
     if hasattr(os, "killpg"):
         groups = kill_sessions({process.pid})

@@ -90,6 +90,11 @@ def _stops(nodes: Sequence[int]) -> list[node_faults.Fault]:
     return steps[:-1]
 
 
+def _if_any(nodes: Callable[[NodesMachine], Sequence[int]]) -> Callable[[Rule], Rule]:
+    """Enable a rule only while there is such a node."""
+    return precondition(lambda machine: bool(nodes(machine)))
+
+
 def _fault(method: Rule) -> Rule:
     """Make a rule depend on the attribute ``faults``."""
     return precondition(lambda machine: method.__name__ in machine.faults)(method)
@@ -231,27 +236,27 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(then=seconds)
 
     @_fault
-    @precondition(_running)
+    @_if_any(_running)
     @rule(nodes=_NODES, power=st.booleans(), then=_THEN)
     def crash(self, nodes: Sequence[int], power: bool = True, then: float = SETTLE_SECONDS) -> None:
         """These nodes are killed at once. Without ``power``, only timeouts tell the others."""
         self._inject(node_faults.Crash(tuple(nodes), power), then=then)
 
     @_fault
-    @precondition(_running)
+    @_if_any(_running)
     @rule(nodes=_NODES, then=_THEN)
     def stop(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes stop cleanly, one after the other."""
         self._inject(*_stops(nodes), then=then)
 
-    @precondition(_not_running)
+    @_if_any(_not_running)
     @rule(nodes=_some_of(_not_running, 1, 2, NODES_MAX), then=_THEN)
     def start(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes start, unless they are running."""
         self._inject(node_faults.Start(tuple(nodes)), then=then)
 
     @_fault
-    @precondition(_running)
+    @_if_any(_running)
     @rule(nodes=_NODES, cleanly=st.booleans(), then=_THEN)
     def restart(self, nodes: Sequence[int], cleanly: bool = False, then: float = SETTLE_SECONDS) -> None:
         """These nodes are killed, or stop ``cleanly``, and start again a moment later."""
@@ -282,8 +287,8 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(*damage, *failure, node_faults.Wait(0.1), node_faults.Start(back), then=then)
 
     @_fault
-    @precondition(_not_running)
-    @precondition(_running)
+    @_if_any(_not_running)
+    @_if_any(_running)
     @rule(nodes=_NODES, then=_THEN)
     def swap(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes lose power, and those that were down start in their place."""
@@ -315,7 +320,7 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(node_faults.DamageDisk(node, files, at), then=then)
 
     @_fault
-    @precondition(_running)
+    @_if_any(_running)
     @rule(node=_one_of(_running), then=_THEN)
     def hang_disk(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """Reads and writes of the node's logs no longer return, until it crashes."""
@@ -323,14 +328,14 @@ class NodesMachine(RuleBasedStateMachine):
 
     @_fault
     @precondition(lambda self: len(self.cluster.numbers) < self._nodes_max)
-    @precondition(_with_quorum)
+    @_if_any(_with_quorum)
     @rule(voting=st.booleans(), then=_THEN)
     def add_node(self, voting: bool = True, then: float = SETTLE_SECONDS) -> None:
         """An operator adds a node, if the cluster agrees."""
         self._inject(node_faults.AddNode(voting), then=then)
 
     @_fault
-    @precondition(_with_quorum)
+    @_if_any(_with_quorum)
     @rule(node=_NODE, then=_THEN, interrupted=st.runner().flatmap(_may_fail_all))
     def remove_node(self, node: int, then: float = SETTLE_SECONDS, interrupted: bool = False) -> None:
         """An operator removes a node, if the cluster agrees.
@@ -340,21 +345,21 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject((node_faults.InterruptRemoval if interrupted else node_faults.RemoveNode)(node), then=then)
 
     @_fault
-    @precondition(_with_quorum)
+    @_if_any(_with_quorum)
     @rule(node=_NODE, then=_THEN)
     def replace_node(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """An operator replaces a node by one with an empty data directory, if the cluster agrees."""
         self._inject(node_faults.ReplaceNode(node), then=then)
 
     @_fault
-    @precondition(_without_quorum)
+    @_if_any(_without_quorum)
     @rule(node=_one_of(_without_quorum), then=_THEN)
     def force_quorum(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """An operator tells a node that has lost its majority to continue. That may lose acknowledged updates."""
         self._inject(node_faults.ForceQuorum(node), then=then)
 
     @_fault
-    @precondition(_with_quorum)
+    @_if_any(_with_quorum)
     @rule(node=_one_of(_with_quorum), then=_THEN)
     def back_up(self, node: int = 1, then: float = SETTLE_SECONDS) -> None:
         """An operator takes a backup through a node, if the logged services run there."""

@@ -46,6 +46,7 @@ PARTS = {
     "CbcastLists": {
         "Begin": "what multicasts of all kinds have in common",
         "Complete": "what deliveries of all kinds have in common",
+        "Addressing": "the history variable of the refinement",
     },
     "Abcast": {
         "After": "a part of the deliveries",
@@ -159,7 +160,7 @@ def steps(module: str) -> set[str]:
     changing = {name for name, body in bodies.items() if re.search(r"\w'|UNCHANGED", body)}
     derived = DERIVED.get(module, set())
     combined = {"Attend", "React", "FlushReact", "CbcastReact", "Handle", "Coordinate"}
-    combined |= {"GroupsReact", "AbcastReact", "AbcastReactInEpoch", "GbcastReact"}
+    combined |= {"GroupsReact", "AbcastReact", "AbcastReactInEpoch", "GbcastReact", "FlushOutside", f"{module}Next"}
     return (changing | (derived & bodies.keys())) - combined - PARTS[module].keys()
 
 
