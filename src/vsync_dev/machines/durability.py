@@ -12,7 +12,7 @@ the oldest writes in each view.
 The oracle knows only which faults it has injected and what the calls returned. It does not ask the nodes what they
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
 and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
-If no remaining voter had a member, the operator also forces a recovery.
+If no remaining voter had a member, the operator restarts the hosts whose disks hang, and forces a recovery.
 One who restores a backup gives up those that were promised after the backup began.
 
 Spec: Recovery, Lease.
@@ -194,7 +194,8 @@ class DurabilitySearch(NodesMachine):
             except UNKNOWN_OUTCOME:
                 pass
             except Exception as error:
-                if isinstance(error, AssertionError) or self.cluster.nodes.get(node.number) is node:
+                is_open = self.cluster.nodes.get(node.number) is node and node.number not in self.cluster._stopping
+                if isinstance(error, AssertionError) or is_open:
                     self.cluster._fail(error, f"in a client at node {node.number}, ")
 
         task = asyncio.create_task(run())
@@ -309,6 +310,9 @@ class DurabilitySearch(NodesMachine):
             self._inject(node_faults.Heal(), node_faults.Start(evicted), then=0)
             self.wait(4)
         if not has_state:
+            if hung := [number for number, node in self._hung.items() if self.cluster.nodes.get(number) is node]:
+                self.restart(hung, then=0)
+                self.wait(2 * RESTART_SECONDS)
             self.wait(4)
             self.call(command.node, partial(self._force_recovery, command.node))
         self._expect_service()

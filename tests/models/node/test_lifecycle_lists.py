@@ -120,6 +120,8 @@ def test_a_removed_node_stops_and_does_so_again_when_the_cluster_confirms_it():
     assert kinds(machine.list_learned(CLUSTER, without)) == "Store StopNode"
     machine = started(1, machine.stored)
     assert [kinds(machine.list_learned(CLUSTER, each)) for each in (LONGER, without)] == ["", "StopNode"]
+    machine = started(1, machine.stored)
+    assert [hears(machine, hello(2, nodes=without, view=view)) for view in (0, 1)] == ["", "StopNode"]
 
 
 @pytest.mark.parametrize("listed", [listing(1, "-vv"), with_node(listing(1, "-vvv"), 4, address=address(1))])

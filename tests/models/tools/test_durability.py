@@ -34,6 +34,22 @@ def test_a_learner_gets_no_vote_while_half_of_the_voters_are_down() -> None:
         state.lose_disk(1, then=0)
 
 
+def test_a_node_whose_removal_was_dropped_does_not_stop_on_the_echo_of_its_own_list() -> None:
+    with DurabilitySearch() as state:
+        state.remove_node(1, interrupted=True)
+        state.lose_disk(3)
+    assert state._voters == [1, 2, 3]
+
+
+def test_the_last_voter_does_not_start_empty_while_a_removed_node_knows_of_the_service() -> None:
+    with DurabilitySearch() as state:
+        state.reseed(nodes=2)
+        state.remove_node(1, interrupted=True)
+        state.lose_disk(2)
+        state.start([1, 2])
+        assert (state._voters, state._serving()) == ([2], [])
+
+
 def test_the_promise_holds_while_the_list_of_nodes_changes() -> None:
     with DurabilitySearch() as state:
         state.write()

@@ -150,13 +150,16 @@ class LifecycleMachine(LifecycleState):
             )
         is_ahead = view is None or (hello.view > view.id if hello.system == system else is_superseded(system, [hello]))
         is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
-        return self.list_learned(hello.cluster, listed) if is_ahead and is_news else []
+        return self.list_learned(hello.cluster, listed, runs=bool(hello.view)) if is_ahead and is_news else []
 
-    def list_learned(self, cluster: str, listed: NodeList, *, system: str = "") -> list[Effect]:
-        """Take the list of another node, which is in this ``system``, if it is later."""
+    def list_learned(self, cluster: str, listed: NodeList, *, system: str = "", runs: bool = True) -> list[Effect]:
+        """Take the list of another node, which is in this ``system``, if it is later.
+
+        Only a node that ``runs`` confirms a removal: a restart of the cluster may still drop it, and need this node.
+        """
         roster = self.roster
         if not roster.may_adopt(cluster, listed) or (cluster != roster.cluster and self.discovery.system):
-            is_confirmed = roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
+            is_confirmed = runs and roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
             return self.refused(WAS_REMOVED) if is_confirmed else []
         if self.is_stopping and listed.era > roster.listed.era:
             return []  # its next start finds out whether it was evicted

@@ -92,6 +92,7 @@ class SiteSupervisor:
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._waits_for = self._stays_for = ""
         self._is_done = False
+        self._removed: dict[int, Hello] = {}  # what removed nodes have announced, before they were turned away
 
     def load_state(self) -> None:
         """Read the persistent state, or raise ``StorageError``."""
@@ -223,7 +224,7 @@ class SiteSupervisor:
         if not self.is_open or self.machine.has_resigned:
             return
         if self.roster.has_run:  # until then, the node may enter another cluster
-            self._adopt_watermarks()
+            self._adopt_watermarks(self.peers.heard)
         self.handle(self.machine.reconsider)
         self.review()
         if self.recovery:
@@ -251,6 +252,8 @@ class SiteSupervisor:
         """Take the list of nodes from another node's announcement."""
         if hello.nodes:
             self.handle(lambda: self.machine.hello_received(hello))
+            if hello.cluster == self.roster.cluster and hello.number not in self.roster.addresses:
+                self._removed[hello.number] = hello
 
     def raise_watermark(self, name: str, value: int, *, written: int = 0) -> None:
         """Store and announce a watermark, and how far its service has ``written`` its log here, if they are greater."""
@@ -330,9 +333,9 @@ class SiteSupervisor:
         self.handle(lambda: self.machine.witness_voted(incarnation, votes))
         return self.is_open
 
-    def _adopt_watermarks(self) -> None:
+    def _adopt_watermarks(self, heard: dict[int, Hello]) -> None:
         with self.storing():
-            for hello in self.machine.of_this_era(self.peers.heard).values():
+            for hello in self.machine.of_this_era(heard).values():
                 self.watermarks.adopt(hello.watermarks, {})
 
     def _observe(self) -> None:
@@ -435,8 +438,9 @@ class SiteSupervisor:
     def _start_site(self) -> None:
         discovery = self.discovery
         assert discovery.site
-        self._adopt_watermarks()
-        if discovery.doubts:
+        self._adopt_watermarks(self.peers.heard)
+        if discovery.doubts:  # a removed node may have the last disk that knows of a logged service
+            self._adopt_watermarks({n: each for n, each in self._removed.items() if each.cluster == discovery.cluster})
             with self.storing():
                 self.watermarks.adopt(doubts_about(self.watermarks.values), {})
         if not self.is_open:
