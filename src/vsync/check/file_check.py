@@ -101,6 +101,7 @@ class FileCheck:
             second = _Pass(NormalizedTrace(self.path, compact.until_gaps(), header, plan, truncated=reader.truncated))
             self._decisive = attempt if second.result.accepted else second
         self.spans, self.normalized, self.events = first.recorded, self._decisive.normalized, self._decisive.events
+        self.logs = compact.logs
         notes = [*first.notes()]
         if failure := failure_of(header):
             notes.append(f"The application has failed in this run: {failure.error}.")

@@ -13,7 +13,10 @@ from vsync.tools.rpc.envelopes import Ask
 from vsync.tools.rpc.replies import Replies
 
 RESULT_CHARACTERS: Final = 200
-ADVICE: Final = "Check that checkpoint() and restore() cover every field, and that update() is deterministic."
+ADVICE: Final = (
+    "Check that checkpoint() and restore() cover every field, and that update() is deterministic. "
+    "Simulated nodes share class attributes and globals, so create mutable state in __init__."
+)
 
 
 def described_request(ask: Ask) -> str:

@@ -26,7 +26,8 @@ def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     """All commands say the same."""
     assert [each.guarantee for each in check_file(trace(logs, **header)).violations] == broken.split()
     for command in ("check", "explain", "show"):
-        assert vsync(command, "t.jsonl") == bool(broken)
+        allowed = ("--allow", "gaps", "--allow", "missing-logs") if command == "check" else ()
+        assert vsync(command, "t.jsonl", *allowed) == bool(broken)
         assert broken in vsync.out
 
 

@@ -90,7 +90,7 @@ def test_an_invalid_value_gets_the_message_of_argparse(
 def test_files_may_come_before_and_after_options(vsync: CommandLine, tmp_path: Path) -> None:
     """Files can be named before and after options."""
     one, two = (written(tmp_path / name, HEADER, VIEW) for name in ("a.jsonl", "b.jsonl"))
-    assert vsync("check", one, "--json", two) == 0
+    assert vsync("check", one, "--json", "--allow", "missing-logs", two) == 0
     assert [file["file"] for file in vsync.json["files"]] == [one, two]
 
 

@@ -13,7 +13,6 @@ import pytest
 from support.command_line import (
     HEADER,
     ROWS,
-    VIEW,
     CommandLine,
     rows,
     unwrapped,
@@ -25,6 +24,7 @@ from vsync.locate import traces_directory
 from vsync.traces.writer import encoded
 
 TRACES = traces_directory()
+VIEW = '{"event":"install","process":"a","view":{"id":1,"members":["a"]}}\n'
 
 
 BAD = sorted((TRACES / "bad").rglob("*.jsonl"))
@@ -70,7 +70,7 @@ def test_the_worst_file_decides(vsync: CommandLine, tmp_path: Path) -> None:
         ('{"format":"vsync-trace","version":99}\n', "version 99"),
         (HEADER + "{]\n" + VIEW, "line 2: '{]' is not valid JSON"),
         (HEADER + '{"event":"install","process":"a"}\n', "line 2"),
-        (HEADER + VIEW.replace('"a","b"', ""), "line 2: the view has no members"),
+        (HEADER + VIEW.replace('["a"]', "[]"), "line 2: the view has no members"),
         (HEADER.replace("1}", '1,"processes":["b"]}') + VIEW, "line 2: the process 'a' is not in the header"),
         (
             HEADER + '{"event":"crash","process":"a"}\n' + VIEW,
@@ -99,12 +99,12 @@ def test_a_trace_that_exercises_nothing_is_not_checked(vsync: CommandLine, tmp_p
     assert "exercises no guarantee" in vsync.out
 
 
-def test_an_incomplete_last_line_is_ignored(vsync: CommandLine, tmp_path: Path) -> None:
-    """An incomplete last line is ignored, and the command says so."""
+def test_an_incomplete_last_line_is_undecided(vsync: CommandLine, tmp_path: Path) -> None:
+    """An incomplete last line is ignored only if that is allowed, and the command says so."""
     path = written(tmp_path / "cut.jsonl", HEADER, VIEW, VIEW[:40])
-    assert vsync("check", path) == 0
+    assert vsync("check", path) == 2
     assert "The last line is incomplete, and was ignored." in vsync.out
-    assert vsync("check", path, "--json") == 0
+    assert vsync("check", path, "--allow", "cut-off", "--json") == 0
     assert vsync.json["files"][0]["judgement"]["truncated"] is True
 
 
@@ -241,9 +241,9 @@ def test_what_is_not_checked_is_counted_and_listed_on_request(vsync: CommandLine
     assert vsync("check", good, "--guarantee", "FIFO") == 0
     assert "holds: 1 guarantee held (" in vsync.out
     strange = written(tmp_path / "strange.jsonl", HEADER, VIEW, '{"event":"suspect","process":"a","of":"b"}\n')
-    assert vsync("check", strange) == 0
+    assert vsync("check", strange) == 2
     assert "Skipped events of unknown kinds: suspect (1). The known kinds are" in vsync.out
-    assert vsync("check", strange, good) == 0
+    assert vsync("check", strange, good, "--allow", "unknown-events") == 0
     assert "strange.jsonl has events of unknown kinds" in vsync.out
     received = written(tmp_path / "received.jsonl", good.read_text(encoding="utf-8").replace('"deliver"', '"receive"'))
     assert vsync("check", received) == 2

@@ -60,11 +60,11 @@ def test_lines_count_through_all_files(tmp_path: Path) -> None:
 
 
 def test_logs_of_one_run_are_checked_as_one_trace(vsync: CommandLine, tmp_path: Path) -> None:
-    """A single log is not rejected for what only the others have, and the output suggests merging them."""
+    """The logs of one run in a folder are merged, with or without `--merge`."""
     files = [str(path) for path in logs(tmp_path, run="monday")]
     ended = vsync("check", *files)
     assert ended == 0
-    assert "are logs of one run: --merge checks them as one trace" in vsync.out
+    assert "3 logs of one run (monday)" in vsync.out
     ended = vsync("check", "--merge", *files)
     assert ended == 0, vsync.out
     assert "3 logs of one run: holds" in vsync.out
@@ -76,7 +76,7 @@ def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: CommandLine, tmp_path: P
     packed = tmp_path / "packed.jsonl.gz"
     packed.write_bytes(gzip.compress(first.read_bytes()))
     second.write_bytes(second.read_bytes() + b'{"event": "deli')
-    ended = vsync("check", "--merge", str(packed), str(second), str(third))
+    ended = vsync("check", "--merge", "--allow", "cut-off", "--allow", "gaps", str(packed), str(second), str(third))
     assert ended == 0, vsync.out
     assert "the last line is incomplete" in vsync.out
 

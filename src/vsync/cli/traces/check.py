@@ -10,16 +10,18 @@ and also what TLC gets, for comparison.
 
 A guarantee for which a trace lacks the necessary events is not checked, and never counts as held. If no guarantee can
 be checked, the exit code is 2. So it is if the logs are legal only if a process that looks alive has failed, unless
-they are said to be complete: then that is a violation. An incomplete last line is ignored.
+they are said to be complete: then that is a violation. Input that was not used also gives 2 (`unused`).
 
 With `--merge`, all files form one trace, as when each node writes its own log. Lines are then counted through all
-files, and `-o` writes the merged trace, so that the other commands can read it.
+files, and `-o` writes the merged trace, so that the other commands can read it. Without it, the logs in one folder
+are merged if they evidently belong to one run.
 
 JSON: `files`, a list of objects with `file`, `verdict` ("holds", "violated", "not judged"), `error` (a sentence, or
 null), `judgement` (the trace checker's result, see `CheckResult.as_json`, or null), `spec` (TLC's, see
 `SpecCheckResult.as_json`, or null), `prefix` (the number of lines that TLC checked, if not all), `disagreement` (a
-sentence, or null), `required_but_not_judged`, `views` (with `--views`), `events_for_tlc` and `first_lines` (with
-`--merge`, the line at which each log begins); and `runs`, which lists the files of each run that has several logs.
+sentence, or null), `required_but_not_judged`, `views` (with `--views`), `unused`, `events_for_tlc` and `first_lines`
+(with `--merge`, the line at which each log begins); and `runs`, which lists the files of each run that has several
+logs.
 
 Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
@@ -41,12 +43,13 @@ from vsync.check.profiles import CheckOptions
 from vsync.check.summary import summary_of
 from vsync.check.wording import listed
 from vsync.cli.layout import counted
-from vsync.cli.options import add_check_options, check_options, positive, refuse_alone
+from vsync.cli.options import add_check_options, check_options, positive, refuse_alone, refuse_beside
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.check_report import guarantees_table, report_many, report_one, views_table
 from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.junit import junit
+from vsync.cli.traces.unused import CAUSES, processes_of, unused_input
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of, whole_of
@@ -72,6 +75,7 @@ EXIT_CODES = {
 PROGRESS_FILES_MIN = 100
 """From this number of files on, progress is shown."""
 NAMED_LOGS_MAX = 5
+TRACE_OPTIONS = ("--merge", "--guarantee", "--require", "--views", "--junit", "--spec", "--profile", "--complete")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -89,6 +93,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_check_options(parser)
     add("--require", action="append", metavar="NAME", help="exit with 2 if this guarantee was not checked")
+    add("--allow", action="append", choices=CAUSES, metavar="CAUSE", help=f"accept unused input: {', '.join(CAUSES)}")
+    add("--model", metavar="NAME", help="check client histories of a register, counter, map, queue or lock")
+    add("--initial", metavar="JSON", help="with --model: the initial value of each key")
+    add("--budget", type=positive, metavar="N", help="with --model: the most steps of the search for a key")
     add("--views", action="store_true", help="list what happened in each view")
     add("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
     add("--spec", action="store_true", help="also check with TLC, including protocol events (slower; needs Java)")
@@ -102,15 +110,26 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     options = check_options(arguments, arguments.guarantee, required)
     refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it applies only to TLC")
     refuse_alone(arguments, "--merge", ("--output",), why="otherwise each file is a separate trace")
+    refuse_alone(arguments, "--model", ("--initial", "--budget"), why="it applies only to client histories")
+    refuse_beside(arguments, "--model", TRACE_OPTIONS, why="a client history is not a trace")
+    if arguments.model:
+        from vsync.cli.traces.check_histories import check_histories
+
+        with _open_files(arguments.file) as files:
+            return check_histories(files, arguments, terminal)
     with _open_files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as directory:
         scratch = Path(directory)
         traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
         if arguments.junit and arguments.junit.resolve() in map(Path.resolve, traces):
             raise InputError(f"{arguments.junit}: the JUnit report would overwrite a trace. Choose another file.")
+        runs = []
         if arguments.merge:
             results = [_check_merged(files, options, scratch, arguments.output)]
         else:
             results = _check_separately(files, options, scratch, terminal)
+            runs = _logs_by_run(results)
+            results = _with_runs_merged(results, options, scratch)
+        results = [attrs.evolve(each, allowed=arguments.allow or ()) for each in results]
         if arguments.spec:
             results = [
                 _prepare_for_tlc(each, arguments.prefix, scratch / f"part-{index}.jsonl") if each.check_result else each
@@ -121,10 +140,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             results = [attrs.evolve(r, views=(*summary_of(r.loaded()),)) if r.check_result else r for r in results]
         if arguments.junit:
             write_whole(arguments.junit, junit(results))
-        runs = [] if arguments.merge else _logs_by_run(results)
         if not terminal.json:
             _report(results, terminal, tables=arguments.all)
-            for advice in _merge_advice(results, runs):
+            for advice in _merge_advice(results, _logs_by_run(results)):
                 terminal.show(Text(), advice)
     fields = {"files": [each.as_json() for each in results], "runs": runs}
     return Outcome(exit=Exit.worst(each.exit for each in results), fields=fields)
@@ -223,6 +241,23 @@ def _check_separately(
     return results
 
 
+def _with_runs_merged(results: list[FileResult], options: CheckOptions, scratch: Path) -> list[FileResult]:
+    """Replace the results for the logs of one run in a folder by the result for all of them together."""
+    candidates: dict[tuple[Path, str | None], list[FileResult]] = {}
+    for each in results:
+        if each.check_result is not None and each.is_file:
+            candidates.setdefault((Path(each.path).parent, each.check_result.run), []).append(each)
+    for (folder, name), logs in candidates.items():
+        logged = [process for each in logs for process in each.processes.logged]
+        absent = {process for each in logs for process in each.processes.absent}
+        if logs[1:] and len(logged) == len({*logged}) and (name or not absent.isdisjoint(logged)):
+            files = {each.file: Path(each.path) for each in logs}
+            merged = _check_merged([*files.items()], options, Path(tempfile.mkdtemp(dir=scratch)), None)
+            merged = attrs.evolve(merged, file=f"{merged.file}{f' ({name})' if name else ''} in {folder}")
+            results = [*(each for each in results if each.file not in files), merged]
+    return results
+
+
 def _check_merged(
     files: Sequence[tuple[str, Path]], options: CheckOptions, scratch: Path, output: str | None
 ) -> FileResult:
@@ -241,6 +276,7 @@ def _check_merged(
     result = _check_one(f"{counted(len(files), 'log')} of one run", path, options, keep_events=True)
     if result.check_result is not None and merged.truncated:
         result = attrs.evolve(result, check_result=attrs.evolve(result.check_result, truncated=True))
+        result = attrs.evolve(result, unused={**result.unused, "cut-off": "the last line of a log is cut off"})
     result = attrs.evolve(result, first_lines=merged.first_lines, truncated_logs=merged.truncated)
     if output is None or not Path(output).is_file():
         return result
@@ -252,7 +288,15 @@ def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: boo
     try:
         check = FileCheck(path, options)
         kept = check if keep_events else None
-        return FileResult(file=name, path=path, options=options, check_result=check.check_result, file_check=kept)
+        return FileResult(
+            file=name,
+            path=path,
+            options=options,
+            check_result=check.check_result,
+            file_check=kept,
+            processes=processes_of(check),
+            unused=unused_input(check),
+        )
     except AnotherTrace:
         raise
     except InputError as error:

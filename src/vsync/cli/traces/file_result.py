@@ -13,6 +13,7 @@ from vsync.check.summary import ViewSummary
 from vsync.cli.layout import counted
 from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
+from vsync.cli.traces.unused import Processes
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.parts import Parts
 from vsync.traces.format import Delivered, Installed, Multicasted
@@ -47,6 +48,16 @@ class FileResult:
     """With `--merge`, the line at which each log begins."""
     truncated_logs: Sequence[str] = ()
     """With `--merge`, the logs whose last line is incomplete."""
+    processes: Processes = attrs.field(factory=Processes)
+    unused: Mapping[str, str] = attrs.field(factory=dict)
+    """The input that was not used, as a phrase for each cause."""
+    allowed: Sequence[str] = ()
+    """The causes that the user accepts."""
+
+    @property
+    def unexcused(self) -> dict[str, str]:
+        """The unused input that leaves the trace undecided."""
+        return {cause: phrase for cause, phrase in self.unused.items() if cause not in self.allowed}
 
     def loaded(self) -> FileCheck:
         """Return the check of the file with its events. For one file among many it is not kept, but repeated."""
@@ -96,7 +107,7 @@ class FileResult:
             return Exit.NOT_CHECKED
         if not self.check_result.accepted or (self.spec is not None and (self.spec.rejection or self.disagreement)):
             return Exit.VIOLATED
-        if self.missing_event or self.unmet or self.check_result.conflicts:
+        if self.missing_event or self.unmet or self.check_result.conflicts or self.unexcused:
             return Exit.NOT_CHECKED
         steps = self.spec.protocol.steps if self.spec and self.spec.protocol else 0
         return Exit.HOLDS if self.check_result.with_status(Status.HELD) or steps else Exit.NOT_CHECKED
@@ -123,6 +134,9 @@ class FileResult:
         held, unchecked = len(result.with_status(Status.HELD)), _count_unchecked(result)
         if not held and self.exit is Exit.NOT_CHECKED:
             return f"not checked: the trace exercises no guarantee{tlc}"
+        if self.unexcused:
+            flags = " ".join(f"--allow {cause}" for cause in self.unexcused)
+            return f"undecided: {'; '.join(self.unexcused.values())}; {flags} accepts that{tlc}"
         return f"holds: {counted(held, 'guarantee')} held{f', {unchecked} not checked' if unchecked else ''}{tlc}"
 
     @property
@@ -145,6 +159,7 @@ class FileResult:
             "disagreement": self.disagreement or None,
             "first_lines": dict(self.first_lines),
             "required_but_not_judged": self.unmet,
+            "unused": dict(self.unused),
             "views": [attrs.asdict(view) for view in self.views] or None,
             "events_for_tlc": self.parts.events if self.parts else None,
         }

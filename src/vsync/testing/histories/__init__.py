@@ -8,11 +8,12 @@ A checker takes these operations and returns a ``Verdict`` (``verdict``): the pr
 operations that it names, or is undecided.
 
 - ``linearizability`` searches for an order of the operations that respects real time, and that a sequential model
-  accepts. ``models`` has those of a register, a counter and a key-value store.
+  accepts. ``models`` has those of a register, a counter, a key-value store, a queue and a lock.
 - ``serializability`` checks transactions that read and write keys.
 - ``exclusion`` checks locks and semaphores: mutual exclusion, and increasing fencing tokens.
 - ``durability`` checks that nothing disappears that was acknowledged or read.
 - ``order`` checks the causal or total order of messages, as applications see it.
+- ``jepsen`` reads the operations of Jepsen's histories and logs.
 - ``graph`` finds cycles in what must come before what, for the checkers that need it.
 
 An operation has three possible outcomes, not two. Suppose that a client writes 1 and times out, the write takes effect

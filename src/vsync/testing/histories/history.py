@@ -9,14 +9,16 @@ from __future__ import annotations
 
 import asyncio
 import math
+import os
 import tempfile
+import threading
 import time
 from collections.abc import Hashable, Iterator
 from pathlib import Path
 from typing import Any, Final, Literal, Self
 
 import msgspec
-from attrs import define, field
+from attrs import define, field, frozen
 
 from vsync.errors import InputError
 from vsync.node import Refused
@@ -26,6 +28,13 @@ from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
 FORMAT: Final = "vsync-history"
 VERSION: Final = 1
 _TEXT_MAX: Final = 100
+
+_RECORDING: Final = threading.RLock()
+"""Held while a record gets its position and is written. A fork waits for it, so that no child finds it taken."""
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(
+        before=_RECORDING.acquire, after_in_parent=_RECORDING.release, after_in_child=_RECORDING.release
+    )
 
 Outcome = Literal["ok", "failed", "unknown"]
 """Whether an operation took effect, certainly did not, or may have."""
@@ -51,7 +60,7 @@ class Operation:
 
     process: str
     action: str
-    key: str | None
+    key: str | int | None
     argument: Any
     result: Any = None
     outcome: Outcome = "unknown"
@@ -113,7 +122,7 @@ class _Invoke(msgspec.Struct, tag_field="event", tag="invoke"):
     time: float
     process: str
     action: str
-    key: str | None
+    key: str | int | None
     argument: Any
 
 
@@ -130,7 +139,8 @@ _DECODER: Final = msgspec.json.Decoder(_Header | _Invoke | _Complete)
 class History:
     """The operations of all clients. Iterating yields them in the order of their starts.
 
-    Arguments and results are stored as JSON values: a tuple comes back as a list.
+    Arguments and results are stored as JSON values: a tuple comes back as a list, and any other value that JSON would
+    change is refused. Threads may share a history, and so may forked processes if it has a file.
 
     Args:
         path: A JSON Lines file to which each record is also appended at once, so that it survives a kill. Several
@@ -141,13 +151,19 @@ class History:
         self._operations: list[Operation] = []
         self._position = self._names = 0
         is_new = path is not None and _create(Path(path))
-        self._file = None if path is None else open(path, "ab", buffering=0)  # noqa: SIM115
+        self._file = None if path is None else open(os.path.abspath(path), "ab", buffering=0)  # noqa: SIM115
         self._writer = 0
-        if self._file and not is_new:
-            self._write(_Header(FORMAT, VERSION))
-            self._writer = self._file.tell()  # no other process has its header at this place
+        self._pid = os.getpid()
+        self._cut_lines: list[int] = []
+        if not is_new:
+            self._announce()
 
-    def invoke(self, process: object, action: str, argument: Any = None, *, key: str | None = None) -> Operation:
+    @property
+    def cut_lines(self) -> tuple[int, ...]:
+        """The numbers of the lines that ``load`` skipped, because they were cut short."""
+        return tuple(self._cut_lines)
+
+    def invoke(self, process: object, action: str, argument: Any = None, *, key: str | int | None = None) -> Operation:
         """Record the start of an operation. Call this before the system learns of the operation.
 
         Args:
@@ -160,14 +176,18 @@ class History:
             The operation, with an unknown outcome.
 
         Raises:
-            TypeError: The argument cannot be written as JSON.
+            TypeError: The argument is not a JSON value, or the key is neither text nor an integer.
         """
-        record = _Invoke((self._writer, self._position), _now(), str(process), action, key, _as_json(argument))
-        self._write(record)
-        return self._begin(record)
+        if isinstance(key, bool) or not isinstance(key, str | int | None):
+            raise TypeError(f"{shorten(key)} cannot be a key: use text or an integer")
+        with _RECORDING:
+            self._follow_fork()
+            record = _Invoke((self._writer, self._position), _now(), str(process), action, key, _as_json(argument))
+            self._write(record)
+            return self._begin(record)
 
     def record(
-        self, process: object, action: str, argument: Any = None, *, key: str | None = None, result: Any = None
+        self, process: object, action: str, argument: Any = None, *, key: str | int | None = None, result: Any = None
     ) -> Operation:
         """Record an operation that takes no time and succeeds, such as a delivery.
 
@@ -190,8 +210,10 @@ class History:
 
     def unique(self) -> str:
         """Return a short name that no other call returns in any process that shares the file: for values."""
-        self._names += 1
-        return f"{self._writer}.{self._names}" if self._writer else str(self._names)
+        with _RECORDING:
+            self._follow_fork()
+            self._names += 1
+            return f"{self._writer}.{self._names}" if self._writer else str(self._names)
 
     def close(self) -> None:
         """Close the file, if there is one."""
@@ -216,7 +238,10 @@ class History:
             try:
                 record = _DECODER.decode(line)
             except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-                if not line or (has_header and line.startswith(b"{") and "truncated" in str(error)):
+                if not line:
+                    continue
+                if has_header and line.startswith(b"{") and "truncated" in str(error):
+                    history._cut_lines.append(number)
                     continue
                 raise InputError(f"{path}, line {number} is not a record of a history: {error}") from None
             if isinstance(record, _Header):
@@ -227,6 +252,8 @@ class History:
             elif not has_header:
                 break
             elif isinstance(record, _Invoke):
+                if record.id in pending:
+                    raise InputError(f"{path}, line {number} starts an operation twice: the file is damaged")
                 pending[record.id] = history._begin(record)
             elif record.id in pending:
                 history._end(pending.pop(record.id), record)
@@ -245,6 +272,18 @@ class History:
     def __bool__(self) -> bool:
         return True
 
+    def _announce(self) -> None:
+        if self._file:
+            self._write(_Header(FORMAT, VERSION))
+            self._writer = self._file.tell()  # no other process has its header at this place
+
+    def _follow_fork(self) -> None:
+        """Make a forked process a writer of its own. It opens the file again, so as not to share the offset."""
+        if self._file and self._pid != os.getpid():
+            self._file.close()
+            self._file, self._pid = open(self._file.name, "ab", buffering=0), os.getpid()  # noqa: SIM115
+            self._announce()
+
     def _begin(self, record: _Invoke) -> Operation:
         operation = Operation(
             process=record.process,
@@ -260,11 +299,12 @@ class History:
         return operation
 
     def _complete(self, operation: Operation, outcome: Literal["ok", "failed"], result: Any) -> None:
-        if operation.outcome != "unknown":
-            raise RuntimeError(f"the operation has already ended ({operation}): call ok() or fail() only once")
-        record = _Complete((self._writer, operation.invoked), _now(), outcome, _as_json(result))
-        self._write(record)
-        self._end(operation, record)
+        with _RECORDING:
+            if operation.outcome != "unknown":
+                raise RuntimeError(f"the operation has already ended ({operation}): call ok() or fail() only once")
+            record = _Complete((self._writer, operation.invoked), _now(), outcome, _as_json(result))
+            self._write(record)
+            self._end(operation, record)
 
     def _end(self, operation: Operation, record: _Complete) -> None:
         operation.outcome, operation.result = record.outcome, record.result
@@ -290,14 +330,34 @@ def _lines_of(path: str | Path) -> Iterator[bytes]:
             raise InputError(f"{path}: cannot read the history: {problem}") from problem
 
 
+@frozen(repr=False)
+class _Typed:
+    """A bool or a float that does not equal any integer."""
+
+    kind: type
+    value: float
+
+    def __repr__(self) -> str:
+        return repr(self.value)
+
+
+def same(one: Any, other: Any) -> bool:
+    """Whether two JSON values have the same types and content: True, 1 and 1.0 all differ."""
+    return one is other or (one == other and hashable(one) == hashable(other))
+
+
 def hashable(value: Any) -> Hashable:
-    """A JSON value in a form that can be a member of a set."""
-    if isinstance(value, list):
+    """A JSON value in a form that can be a member of a set, and that keeps its types apart."""
+    if isinstance(value, str):
+        return value
+    if isinstance(value, (bool, float)):
+        return _Typed(type(value), value)
+    if isinstance(value, (list, tuple)):
         return tuple(map(hashable, value))
     if isinstance(value, dict):
         return frozenset((key, hashable(item)) for key, item in value.items())
-    same: Hashable = value
-    return same
+    plain: Hashable = value
+    return plain
 
 
 def shorten(value: Any) -> str:
@@ -319,7 +379,12 @@ def _create(path: Path) -> bool:
 
 
 def _as_json(value: Any) -> Any:
-    return value if value is None or type(value) in (int, str) else msgspec.json.decode(msgspec.json.encode(value))
+    if value is None or type(value) in (int, str):
+        return value
+    stored = msgspec.json.decode(msgspec.json.encode(value))
+    if hashable(stored) != hashable(value):
+        raise TypeError(f"JSON would change {shorten(value)} to {shorten(stored)}: convert it before you record it")
+    return stored
 
 
 def _now() -> float:

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from vsync.testing.histories.history import Operation, hashable, shorten
+from vsync.testing.histories.history import Operation, hashable, same, shorten
 from vsync.testing.histories.models import Model
 from vsync.testing.histories.verdict import Verdict, by_key, violated
 
@@ -44,17 +44,24 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
     Raises:
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
-    verdict = Verdict(property=NAME, status="holds")
-    for key, operations in by_key(history).items():
-        search = _Search(operations, model)
-        found = search.run(budget)
-        if found is None:
-            which = "the search" if key is None else f"the search for key {key!r}"
-            reason = f"{which} needs more than {budget:,} steps: raise the budget, or use more keys"
-            verdict = Verdict(property=NAME, status="undecided", reason=reason)
-        elif not found:
-            return search.explain()
-    return verdict
+    undecided = by_key(history)
+    for steps in (budget // 100, budget // 10, budget):  # a hard key must not delay an easy violation in another
+        for key, operations in list(undecided.items()):
+            search = _Search(operations, model)
+            found = search.run(steps if len(undecided) > 1 else budget)
+            if found:
+                del undecided[key]
+            elif found is not None:
+                return search.explain()
+            elif len(undecided) == 1:
+                return _out_of_budget(key, budget)
+    return _out_of_budget([*undecided][-1], budget) if undecided else Verdict(property=NAME, status="holds")
+
+
+def _out_of_budget(key: object, budget: int) -> Verdict:
+    which = "the search" if key is None else f"the search for key {key!r}"
+    reason = f"{which} needs more than {budget:,} steps: raise the budget, or use more keys"
+    return Verdict(property=NAME, status="undecided", reason=reason)
 
 
 class _Prefix(NamedTuple):
@@ -113,8 +120,8 @@ class _Search:
         expected = self._step(prefix.state, stuck)[1]
         changes = []  # the latest first
         while prefix.last and prefix.before:
-            if prefix.state != prefix.before.state:
-                changes.append((prefix.last, self._step(prefix.state, stuck)[1] == stuck.result))
+            if not same(prefix.state, prefix.before.state):
+                changes.append((prefix.last, same(self._step(prefix.state, stuck)[1], stuck.result)))
             prefix = prefix.before
         shown = [operation for operation, _ in changes[:1]]
         if (fitting := next((index for index, (_, fits) in enumerate(changes) if fits), None)) is not None:
@@ -146,7 +153,7 @@ class _Search:
             if prefix.later & bit:
                 continue
             state, result = self._step(prefix.state, operation)
-            if result == operation.result or operation is self._excused:
+            if same(result, operation.result) or operation is self._excused:
                 later = prefix.later | bit
                 done = (~later & later + 1).bit_length() - 1  # the number of ones at its low end
                 longer = _Prefix(prefix.first + done, later >> done, prefix.unknown, state, operation, prefix)

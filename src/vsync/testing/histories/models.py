@@ -7,6 +7,8 @@ from typing import Any, Final
 
 from attrs import frozen
 
+from vsync.testing.histories.history import same
+
 
 @frozen
 class Model:
@@ -32,7 +34,7 @@ def _register(value: Any, action: str, argument: Any) -> tuple[Any, Any]:
             return argument, value
         case "cas":
             expected, new = argument
-            return (new, True) if value == expected else (value, False)
+            return (new, True) if same(value, expected) else (value, False)
     raise ValueError(f"a register has no action {action!r}: use read, write, swap or cas")
 
 
@@ -60,6 +62,24 @@ def _key_value(value: Any, action: str, argument: Any) -> tuple[Any, Any]:
     raise ValueError(f"a key-value store has no action {action!r}: use get, put, delete, append or setdefault")
 
 
+def _queue(elements: Any, action: str, argument: Any) -> tuple[Any, Any]:
+    match action:
+        case "enqueue":
+            return (*elements, argument), None
+        case "dequeue":
+            return elements[1:], elements[0] if elements else None
+    raise ValueError(f"a queue has no action {action!r}: use enqueue or dequeue")
+
+
+def _lock(held: bool, action: str, argument: Any) -> tuple[bool, str | None]:
+    match action:
+        case "acquire":
+            return True, "already held" if held else None
+        case "release":
+            return False, None if held else "not held"
+    raise ValueError(f"a lock has no action {action!r}: use acquire or release")
+
+
 REGISTER: Final = Model(None, _register)
 """The model of a register: ``read``; ``write(value)``; ``swap(value)``, which returns the old value; and
 ``cas([expected, new])``, which returns a bool."""
@@ -70,3 +90,12 @@ COUNTER: Final = Model(0, _counter)
 KEY_VALUE: Final = Model(None, _key_value)
 """The model of a key-value store: ``get``, which returns None for an absent key; ``put(value)``; ``delete``;
 ``append(text or list)``; and ``setdefault(value)``."""
+
+MODELS: Final = {
+    "register": REGISTER,
+    "counter": COUNTER,
+    "map": KEY_VALUE,
+    "queue": Model((), _queue),
+    "lock": Model(False, _lock),
+}
+"""The models of ``vsync check --model``."""

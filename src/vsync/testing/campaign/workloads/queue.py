@@ -76,8 +76,8 @@ class Queues(Hosting[tools.Queue[str]]):
 def check_delivery(history: list[Operation]) -> Verdict:
     """An empty queue has had all earlier jobs finished, and nobody works on a job that is known to be done."""
     name = "delivery of jobs"
-    finished: dict[str | None, Operation] = {}
-    done: dict[str | None, Operation] = {}
+    finished: dict[str | int | None, Operation] = {}
+    done: dict[str | int | None, Operation] = {}
     for each in (each for each in history if each.action == "done"):
         finished.setdefault(each.key, each)
         if each.outcome == "ok":
