@@ -75,6 +75,13 @@ def test_jepsen(vsync: CommandLine, tmp_path: Path, form: str, model: str, entri
     assert vsync("check", "--model", model, path) == code
 
 
+@pytest.mark.parametrize(("end", "code"), [(b"\r\n", 0), (b"", 2)])
+def test_a_log_must_end_its_last_line(vsync: CommandLine, tmp_path: Path, end: bytes, code: int) -> None:
+    """Otherwise its last value may be cut off."""
+    (path := tmp_path / "log").write_bytes(b"jepsen.util - 0 :invoke :write 1\r\njepsen.util - 0 :ok :write 1" + end)
+    assert vsync("check", "--model", "register", path) == code
+
+
 def test_threads_share_a_history(vsync: CommandLine, tmp_path: Path) -> None:
     """Their file holds, with integers as keys; once it is cut off, it is undecided."""
     history = History(path := tmp_path / "history.jsonl")

@@ -26,7 +26,7 @@ edn_format.add_tag("jepsen.history.Op", dict)
 
 def read_jepsen(path: Path) -> list[Operation]:
     """Return the operations of the clients, with the numbers of their entries as positions. Raises InputError."""
-    text = whole_text(path, BYTES_MAX, "history")
+    text = whole_text(path, BYTES_MAX, "history").replace("\r\n", "\n").replace("\r", "\n")
     try:
         return _operations(_log_entries(text) or _edn_entries(text))
     except (ValueError, TypeError, ArithmeticError, NotImplementedError, RecursionError) as error:
@@ -37,6 +37,8 @@ def _log_entries(text: str) -> list[_Entry]:
     if re.match(r"[\s\[(]*[{#;]", text):
         return []
     lines = ["\t".join(line.split("\t")[: len(_COLUMNS)]) for line in _LOG_LINE.findall(text)]  # without the error
+    if lines and not text.endswith("\n"):
+        raise ValueError("the last line may be cut off: remove it, or end it with a line break if it is whole")
     rows = _parsed("".join(f"[{line}\n]" for line in lines))
     if len(rows) != len(lines) or any(len(row) < len(_COLUMNS) for row in rows):
         raise ValueError("an operation in the log lacks its type, function or value")
