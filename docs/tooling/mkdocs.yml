@@ -156,6 +156,7 @@ nav:
       - reference/commands.md
       - reference/settings.md
       - reference/trace-format.md
+      - reference/recording-format.md
       - reference/pattern-format.md
       - reference/conform-protocol.md
       - reference/history-format.md

@@ -206,11 +206,11 @@ def _item(kind: FieldType, value: Any, depth: int) -> Any:
 # -- msgspec --------------------------------------------------------------------------------------
 
 
-def _read(python: type, value: Any) -> Any:
+def decoding_hook(python: type, value: Any) -> Any:
     """The decoder's hook for the types that msgspec does not know."""
     return _address(value) if python is Address else _table(value)
 
 
 _PREFIX: Final = bytes([VERSION])
 _ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=attrgetter("encodable"), order="deterministic")
-_DECODER: Final = msgspec.msgpack.Decoder(Packets, dec_hook=_read)
+_DECODER: Final = msgspec.msgpack.Decoder(Packets, dec_hook=decoding_hook)

@@ -31,6 +31,7 @@ _VALUES: Final = {
     "keys": ("FILES", "the key of the cluster, or several separated by commas"),
     "directory": ("DIR", "the data directory, for the node's persistent state"),
     "trace": ("FILE", "record views, multicasts and deliveries in this file"),
+    "record": ("DIR", "record all inputs in this folder, for vsync replay"),
     "metrics": ("HOST:PORT", "serve /metrics, /ready and /live at this address"),
     "services": ("NAMES", "be ready only while these services, separated by commas, have a member at this node"),
 }

@@ -2,7 +2,8 @@
 
 - `simulate` makes one seeded run of the protocols (`vsync.sim`), checks it and writes its trace. Begin here.
 - `replay` repeats the run of a trace, and compares the two. `replay_steps` formats the steps for `--step`.
-- `node_runs` does the work of both for runs on whole nodes (`vsync.testing.campaign`).
+  `replay_recordings` repeats the recordings of real nodes.
+- `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
 - `scenario` runs written scenarios and checks their expectations. `scenario_timeline` formats what happened in one.
 
 `campaigns` and `failures` are not commands. The first runs many seeds, for `vsync verify` and `vsync dev campaign`; the

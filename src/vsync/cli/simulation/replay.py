@@ -1,7 +1,8 @@
 """`vsync replay`: repeats a recorded run, and compares it with its trace (`vsync.sim.replaying.replay`).
 
 `--step` shows the trace as it was recorded, whichever version wrote it: each move with the events that it caused. On a
-terminal it waits for a key after each move. A trace without moves can be stepped through, but not repeated.
+terminal it waits for a key after each move. A trace without moves is stepped through, but not repeated.
+The recordings of real nodes go to `replay_recordings`.
 
 JSON: `file`; `result` ("exact", "equivalent", "departed", "differs" or "failed"); `release` (the version that recorded
 the trace, null before 0.2.0); `moves` (how many were read), `skipped` (how many of them no longer apply) and `lines`
@@ -11,6 +12,8 @@ service event that differs, if another version recorded the trace); `failure` (n
 `--step` also `steps`, a list of objects with `line`, `at_ms`, `words`, `move`, `recorded` (the lines that follow it in
 the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null). For a run of
 `vsync conform`: `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure` as in that command.
+`incomplete` lists what the input lacks, with `cause` and `sentence`. For recordings, `moves` counts inputs, and `line`
+is the number of one in its `file`.
 """
 
 import argparse
@@ -18,6 +21,7 @@ import sys
 from collections.abc import Iterator
 from itertools import chain
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import attrs
@@ -39,6 +43,8 @@ DESCRIPTION = (
     "must be the same.\n\n"
     "A trace of another version is repeated as far as its moves still apply. Its protocol steps may differ, so the "
     "events of each process are compared, and the command says where the run departs from them.\n\n"
+    "The recordings of real nodes (the setting record) are repeated in causal order, and each input must have the "
+    "recorded effects. A trace with neither moves nor inputs is stepped through.\n\n"
     "A run of vsync conform is repeated against the program that you name after --. The file itself names none."
 )
 EXAMPLES = (
@@ -49,7 +55,7 @@ EXAMPLES = (
 EXIT_CODES = {
     0: "the run is the same; for a trace of another version, every process observes the same events",
     1: "the run fails, or differs from a trace of this version",
-    2: "the run departs from a trace of another version without a fault, or the trace cannot be repeated",
+    2: "the run departs from a trace of another version without a fault, or it is incomplete or cannot be repeated",
 }
 PROMPT = "Enter: next move, N: the next N, a: all, q: skip to the result > "
 EXITS = {
@@ -64,26 +70,72 @@ EXITS = {
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument(
-        "file", metavar="FILE", help="a trace of vsync simulate, scenario or learn, or - for standard input"
+        "file", metavar="FILE", help="a trace, a recording, a folder of recordings, or - for standard input"
     )
     parser.add_argument(
-        "program", nargs="*", metavar="PROGRAM", help="for a run of vsync conform, after --: the program"
+        "program",
+        nargs="*",
+        metavar="PROGRAM",
+        help="further recordings; or for a run of vsync conform, after --: the program",
     )
     parser.add_argument("--step", action="store_true", help="show each move and its events; Enter shows the next")
-    parser.add_argument("--actions", action="store_true", help="with --step: also show the protocol actions")
+    parser.add_argument(
+        "--actions", action="store_true", help="with --step or recordings: include the protocol actions"
+    )
     parser.add_argument(
         "--variables", action="store_true", help="with --step: also show the actions and the variables that they change"
     )
     parser.add_argument(
         "--page", metavar="FILE", help="also write a .html page that plays the recorded run, if possible with packets"
     )
+    parser.add_argument("--until", metavar="WORDS", help="for recordings: stop at the first event with these words")
+    parser.add_argument("-o", "--output", metavar="FILE", help="for recordings: write the trace of the run")
+    parser.add_argument(
+        "--allow",
+        action="append",
+        choices=("cut-off", "missing-logs"),
+        metavar="CAUSE",
+        help="accept incomplete input: cut-off, missing-logs",
+    )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
+    from vsync.node.site.recording_format import is_recording
+
     if arguments.program and (saved := Path(arguments.file, "run.jsonl")).is_file():  # the folder of vsync conform
         arguments.file = str(saved)
+    path = Path(arguments.file)
+    outcome = (_replay_recordings if path.is_dir() or is_recording(path) else _replay_trace)(arguments, terminal)
+    gaps = outcome.fields.get("incomplete", ())
+    if outcome.fields.get("truncated") and not gaps:
+        gaps = [{"cause": "cut-off", "sentence": "the last line of the trace is cut off"}]
+        outcome = attrs.evolve(outcome, fields={**outcome.fields, "incomplete": gaps})
+    for gap in gaps:
+        terminal.show(Text(f"Incomplete: {gap['sentence']}.", "yellow"))
+    if outcome.exit is Exit.HOLDS and (causes := {gap["cause"] for gap in gaps}.difference(arguments.allow or ())):
+        flags = " ".join(f"--allow {cause}" for cause in sorted(causes))
+        terminal.show(Text(f"So the result is undecided. {flags} accepts the part that is there.", "yellow"))
+        return attrs.evolve(outcome, exit=Exit.NOT_CHECKED)
+    return outcome
+
+
+def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    from vsync.cli.simulation.replay_recordings import replay_recordings
+
+    with TemporaryDirectory() as folder:
+        if arguments.page:
+            arguments.output = arguments.output or str(Path(folder, "run.jsonl"))
+        outcome = replay_recordings(arguments, terminal, _pager(arguments))
+        if arguments.page:
+            _write_page(arguments.output, arguments.page, terminal)
+    return outcome
+
+
+def _replay_trace(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
+    if arguments.until or arguments.output:
+        raise InputError(f"{arguments.file} is not a recording, so leave out --until and --output")
     if arguments.page:
         _write_page(arguments.file, arguments.page, terminal)
     pager = _pager(arguments)
@@ -114,11 +166,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 elif arguments.step and next(pager):
                     terminal.show(formatter.step(step))
         except NoMoves as error:
-            if arguments.step and not terminal.json and error.first:
-                for line in chain([error.first], reader.objects()):
-                    for text in formatter.lines([line]):
-                        if next(pager):
-                            terminal.show(text)
+            for line in chain([error.first] if error.first else [], reader.objects()):
+                for text in formatter.lines([line]):
+                    if not terminal.json and next(pager):
+                        terminal.show(text)
             raise
     terminal.show(*_summary(replay, reader))
     if not arguments.step and arguments.file != STANDARD_STREAM:
@@ -183,8 +234,6 @@ def _summary(replay: Replay, reader: TraceReader) -> Iterator[Text]:
         yield Text(f"{name}: every process observes the same events as recorded.", style="green")
     if not replay.is_strict and result is not ReplayResult.EXACT:
         yield from _other_version(replay, reader.header)
-    if reader.truncated:
-        yield Text("The last line of the trace is incomplete, so the replay stops before it.", style="yellow")
 
 
 def _other_version(replay: Replay, header: Header) -> Iterator[Text]:

@@ -13,7 +13,7 @@ from msgspec.structs import asdict, replace
 from vsync.errors import InputError
 from vsync.node.values.settings import PREFIX, Settings, split_list
 
-_PATHS: Final = ("socket", "directory", "trace", "journal")
+_PATHS: Final = ("socket", "directory", "trace", "journal", "record")
 
 
 class SettingsArguments(TypedDict, total=False):
@@ -36,6 +36,7 @@ class SettingsArguments(TypedDict, total=False):
     trace: str | os.PathLike[str] | None
     steps: bool | None
     journal: str | os.PathLike[str] | None
+    record: str | os.PathLike[str] | None
     rotate_bytes: int | None
     rotate_files: int | None
     metrics: str | None

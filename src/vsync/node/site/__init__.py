@@ -10,6 +10,7 @@ below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
   also answers a process that has raised a watermark.
 - ``notices``: the queue of notices for one process, which holds them back while the site has no lease.
 - ``recorder``: writes the site's trace, for ``vsync check``.
+- ``recording``: writes the site's inputs, as ``recording_format`` says. ``replay`` runs sites on them again.
 
 While the site runs:
 

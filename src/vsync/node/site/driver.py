@@ -3,7 +3,7 @@
 The site does its work in *steps*: when a datagram arrives, a timer fires, or a process has calls to make. No code of
 the application runs inside a step: events go to queues, and their readers are woken afterwards.
 
-The site's votes are stored, and its trace is written, before any datagram that follows from them is sent.
+The site's votes are stored, and its trace and recording written, before any datagram that follows from them is sent.
 
 While a site holds few messages and nobody waits in ``flush``, it acknowledges deliveries as late as it may: those
 packets would add to the latency of single messages. When somebody does wait, it acknowledges at the end of the step.
@@ -42,13 +42,14 @@ from vsync.node.host.log import Log
 from vsync.node.host.metrics import Histogram
 from vsync.node.host.waiters import Waiters
 from vsync.node.site.recorder import SiteRecorder
+from vsync.node.site.recording import Recording
+from vsync.node.site.recording_format import new_site
 from vsync.node.values.calls import Call, NoticeListener
 from vsync.node.values.settings import Settings
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
-from vsync.protocols.failure_detector import Pace
 from vsync.site import Site
 from vsync.site.batching import BATCH_TIMER
-from vsync.site.linked_site import LinkedEffect, LinkedSite
+from vsync.site.linked_site import LinkedEffect
 from vsync.types import Address, SiteView
 from vsync.wire.link_format import HEADER_BYTES
 
@@ -119,12 +120,19 @@ class Driver:
     """One site. ``ended`` says why it has ended, if it has."""
 
     def __init__(
-        self, who: Address, bootstrap_view: SiteView | None, host: Host, recorder: SiteRecorder | None
+        self,
+        who: Address,
+        bootstrap_view: SiteView | None,
+        host: Host,
+        recorder: SiteRecorder | None,
+        recording: Recording | None = None,
     ) -> None:
         failure_ms = round(host.settings.failure_seconds * 1000)
-        pace = Pace(floor_ms=failure_ms, cap_ms=max(Pace().cap_ms, 2 * failure_ms))
-        self.site = Site(who, bootstrap_view, recording=bool(recorder and recorder.clock), pace=pace)
-        self.linked = LinkedSite(self.site, recording=False, wide=True, stream=True)
+        self.linked = new_site(who, bootstrap_view, failure_ms, with_actions=bool(recorder and recorder.clock))
+        self.site = self.linked.site
+        self.recording = recording
+        if recording:
+            recording.attach(self.linked)
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
@@ -255,6 +263,8 @@ class Driver:
                 client.end(reason)
             if self.recorder:
                 self.recorder.close()
+            if self.recording:
+                self.recording.close()
             self.waiters.wake()
             self._loop.call_soon(self.host.reconsider)
 
@@ -313,6 +323,8 @@ class Driver:
         """Write the trace, and store the site's votes if they have changed; return whether that has succeeded."""
         if self.recorder:
             self.recorder.write()
+        if self.recording:
+            self.recording.write()
         if (votes := self.site.votes_version()) == self._stored:
             return True
         self.needs_review = True

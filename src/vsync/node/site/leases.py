@@ -74,7 +74,7 @@ class Leases:
         has_changed = (machine.excludable, frozenset(spared)) != (self._site.excludable(), self._site.spared())
         self._update_activity()
         if has_changed or self._site.may_resume_agreement():
-            driver.do(driver.site.restrict(machine.excludable, spared))
+            driver.do(driver.site.restrict(machine.excludable, frozenset(spared)))
         if self._required != (required := 0 if driver.is_forced else driver.voters_min):
             self._required = required
             driver.do(driver.site.require_voters(required))

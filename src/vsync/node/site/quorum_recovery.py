@@ -171,3 +171,5 @@ class QuorumRecovery:
             self.driver.host.log.warning(event, sites=sites)
             if self.driver.recorder:
                 self.driver.recorder.marked(self.site.who, label, sorted(sites))
+            if self.driver.recording:
+                self.driver.recording.note("marked", self.site.who, label, sorted(sites))

@@ -35,22 +35,16 @@ NODE_STEPS: Final = ".steps"
 """What follows the setting ``trace`` in the name of a ``NodeRecorder``'s file."""
 
 
-class SiteRecorder(AppendFile):
-    """The trace of one site. ``first`` is the first view of the system, as far as this node knows."""
+class SiteTrace:
+    """Turns what a site does into lines of a trace. A subclass says where they go."""
 
-    def __init__(
-        self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None, first: SiteView
-    ) -> None:
-        rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
-        super().__init__(Path(settings.trace), "trace", log, rotation, private=bool(clock))
-        self.clock = clock
-        self._system = system
-        self._site = site
-        self.unwritten.append(self._header())
+    def __init__(self) -> None:
         self._views: dict[tuple[Address, Address], View] = {}  # by process and group
-        if clock:
-            found = {"move": "found", "sites": list(map(str, first.sites))}
-            self._line(found | ({"nodes": first.nodes.as_json()} if first.nodes else {}))
+
+    def bootstrapped(self, first: SiteView) -> None:
+        """Record the first view of the system, from which TLC follows the steps."""
+        found = {"move": "found", "sites": list(map(str, first.sites))}
+        self._line(found | ({"nodes": first.nodes.as_json()} if first.nodes else {}))
 
     def record(self, process: Address, effect: ToProcess) -> None:
         """Record an event of a process."""
@@ -82,6 +76,34 @@ class SiteRecorder(AppendFile):
         """Record a site's decision about other sites."""
         self._event("mark", site, label=label, sites=list(map(str, sites)))
 
+    def _group(self, process: Address, m: ProcessMessage) -> dict[str, Any]:
+        """Return the ``group`` field of a message that a member sends to just that group."""
+        view = self._views.get((process, m.to[0])) if len(m.to) == 1 else None
+        return {"group": str(m.to[0])} if view and m.id.sender in view.members else {}
+
+    def _event(self, event: str, process: Address, **fields: Any) -> None:
+        self._line({"event": event, "process": str(process), **fields})
+
+    def _line(self, fields: dict[str, Any]) -> None:
+        raise NotImplementedError
+
+
+class SiteRecorder(SiteTrace, AppendFile):
+    """The trace file of one site. ``first`` is the first view of the system, as far as this node knows."""
+
+    def __init__(
+        self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None, first: SiteView
+    ) -> None:
+        rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
+        SiteTrace.__init__(self)
+        AppendFile.__init__(self, Path(settings.trace), "trace", log, rotation, private=bool(clock))
+        self.clock = clock
+        self._system = system
+        self._site = site
+        self.unwritten.append(self._header())
+        if clock:
+            self.bootstrapped(first)
+
     def continuation(self) -> bytes:
         """Return the header of a further part, and the current views between two gaps."""
         processes = [*dict.fromkeys(str(process) for process, _ in self._views)]
@@ -98,14 +120,6 @@ class SiteRecorder(AppendFile):
             part = {"log": str(self._site), "part": self.part}
             header = attrs.evolve(header, configuration={ROTATED: part}, incomplete=True)
         return encoded(header_fields(header))
-
-    def _group(self, process: Address, m: ProcessMessage) -> dict[str, Any]:
-        """Return the ``group`` field of a message that a member sends to just that group."""
-        view = self._views.get((process, m.to[0])) if len(m.to) == 1 else None
-        return {"group": str(m.to[0])} if view and m.id.sender in view.members else {}
-
-    def _event(self, event: str, process: Address, **fields: Any) -> None:
-        self._line({"event": event, "process": str(process), **fields})
 
     def _line(self, fields: dict[str, Any]) -> None:
         self.unwritten.append(encoded(fields | {"clock": self.clock.tick()} if self.clock else fields))

@@ -1,4 +1,7 @@
-"""An append-only file for traces and journals. If a write fails, the error is logged and recording stops.
+"""An append-only file for traces, recordings and journals.
+
+If a write fails, the error is logged and recording stops. The file is then made to end inside an entry, which needs no
+space, so that no reader takes it for complete.
 
 Each start gets a number of its own, and with rotation its file continues in parts: ``n1.jsonl``, ``n1.part2.jsonl``,
 and after a restart ``n1.2.jsonl``, ``n1.2.part2.jsonl``. Several processes may share the name ``n1.jsonl``.
@@ -75,8 +78,7 @@ class AppendFile:
             if self._file is None:
                 self._file, data = self._next_file(), self._head + data
                 self._remove_oldest()
-            while data:
-                data = data[self._file.write(data) :]
+            _append(self._file, data)
             if 0 < self._rotation.bytes_max <= self._written:
                 self._file.close()
                 self._file, self._written, self.part = None, 0, self.part + 1
@@ -123,6 +125,18 @@ class AppendFile:
                     is_unused = _lock(file, alone=True)
                 if is_unused:
                     path.unlink()
+
+
+def _append(file: BinaryIO, data: bytes) -> None:
+    """Write all the data. If that fails, cut the file off inside the entry before it."""
+    done = 0
+    try:
+        while done < len(data):
+            done += file.write(data[done:])
+    except OSError:
+        with contextlib.suppress(OSError):
+            file.truncate(max(file.tell() - done - len(b"}\n"), 0))
+        raise
 
 
 def _lock(file: BinaryIO, *, alone: bool) -> bool:

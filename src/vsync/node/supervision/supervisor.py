@@ -12,6 +12,7 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Coroutine, Iterable, Iterator
+from pathlib import Path
 from typing import Any, assert_never
 
 from msgspec.structs import replace
@@ -32,6 +33,8 @@ from vsync.node.site import bulk, resignation
 from vsync.node.site.driver import Client, Driver
 from vsync.node.site.quorum_recovery import QuorumRecovery
 from vsync.node.site.recorder import NodeRecorder, SiteRecorder
+from vsync.node.site.recording import Recording
+from vsync.node.site.recording_format import Start
 from vsync.node.site.site_services import SiteServices
 from vsync.node.site.watermarks import Watermarks
 from vsync.node.site.witnesses import Witnesses
@@ -56,6 +59,7 @@ from vsync.node.values.watermark_names import VIEW, doubts_about, has_logs
 from vsync.protocols.site_views import Votes
 from vsync.site import Site
 from vsync.types import NUMBER_MAX, Address
+from vsync.version import __version__
 
 
 class SiteSupervisor:
@@ -365,6 +369,20 @@ class SiteSupervisor:
         )
         return self.services.extend_hello(hello) if self.services else hello
 
+    def _recording(self, site: Address) -> Recording | None:
+        if not self.settings.record:
+            return None
+        discovery = self.discovery
+        start = Start(
+            release=__version__,
+            system=discovery.system,
+            site=site,
+            bootstrap_view=discovery.bootstrap_view,
+            first_view=discovery.first_view,
+            failure_ms=round(self.settings.failure_seconds * 1000),
+        )
+        return Recording(Path(self.settings.record), start, self.log, self.network.microseconds)
+
     def _recorder(self, system: str, site: Address) -> SiteRecorder | None:
         if not self.settings.trace:
             return None
@@ -447,7 +465,11 @@ class SiteSupervisor:
             return
         self.witnesses.close()
         self.driver = driver = Driver(
-            discovery.site, discovery.bootstrap_view, self, self._recorder(discovery.system, discovery.site)
+            discovery.site,
+            discovery.bootstrap_view,
+            self,
+            self._recorder(discovery.system, discovery.site),
+            self._recording(discovery.site),
         )
         if not self.store_votes(driver.site):
             return

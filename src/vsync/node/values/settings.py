@@ -67,6 +67,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             views can shrink. One lost disk can then lose acknowledged updates. Set it at all nodes or daemons.
         disk_seconds_max: How long a write to the log of a service may take before its member leaves, so that the
             others can continue.
+        record: A folder in which to record all inputs of the node, including message bodies, for ``vsync replay``.
 
     Raises:
         InputError: A value is invalid, a required setting is missing, or the settings contradict each other.
@@ -98,6 +99,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     services: tuple[str, ...] = ()
     prefer_availability: bool = False
     disk_seconds_max: Annotated[float, msgspec.Meta(ge=1)] = 10
+    record: str = ""
 
     def __post_init__(self) -> None:
         for field in _fields():

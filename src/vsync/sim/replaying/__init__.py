@@ -19,4 +19,5 @@ service events are compared.
 Other things are called replay, too. `vsync.testing.journals` runs an application again on the journal of a real node,
 `vsync.testing.campaign.seeds` repeats a run of whole nodes from its seed, `vsync.conform.evidence` reads back a failing
 run of another program, and `vsync.learn.saved_runs` repeats a run that was saved in a lesson.
+`vsync.node.site.replay` repeats the recordings of real nodes.
 """

@@ -40,7 +40,8 @@ class NoMoves(InputError):
     def __init__(self, name: str, first: NumberedLine | None) -> None:
         super().__init__(
             f"{name} has no moves, so its run cannot be repeated. Record one with `vsync simulate` without "
-            "--service-only, or with `vsync scenario -o DIR`. `vsync show` plays any trace in a browser"
+            "--service-only, with `vsync scenario -o DIR`, or with the setting record of real nodes. "
+            "`vsync show` plays any trace in a browser"
         )
         self.first = first
 
@@ -254,7 +255,7 @@ def _split_by_move(reader: TraceReader) -> Iterator[tuple[list[NumberedLine], bo
     """Yield each move with the lines up to the next move, and whether it is the last one."""
     recorded: list[NumberedLine] = []
     for line, fields in reader.objects():
-        if "move" in fields:
+        if "move" in fields and "clock" not in fields:  # a real node notes only how its system began
             if recorded:
                 yield recorded, False
             recorded = [(line, fields)]

@@ -1,0 +1,159 @@
+"""The recordings of nodes are repeated exactly, and `vsync replay` exits with 0 only if all of them is there."""
+
+import asyncio
+import io
+import json
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from vsync.errors import InputError
+from vsync.node.site.recording_format import FIRST_LINE, framed, read
+from vsync.node.site.replay import ClusterReplay
+from vsync.node.storage.append_file import _append
+from vsync.protocols.flush import FlushMachine
+from vsync.testing import simulate
+
+
+async def main(node) -> None:
+    async with node.join("chat") as group:
+        for number in range(12):
+            await (group.abcast if number % 2 else group.cbcast)(number)
+            await asyncio.sleep(0.5)
+
+
+async def crash_and_restart(cluster) -> None:
+    await cluster.ready()
+    await asyncio.sleep(0.6)
+    cluster.crash(3)
+    await asyncio.sleep(2)
+    cluster.start(3)
+
+
+@pytest.fixture(scope="module")
+def recorded(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("recorded")
+    return folder, simulate(main, seed=1, faults=crash_and_restart, seconds=5, record=folder).traces[0]
+
+
+@pytest.fixture
+def logs(recorded, tmp_path) -> Path:
+    return shutil.copytree(recorded[0], tmp_path / "logs")
+
+
+def events(trace: bytes) -> list[dict]:
+    return [
+        line for line in map(json.loads, filter(None, trace.splitlines())) if line.get("event") not in (None, "crash")
+    ]
+
+
+def rewrite(path: Path, change) -> None:
+    start, entries = read(path)
+    path.write_bytes(FIRST_LINE + b"".join(map(framed, [start, *change([*entries])])))
+
+
+def test_the_replay_has_the_events_of_the_run_in_causal_order(vsync, recorded, logs, tmp_path) -> None:
+    """Also if the clock of one host was an hour ahead."""
+
+    def an_hour_later(entries):
+        for entry in entries:
+            entry.microseconds += 3_600_000_000
+        return entries
+
+    rewrite(logs / "site-1.1.recording", an_hour_later)
+    trace = tmp_path / "run.jsonl"
+    assert vsync("replay", logs, "-o", trace) == 0
+    assert "4 sites" in vsync.out
+    derived, sent = events(trace.read_bytes()), set()
+    assert sorted(derived, key=lambda e: e["process"]) == sorted(events(recorded[1]), key=lambda e: e["process"])
+    for event in derived:
+        sent |= {event["message"]} if event["event"] == "multicast" else set()
+        assert event["event"] != "deliver" or event["message"] in sent
+    assert vsync("check", trace) == 0
+
+
+def test_a_recording_is_private_and_says_why(logs) -> None:
+    """It has the bodies of messages."""
+    path = logs / "site-1.1.recording"
+    assert "message bodies" in json.loads(path.read_bytes().split(b"\n")[0])["contains"]
+    assert os.name == "nt" or path.stat().st_mode & 0o777 == 0o600
+
+
+def test_stepping_stopping_and_drawing(vsync, logs, tmp_path) -> None:
+    """The derived trace has no inputs, so it is only stepped through."""
+    trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
+    assert vsync("replay", logs, "--step", "--variables", "--until", "installs", "-o", trace, "--page", page) == 0
+    assert "Flush!" in vsync.out
+    assert page.exists()
+    assert vsync("replay", logs, "--until", "dances") == 2
+    assert vsync("replay", trace) == 2
+    assert "installs view 1" in vsync.out
+
+
+def test_changed_code_departs_in_the_flush(vsync, logs, monkeypatch) -> None:
+    """The planted bug installs a view without waiting for Ready."""
+    monkeypatch.setattr(FlushMachine, "has_readies", FlushMachine.has_flushes)
+    assert vsync("replay", logs, "--actions") == 1
+    assert "1.1.1 installs view 4" in vsync.out
+
+
+@pytest.mark.parametrize(
+    ("lose", "cause"),
+    [
+        (Path.unlink, "has no recording"),
+        (lambda path: path.write_bytes(path.read_bytes()[:-2]), "is cut off in"),
+        (lambda path: rewrite(path, lambda entries: entries[:50]), "received more"),
+    ],
+)
+def test_incomplete_input_is_undecided(vsync, logs, lose, cause) -> None:
+    """Unless the user allows it, or asks for one other node."""
+    lose(logs / "site-2.1.recording")
+    assert vsync("replay", logs) == 2
+    assert cause in " ".join(vsync.out.split())
+    assert vsync("replay", logs, "--allow", "missing-logs" if lose is Path.unlink else "cut-off") == 0
+    assert vsync("replay", logs / "site-1.1.recording") == 0
+
+
+def test_a_trace_that_is_cut_off_is_undecided(vsync, tmp_path) -> None:
+    """Allowing another cause does not change that."""
+    trace = tmp_path / "run.jsonl"
+    assert vsync("simulate", "--seed", "7", "-o", trace) == 0
+    trace.write_bytes(b"".join(trace.read_bytes().splitlines(keepends=True)[:20])[:-2])
+    assert vsync("replay", trace, "--allow", "missing-logs") == 2
+    assert vsync("replay", trace, "--allow", "cut-off") == 0
+
+
+def test_no_damage_goes_unnoticed(logs) -> None:
+    """A flipped bit anywhere is an error, and so is a copy that was saved as text."""
+    rewrite(path := logs / "site-1.1.recording", lambda entries: entries[:5])
+    data = path.read_bytes()
+    flipped = [data[:at] + bytes([data[at] ^ 64]) + data[at + 1 :] for at in range(len(data))]
+    for damaged in *flipped, b"", b"\xef\xbb\xbf" + data, data.replace(b"\n", b"\r\n"), data + b"\n", data + bytes(8):
+        path.write_bytes(damaged)
+        with pytest.raises(InputError):
+            list(read(path)[1])
+    with pytest.raises(InputError, match="same site"):
+        ClusterReplay([logs / "site-2.1.recording"] * 2)
+
+
+def test_a_full_disk_leaves_an_incomplete_line() -> None:
+    """Even if the disk filled up exactly between two lines."""
+
+    class Full(io.BytesIO):
+        def write(self, data):
+            raise OSError
+
+    (file := Full(b'{"a":1}\n')).seek(0, os.SEEK_END)
+    with pytest.raises(OSError, match=r"^$"):
+        _append(file, b'{"b":2}\n')
+    assert file.getvalue() == b'{"a":1'
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_tlc_follows_the_derived_steps(vsync, logs, tmp_path) -> None:
+    """Up to the view that follows the crash."""
+    assert vsync("replay", logs, "--actions", "--until", "installs view 4", "-o", tmp_path / "run.jsonl") == 0
+    assert vsync("check", "--spec", tmp_path / "run.jsonl") == 0
