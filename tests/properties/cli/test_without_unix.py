@@ -30,7 +30,7 @@ LINES = (
     '{"event":"deliver","process":"a","message":"m"}',
 )
 QUICK = (
-    ("check", GOOD),
+    ("check", GOOD, "--allow", "missing-logs"),
     ("explain", GOOD),
     ("show", GOOD, "-o", "log.html"),
     ("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "--links", "-o", "run.jsonl"),
