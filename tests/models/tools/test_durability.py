@@ -50,6 +50,32 @@ def test_the_last_voter_does_not_start_empty_while_a_removed_node_knows_of_the_s
         assert (state._voters, state._serving()) == ([2], [])
 
 
+def test_a_log_beside_a_damaged_one_is_not_trusted_to_have_its_last_write() -> None:
+    with DurabilitySearch() as state:
+        state.damage_disk(3, at=0.01, then=0.02)
+        state.damage_disk(1, then=0)
+        state.damage_disk(3, at=0.99)
+    assert not state._lost
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault of Lifecycle!Lists: the cluster waits")
+@pytest.mark.parametrize("nodes", [3, 4])
+def test_a_majority_restarts_after_a_removal_that_it_has_accepted_but_not_installed(nodes: int) -> None:
+    """The removed node no longer helps to make a majority of the previous list."""
+    with DurabilitySearch() as state:
+        state.reseed(nodes=nodes)
+        if nodes == 3:
+            state.wait()
+            state.replace_node(3, then=1)
+            state.remove_node(1, interrupted=True)
+            state.fail_all(missing=[3], then=1)
+        else:
+            state.remove_node(4, interrupted=True, then=0.3)
+            state.fail_all(then=0.02)
+            state.crash([2, 3], then=0)
+    assert len(state._voters) < nodes
+
+
 def test_the_promise_holds_while_the_list_of_nodes_changes() -> None:
     with DurabilitySearch() as state:
         state.write()

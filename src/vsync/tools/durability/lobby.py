@@ -84,7 +84,12 @@ class Lobby:
         if not known.is_trusted:
             return restart.by_the_logs(own, known, expected, holders.counted(best) if holders.are_required else ())
         running = [*self._node.status()["sites"].values()] or holders.possible
-        is_enough = has_waited and restart.is_majority(marks, holders.counted(best) or expected)
+        counted = holders.counted(best) or expected
+        undamaged = [node for node, mark in marks.items() if not mark.replaces_damaged]
+        if holders.are_required and len(undamaged) < len(marks) and not restart.is_majority(undamaged, counted):
+            # Damage to the last write of a log looks like a write that the power failure has torn.
+            return restart.by_the_watermark(own, known, expected, counted, waits=True)
+        is_enough = has_waited and restart.is_majority(marks, counted)
         return restart.by_the_watermark(own, known, expected, running, waits=not is_enough)
 
     async def _start(
