@@ -71,7 +71,7 @@ def _wait_for_exit(groups: set[int]) -> None:
         time.sleep(_POLL_SECONDS)
 
 
-def _kill_on_windows(process: "subprocess.Popen[bytes]") -> None:
+def _kill_on_windows(process: "subprocess.Popen[bytes] | subprocess.Popen[str]") -> None:
     if process.poll() is None:
         with contextlib.suppress(OSError):
             subprocess.run(["taskkill", "/F", "/T", "/PID", str(process.pid)], capture_output=True, check=False)

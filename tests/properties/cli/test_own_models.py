@@ -30,11 +30,22 @@ def my(tmp_path: Path) -> Path:
 def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
     """It holds, or its counterexample is printed; a module may have several configurations."""
     assert vsync("models", my / "Small.cfg") == 0
+    assert "has 3 states. It lists no invariant" in vsync.out
+    (my / "Small.cfg").write_text("SPECIFICATION Spec\nPROPERTY Spec\n")
+    assert vsync("models", my / "Small.cfg") == 0
     assert "holds in all 3 states" in vsync.out
     (my / "Small_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Tiny\n")
     assert vsync("models", my / "Small_Tiny.cfg") == 1
     assert "violates Tiny" in vsync.out
-    assert [line.split("  ")[-1] for line in vsync.out.splitlines()[-2:]] == ["x = 1", "x = 2"]
+    assert [line.split("  ")[-1] for line in vsync.out.splitlines() if "x = " in line][-2:] == ["x = 1", "x = 2"]
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_a_module_that_hides_a_bundled_one_is_named_if_parsing_fails(vsync: CommandLine, my: Path) -> None:
+    (my / "VSTypes.tla").write_text("---- MODULE VSTypes ----\nStep == 1\nx == 1\n====\n")
+    assert vsync("models", my / "Small.cfg") == 2
+    assert "VSTypes.tla hides the module" in " ".join(vsync.err.split())
 
 
 @pytest.mark.java

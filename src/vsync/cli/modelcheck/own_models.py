@@ -138,7 +138,16 @@ def _failure_message(model: Model, tlc: TlcResult) -> str:
             f"{model.module}: cannot find the module {missing[1]}, which {missing[2] or model.checks} extends. "
             "Correct its name, or put it in the same directory."
         )
-    return f"{model.module}: {tlc.verdict.value}: {_parse_error(tlc.message)}"
+    return f"{model.module}: {tlc.verdict.value}: {_parse_error(tlc.message)}{_hidden_module(model.module)}"
+
+
+def _hidden_module(module: Path) -> str:
+    """Return a hint if a module beside this one has the name of a bundled one, which others may depend on."""
+    library = [folder for folder in module_folders() if folder != module.parent.resolve()]
+    for path in sorted(module.parent.glob("*.tla")):
+        if any((folder / path.name).is_file() for folder in library):
+            return f" {path.name} hides the module of that name in the specification: rename it, unless you meant that."
+    return ""
 
 
 def _parse_error(message: str) -> str:

@@ -109,7 +109,7 @@ class Enrolment:
                 self._log.warning("the setting join names another cluster", contact=address, remedy=remedy)
             return address, None
         if answer.running or answer.nodes.version or (answer.nodes.nodes and not self._settings.names_nodes):
-            self._handle(lambda: self._machine.list_learned(answer.cluster, answer.nodes, runs=answer.running))
+            self._handle(lambda: self._machine.list_learned(answer.cluster, answer.nodes, runs=bool(answer.running)))
         if answer.refusal:
             self.problem = f"{address} refuses, because {answer.refusal}"
         elif not answer.running:
