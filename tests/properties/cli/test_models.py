@@ -93,7 +93,7 @@ def test_without_tlc_nothing_is_checked(
     assert f"correct or unset {variable}" in vsync.err
     assert vsync("check", "--spec", trace, "--json") == 2
     assert f"correct or unset {variable}" in vsync.json["files"][0]["error"]
-    assert vsync("check", trace) == 0, "the trace checker needs no Java"
+    assert vsync("check", trace, "--allow", "missing-logs") == 0, "the trace checker needs no Java"
 
 
 @pytest.mark.parametrize(
