@@ -67,6 +67,7 @@ def shorter_log_wins(plant: Planting) -> None:
         return decide(marks, known._replace(view=0), *rest, waits=waits)
 
     plant.setattr(restart, "by_the_watermark", decide_blindly)
+    plant.setattr(recovery, "was_set_aside", lambda path: False)  # known damage would make it wait, too
 
 
 @_mutant("A majority runs, and waits", WAITS)
