@@ -14,7 +14,7 @@ for its result or for the timeout. The modules are internal; begin with ``node``
 - ``node``: the thread and its event loop, timeouts, and how an ``async with`` block or an async iterator is kept open
   for another thread.
 - ``calls``: ``Client`` and ``Item``, which call a service.
-- ``recipes``: ``Election``, ``Map``, ``Counter`` and ``Queue``.
+- ``recipes``: ``Election``, ``Map`` with its ``Watch``, ``Counter`` and ``Queue``.
 - ``service``: ``Service``, a member that serves in the background and joins again after an exclusion.
 
 A fork copies the node but not its thread. Suppose that a server reads a map while it loads the application, and then
@@ -24,7 +24,7 @@ child forgets its parent's thread, and its first call starts a new one, with a c
 
 from vsync.blocking.calls import Client, Item
 from vsync.blocking.node import Node
-from vsync.blocking.recipes import Counter, Election, Map, Queue
+from vsync.blocking.recipes import Counter, Election, Map, Queue, Watch
 from vsync.blocking.service import Service
 
-__all__ = ["Client", "Counter", "Election", "Item", "Map", "Node", "Queue", "Service"]
+__all__ = ["Client", "Counter", "Election", "Item", "Map", "Node", "Queue", "Service", "Watch"]

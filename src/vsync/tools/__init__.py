@@ -43,6 +43,7 @@ from vsync.tools.coordination.news import News
 from vsync.tools.coordination.scheduler import Scheduler
 from vsync.tools.data.boards import Board
 from vsync.tools.data.counters import Counter
+from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.maps import Compacted, Map, Record, ScanResult
 from vsync.tools.data.queues import Job, JobCounts, Queue
 from vsync.tools.data.replicated import Data, Item, ReadableData, Replicated
@@ -115,6 +116,7 @@ __all__ = [
     "Transaction",
     "Unanswered",
     "Wants",
+    "Watch",
     "backup",
     "check_joins",
     "check_senders",

@@ -69,5 +69,5 @@ async def test_clients_use_boards_with_several_postings_and_configurations(live:
     assert (await waiting, [*(await b.tool.postings("x")).values()]) == (7, [3, 3, 2])
     await tools.Configuration(client, "mode", int, 0).set(5)
     assert a.mode.value == b.mode.value == await tools.Configuration(client, "mode", int, 0).get() == 5
-    with pytest.raises(tools.EntryFailed):
-        await tools.Configuration(client, "mode", str, "").set("text")
+    with pytest.raises(tools.EntryFailed, match="malformed"):
+        await client.ask("set configuration mode", b"\xc1")

@@ -227,8 +227,8 @@ def test_members_refuse_a_value_that_their_readers_could_not_decode():
     async def main(node):
         if node.number == 3:
             await asyncio.sleep(1)
-            with pytest.raises(tools.EntryFailed, match="another type"):
-                await tools.Item(tools.Client(node, "s"), "notes").update({"good": b"\xa1a", "bad": b"\x07"})
+            with pytest.raises(tools.EntryFailed, match="malformed"):
+                await tools.Item(tools.Client(node, "s"), "notes").update({"good": b"\xa1a", "bad": b"\xc1"})
             return {}
         board = tools.Board(service := tools.Service(node, "s"), "notes", str)
         async with service:

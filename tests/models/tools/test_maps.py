@@ -1,6 +1,7 @@
 """Maps and counters, at members and at clients."""
 
 import asyncio
+import dataclasses
 
 import pytest
 
@@ -44,8 +45,8 @@ async def test_compare_and_set_by_value_by_absence_and_by_revision(live: Live) -
                 await map.put(*wrong)
         with pytest.raises(vsync.Refused, match="ttl"):
             await map.put("k", 1, ttl=0)
-    with pytest.raises(tools.EntryFailed, match="another type"):
-        await tools.Map(client, "m").put("k", "text")
+    with pytest.raises(tools.EntryFailed, match="malformed"):
+        await tools.Item(client, "map m").update(Put("k", b"\xc1", None, "", 0, 0))
     with pytest.raises(tools.EntryFailed, match="malformed"):
         await tools.Item(client, "map m").update(Put("k", b"\1", None, "", float("nan"), 0))
     with pytest.raises(vsync.Refused, match="limit"):
@@ -285,3 +286,65 @@ async def test_compare_and_set_tells_a_bool_from_a_number(live: Live) -> None:
     for shape in (lambda x: x, lambda x: {"a": [x]}, lambda x: {x: 0}):
         await a.tool.put("k", shape(1))
         assert [await a.tool.compare_and_set("k", shape(each), 2) for each in (True, 1.0)] == [False, True]
+
+
+@dataclasses.dataclass
+class Task:
+    steps: list[int] = dataclasses.field(compare=False)
+    tags: set[int] = dataclasses.field(default_factory=set)
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_compare_and_set_looks_at_what_is_stored(live: Live) -> None:
+    """Not at the class's ``==``, nor at edits of a record. A missing field has its default; an unknown one differs."""
+    (a,), client = await services(live, lambda service: tools.Map(service, "m", Task), 1)
+    for stored, matches in (
+        ({"steps": [1, 2]}, True),
+        ({"steps": [2, 1], "tags": []}, False),
+        ({"steps": [1, 2], "tags": [], "worker": "b"}, False),
+    ):
+        for key in "ab":
+            await tools.Map(client, "m").put(key, stored)
+        assert await a.tool.compare_and_set("a", Task([1, 2]), Task([])) == matches
+        assert await a.tool.transact({"b": Task([1, 2]), "c": None}, {"b": Task([])}) == matches
+    assert not await a.tool.transact({"a": await a.tool.record("a"), "c": Task([])}, {"a": None})
+    record = await a.tool.record("a")
+    record.value.steps.append(3)
+    assert [await a.tool.compare_and_set("a", record, record.value) for _ in "12"] == [True, False]
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_no_scan_shows_a_part_of_a_transaction(live: Live) -> None:
+    """The pages of the scan, and of the changes during it, end within transactions."""
+    live.patch.setattr(hosted, "PAGE_BYTES", 100)
+    (a,), client = await services(live, lambda service: tools.Map(service, "m", int), 1)
+    keys = [f"p/{number}" for number in range(5)]
+
+    async def write() -> None:
+        for value in range(40):
+            await a.tool.transact({}, dict.fromkeys(keys, value))
+            await asyncio.sleep(0.001)
+
+    await a.tool.transact({}, dict.fromkeys([*keys, "p", "q"], -1))
+    writing, map = asyncio.create_task(write()), tools.Map(client, "m", int)
+    while not writing.done():
+        assert len(set((await map.scan("p/")).values())) == 1
+    assert (await map.delete_prefix("p/"), await map.scan()) == (5, {"p": -1, "q": -1})
+    for wrong in (([], {}), ({}, {"k": "text"}), ({5: None}, {})):
+        with pytest.raises(vsync.Refused):
+            await map.transact(*wrong)
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_the_cursor_of_a_watch_passes_other_keys_but_no_unread_change(live: Live) -> None:
+    """So a reader that polls with new watches stays within the history."""
+    (a,), client = await services(live, build, 1)
+    map, cursor = tools.Map(client, "m", int), 0
+    for _ in range(5):
+        await map.transact({}, dict.fromkeys("abcdefghij", 1))
+        changes = map.watch("p/", after=cursor)
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(anext(changes), 0.2)
+        cursor = changes.revision
+    await a.tool.transact({}, {"p/1": 1, "p/2": 2})
+    assert (cursor, await anext(changes), changes.revision) == (50, ("p/1", 1, 51), 51)

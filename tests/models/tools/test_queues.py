@@ -55,8 +55,6 @@ async def test_jobs_come_by_priority_and_order_and_failed_ones_go_to_the_back(li
     for wrong in ({"job": 5}, {"job": "", "attempts": 0}, {"job": "", "key": 1}):
         with pytest.raises(vsync.Refused):
             await queue.put(**wrong)
-    with pytest.raises(tools.EntryFailed, match="another type"):
-        await tools.Queue(client, "q").put(5)
     with pytest.raises(vsync.Refused, match="unknown entry"):
         await finish(tools.Queue(client, "other"))
 

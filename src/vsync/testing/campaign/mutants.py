@@ -145,7 +145,7 @@ def requests_are_not_uniform(plant: Planting) -> None:
 @_mutant("Replicas diverge silently", "integrity of the board")
 def only_the_sender_checks_values(plant: Planting) -> None:
     """Members store whatever a client sends to a board."""
-    plant.setattr(boards, "replicated_table", lambda service, name, decode: Replicated(service, name, boards.Table))
+    plant.setattr(boards, "replicated_table", lambda service, name: Replicated(service, name, boards.Table))
 
 
 @_mutant("One hung process stops others", "FaultIsolation|isolation of groups")

@@ -1,7 +1,7 @@
 """The configuration tool: a value that members read at no cost, and that changes while no multicast is pending.
 
-A joiner gets the bare value. For the log, a replica stands in for it, so that changes are written, replayed and backed
-up as those of an item are.
+Members keep the value encoded, and decode it only to read it. A joiner gets those bytes. For the log, a replica stands
+in for them, so that changes are written, replayed and backed up as those of an item are.
 
 Spec: Groups (Configure); Recovery (Acknowledge), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.3.
@@ -9,15 +9,15 @@ Paper: Birman and Joseph 1987, section 3.3.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Generic, TypeVar
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from vsync.node import Refused
-from vsync.node.values.bodies import UNREADABLE, decoder_of
+from vsync.node.values.bodies import decoder_of
 from vsync.tools.data.replicated import caught_up_everywhere
+from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.service import Service
-from vsync.tools.members.states import AttributeState
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.envelopes import OWN, raw
 from vsync.tools.rpc.request import Request
@@ -40,27 +40,37 @@ class Configuration(Generic[T]):
         kind: Its type ``T``.
         first: Its initial value, unless the running service or its log has one.
 
-    Attributes:
-        value: The value as of the last event. Outside an entry it may be stale. At a client, use ``get``.
-
     Raises:
         Refused: ``first`` has another type, the name is taken, or the service has joined.
     """
 
     def __init__(self, service: Client, name: str, kind: TypeForm[T], first: T) -> None:
         self.service = service
+        self._setting = setting = _Setting(decoder_of(kind))
         self.value = first
-        self._decode = decoder_of(kind)
-        self._encoded(first)
         self._own, self._set, self._get = f"configure {name}", f"set configuration {name}", f"get configuration {name}"
         if isinstance(service, Service):
             self._send = service._member.add_member_entry(self._own, self._changed, "gbcast")
             service.entry(self._changed, name=self._set, requires="gbcast", updates=True)
             coordinated(service, name=self._get)(self._asked)
-            service.states[state := f"configuration {name}"] = stored = AttributeState(self, "value", kind)
+            service.states[state := f"configuration {name}"] = setting
             self._member = service._member
-            self._member.logged[state] = self._replica = Replica(self._member, OWN + state, lambda: _Logged(stored))
+            self._member.logged[state] = self._replica = Replica(self._member, OWN + state, lambda: _Logged(setting))
             self._member.rollout.guard(state, OWN + self._own, self._set, self._get)
+
+    @property
+    def value(self) -> T:
+        """The value as of the last event. Outside an entry it may be stale. At a client, use ``get``.
+
+        Raises:
+            Refused: Another release of the application has set a value of another type.
+        """
+        value: T = self._setting.read()
+        return value
+
+    @value.setter
+    def value(self, value: T) -> None:
+        self._setting.load(self._encoded(value))
 
     async def get(self) -> T:
         """Read the value under a lease; a client asks one member. The read is sequentially consistent.
@@ -69,13 +79,14 @@ class Configuration(Generic[T]):
             The value.
 
         Raises:
+            Refused: The value has another type.
             CallFailed: The service of a client has no members.
             Excluded: This process has failed.
         """
         if isinstance(self.service, Service):
             await self.service.caught_up()
         else:
-            self.value = self._decode(await self.service._call_unfiltered(self._get, None, bytes))
+            self._setting.load(await self.service._call_unfiltered(self._get, None, bytes))
         return self.value
 
     async def set(self, value: T) -> None:
@@ -104,13 +115,11 @@ class Configuration(Generic[T]):
             self.value = value
 
     async def _asked(self, request: Request[None]) -> bytes:
-        return bytes(raw(await self.get()))
+        await self._member.caught_up()
+        return self._setting.save()
 
     def _encoded(self, value: T) -> bytes:
-        try:
-            self._decode(data := bytes(raw(value)))
-        except UNREADABLE as error:
-            raise Refused(f"the value has another type than the configuration: {error}") from None
+        decoded("the configuration's value", data := bytes(raw(value)), self._setting.decode)
         return data
 
     def _changed(self, request: Request[bytes]) -> None:
@@ -119,10 +128,30 @@ class Configuration(Generic[T]):
             self._member.reply_when_logged(request)
 
 
+class _Setting:
+    """The ``State`` of a configuration: the encoded value."""
+
+    def __init__(self, decode: Callable[[bytes], Any]) -> None:
+        self.decode = decode
+        self._data = b""
+        self._decoded: tuple[Any] | None = None
+
+    def read(self) -> Any:
+        self._decoded = self._decoded or (decoded("the configuration's value", self._data, self.decode),)
+        return self._decoded[0]
+
+    def save(self) -> bytes:
+        return self._data
+
+    def load(self, data: bytes) -> None:
+        check_well_formed("the configuration's value", data)
+        self._data, self._decoded = data, None
+
+
 class _Logged:
     """The value of a configuration as the data of a replica. A change, like the checkpoint, is the encoded value."""
 
-    def __init__(self, state: AttributeState) -> None:
+    def __init__(self, state: _Setting) -> None:
         self._state = state
 
     def update(self, value: bytes) -> None:

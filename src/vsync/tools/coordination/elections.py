@@ -19,7 +19,7 @@ from vsync.node.client.process import Process
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
-from vsync.tools.data.hosted import checked_value, decoded
+from vsync.tools.data.values import checked_value, decoded
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.presence import while_present
 from vsync.tools.members.service import Service

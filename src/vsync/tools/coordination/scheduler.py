@@ -18,7 +18,8 @@ from vsync.node import Excluded, Refused
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.coordination.clocks import Clock
-from vsync.tools.data.hosted import Hosted, Signals, check_encoded, checked_value, page_of
+from vsync.tools.data.hosted import Hosted, Signals, page_of
+from vsync.tools.data.values import check_encoded, checked_value
 from vsync.tools.members.cohorts import result_of
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.entries import type_of_first
@@ -158,7 +159,7 @@ class Scheduler:
         if not (isinstance(key, str) and is_finite and (every == 0 or every >= 0.001)):
             raise Refused(f"cannot schedule {key!r}: pass a str, a finite time, and for every= 0 or at least 0.001")
         if action:
-            check_encoded("the argument", body, self._decode)
+            check_encoded("the argument", body)
 
     async def _keep_running(self, service: Service, action: Callable[[Any], object]) -> None:
         hosted = self._hosted

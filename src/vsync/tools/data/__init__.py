@@ -9,9 +9,11 @@ its transactions are in ``vsync.tools.locking``.
 - ``replicated``: ``Replicated`` and ``Item``: sending an update and waiting for all members, and plain and linearizable
   reads.
 - ``hosted``: what maps, queues and the scheduler add to an item: waiting for a change, which for a client is a long
-  poll; removing what a failed process owned; the size limits of values and pages.
-- ``maps``: the handle ``Map``: put, compare-and-set, paged scans, and watches. A watch keeps its revision here, at the
-  reader, and resumes from it after a failure, or raises ``Compacted``.
+  poll; removing what a failed process owned; the size of pages.
+- ``values``: values are stored as bytes: what callers and members check, and when two values are equal.
+- ``upgrades``: a change that an earlier release of vsync does not know is applied only when no member runs that one.
+- ``maps``: the handle ``Map``: put, compare-and-set, transactions and paged scans.
+- ``map_watches``: ``Watch``. It keeps its revision at the reader, and resumes from it, or raises ``Compacted``.
 - ``map_data``: the map's state machine: revisions, the comparison of a compare-and-set, and the deletion of keys that
   have expired or lost their owner.
 - ``map_upkeep``: the timers of a map: it decides when a key's lifetime (``ttl``) ends, and when the history is trimmed.

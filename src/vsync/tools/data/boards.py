@@ -11,10 +11,11 @@ from collections.abc import AsyncIterator, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final, Generic, Literal
 
 from vsync.node import Refused
-from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import POLL_SECONDS
 from vsync.tools.data.replicated import Item, Replicated
+from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.presence import name_of
 from vsync.tools.members.replica import ITEM, Snapshot
@@ -58,40 +59,38 @@ class Table:
             self._on_set(key)
 
 
-def replicated_table(service: Service, name: str, decode: Callable[[bytes], Any]) -> Replicated[Table]:
-    """A table of a service. Each member refuses an update with a value that its readers could not decode."""
-
-    def check(change: dict[str, bytes | None], sender: object) -> None:
-        for key, data in change.items():
-            if data is not None:
-                check_value(key, data, decode)
-
+def replicated_table(service: Service, name: str) -> Replicated[Table]:
+    """A table of a service. Each member refuses an update with a value that no reader could decode."""
     table = Replicated(service, name, lambda: Table(lambda key: service._member.waiters.wake((name, key))))
-    table._replica.checks.append(check)
+    table._replica.checks.append(lambda change, sender: check_change(change))
     return table
 
 
+def check_change(change: dict[str, bytes | None]) -> None:
+    """Raise ``Refused`` if a value in an update of a table is malformed."""
+    for key, data in change.items():
+        if data is not None:
+            check_well_formed(f"the value for {key!r}", data)
+
+
 def stored(key: str, value: object, decode: Callable[[bytes], Any]) -> bytes | None:
-    """Return the encoding of a value in a table. Raises ``Refused`` if its readers could not decode it."""
+    """Return the encoding of a value in a table. Raises ``Refused`` if it does not have the caller's type."""
     _text(key)
     if value is None:
         return None
-    check_value(key, data := bytes(raw(value)), decode)
+    value_of(key, data := bytes(raw(value)), decode)
     return data
+
+
+def value_of(key: str, data: bytes, decode: Callable[[bytes], T]) -> T:
+    """Decode a value of a table. Raises ``Refused`` if it has another type."""
+    return decoded(f"the value for {key!r}", data, decode)
 
 
 def _text(key: str) -> str:
     if not isinstance(key, str):
         raise Refused(f"the key {key!r} is not a str")
     return key
-
-
-def check_value(key: str, data: bytes, decode: Callable[[bytes], Any]) -> None:
-    """Raise ``Refused`` if the readers of a table could not decode this value."""
-    try:
-        decode(data)
-    except UNREADABLE as error:
-        raise Refused(f"the value for {key!r} has another type: {error}") from None
 
 
 class Board(Generic[T]):
@@ -103,7 +102,7 @@ class Board(Generic[T]):
     Args:
         service: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
         name: The name of the board, unique within the service.
-        values: The type of the values. Every member checks it.
+        values: The type of the values that this handle posts and reads. Reading another raises ``Refused``.
 
     Raises:
         Refused: The name is taken, or the service has joined.
@@ -114,7 +113,7 @@ class Board(Generic[T]):
         self._entry = f"read board {name}"
         self._item: Item[Any] = Item(service, name)
         if isinstance(service, Service):
-            self._item = replicated_table(service, name, self._decode)
+            self._item = replicated_table(service, name)
             coordinated(service, name=self._entry)(self._asked)
             service._member.rollout.guard(ITEM + name, self._entry)
 
@@ -142,7 +141,7 @@ class Board(Generic[T]):
         Raises:
             Refused: The service is not a member.
         """
-        return {key: self._decode(data) for key, data in (await self._read("values", prefix)).items()}
+        return {key: value_of(key, data, self._decode) for key, data in (await self._read("values", prefix)).items()}
 
     async def wait_for(self, topic: str) -> T:
         """Wait until a topic has a value.
@@ -158,7 +157,7 @@ class Board(Generic[T]):
         """
         while not (found := await self._read("wait", topic)):
             pass
-        return self._decode(found[topic])
+        return value_of(topic, found[topic], self._decode)
 
     async def add(self, topic: str, value: T) -> str:
         """Add a posting to those of a topic, without waiting, like ``post``.
@@ -190,7 +189,7 @@ class Board(Generic[T]):
             The postings by id, in the order in which they were added.
         """
         found = await self._read("postings", prefix := _text(topic) + POSTING)
-        return {key.removeprefix(prefix): self._decode(data) for key, data in found.items()}
+        return {key.removeprefix(prefix): value_of(topic, data, self._decode) for key, data in found.items()}
 
     async def remove(self, topic: str, id: str) -> None:
         """Remove a posting if it is there, without waiting, like ``post``.

@@ -19,20 +19,19 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Generic, Protocol, TypeVar
 
 from vsync.node import Excluded, Refused
-from vsync.node.values.bodies import UNREADABLE, encoded
+from vsync.node.values.bodies import encoded
 from vsync.tools.data.replicated import Replicated, item_of_tool
+from vsync.tools.data.upgrades import UpgradedMembers
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.presence import until_gone
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.client import Client
-from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.replies import CallFailed
 from vsync.tools.rpc.request import Request
 
 POLL_SECONDS: Final = 5
 """How long a member keeps the wait of a client, which may have failed or been cancelled."""
-VALUE_BYTES_MAX: Final = 1 << 19
 PAGE_BYTES: Final = 1 << 18
 """A reply has at most so many bytes and one more value, so that it fits into a message."""
 ROW_BYTES: Final = 64
@@ -120,6 +119,17 @@ class Hosted(Generic[W]):
         if isinstance(self.item, Replicated):
             self.item._replica.checks.append(lambda change, sender: check(change))
 
+    def require_upgrade(self, *kinds: type) -> None:
+        """Let each member refuse changes of these kinds unless all can apply them; see ``upgrades``."""
+
+        def check(change: object) -> None:
+            if isinstance(change, kinds) and not upgraded.are_all():
+                raise Refused("not all members are known to support this change")
+
+        if self.service:
+            upgraded = self.service._member.share(UpgradedMembers)
+            self.check_updates(check)
+
     def reap(self, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]) -> None:
         """Have a change sent for each owner that is gone. The data announces new owners to ``signals.on_owner``."""
         if service := self.service:
@@ -178,27 +188,6 @@ class Hosted(Generic[W]):
             self.signals.on_owner = lambda owner: None
             for task in watched.values():
                 task.cancel()
-
-
-def checked_value(what: str, value: object, decode: Callable[[bytes], Any]) -> bytes:
-    """Return the encoding of a value. Raises ``Refused`` if it is too large, or its readers could not decode it."""
-    check_encoded(what, data := bytes(raw(value)), decode)
-    return data
-
-
-def check_encoded(what: str, data: bytes, decode: Callable[[bytes], Any]) -> None:
-    """Raise ``Refused`` if an encoded value is too large, or its readers could not decode it."""
-    if len(data) > VALUE_BYTES_MAX:
-        raise Refused(f"{what} has {len(data)} bytes, but the limit is {VALUE_BYTES_MAX}: store it in parts")
-    decoded(what, data, decode)
-
-
-def decoded(what: str, data: Any, decode: Callable[[Any], R]) -> R:
-    """Decode a value. Raises ``Refused`` if it has another type."""
-    try:
-        return decode(data)
-    except UNREADABLE as error:
-        raise Refused(f"{what} has another type: {error}") from None
 
 
 def page_of(rows: Iterable[R], size: Callable[[R], int]) -> tuple[list[R], bool]:

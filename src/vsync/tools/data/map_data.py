@@ -8,17 +8,18 @@ Spec: Ownership (Reap).
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from itertools import chain, takewhile
 from typing import Any, Final, Protocol, assert_never
 
 from msgspec import Raw, Struct
 from sortedcontainers import SortedDict
 
-from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.eras import first_count
 from vsync.tools.data.hosted import ROW_BYTES, Signals, chunks_of, page_of
 from vsync.tools.data.map_history import HISTORY_BYTES_MAX, History
+from vsync.tools.data.values import are_equal
 from vsync.tools.members.replica import Snapshot
 
 FORMAT: Final = "vsync map 1"
@@ -71,6 +72,30 @@ class Trim(Struct, array_like=True, tag=3):
     revision: int
 
 
+class Condition(Struct, frozen=True, array_like=True, gc=False):
+    """A key must have this revision (0 if absent), and this value. None expects nothing."""
+
+    key: str
+    revision: int | None
+    value: bytes | None
+
+
+class Transact(Struct, array_like=True, tag=4):
+    """Set or delete several keys as ``Put`` does, if all conditions hold."""
+
+    conditions: list[Condition]
+    values: dict[str, bytes | None]
+    owner: str
+    ttl: float
+    nonce: float
+
+
+class DeletePrefix(Struct, array_like=True, tag=5):
+    """Delete the keys with a prefix."""
+
+    prefix: str
+
+
 class Get(Struct, array_like=True, gc=False, tag=0):
     """Read one key."""
 
@@ -99,6 +124,11 @@ class Page(Struct, array_like=True):
     revision: int
     epoch: float | None
 
+    @property
+    def reached(self) -> int:
+        """The revision up to which a page of changes has all of them."""
+        return self.revision if self.is_last or not self.rows else self.rows[-1].revision
+
 
 class Lifetimes(Protocol):
     """Is told of each row with a lifetime: when it is set or loaded, and when it is replaced or deleted."""
@@ -120,8 +150,11 @@ class MapData:
         self._turnover = 0.0  # the part of the history that is new since all watches were last woken
         self._signals, self.lifetimes = signals, lifetimes
 
-    def update(self, change: Put | Expire | Reap | Trim) -> int:
-        """Return the revision of a ``Put``; 0 if it has changed nothing."""
+    def update(self, change: Put | Expire | Reap | Trim | Transact | DeletePrefix) -> int:
+        """Return the revision of a ``Put``, or 0 if it has changed nothing.
+
+        For ``Transact``, return 1 if its conditions held; and for ``DeletePrefix``, the number of keys.
+        """
         match change:
             case Put(key, value, expected, owner, ttl, nonce, present):
                 old = self.rows.get(key)
@@ -130,6 +163,16 @@ class MapData:
                     return 0
                 self.epoch = nonce if self.epoch is None else self.epoch
                 self._change(key, value, owner, ttl)
+            case Transact(conditions, values, owner, ttl, nonce):
+                if not all(holds(each, self.rows.get(each.key)) for each in conditions):
+                    return 0
+                for key, value in values.items():
+                    self.update(Put(key, value, None, owner, ttl, nonce))
+                return 1
+            case DeletePrefix(prefix):
+                for key in (matching := list(self._keys(prefix))):
+                    self._change(key, None)
+                return len(matching)
             case Expire(keys):
                 for key, revision in keys:
                     if self.is_current(key, revision):
@@ -156,10 +199,7 @@ class MapData:
             case Get(key):
                 rows = [self.rows[key]] if key in self.rows else []
             case Scan(prefix, after):
-                sorted_rows: Any = self.rows
-                keys = sorted_rows.irange(prefix if after is None else after, inclusive=(after is None, True))
-                matching = takewhile(lambda key: key.startswith(prefix), keys)
-                rows, is_last = page_of(map(self.rows.__getitem__, matching), _size)
+                rows, is_last = page_of(map(self.rows.__getitem__, self._keys(prefix, after)), _size)
             case Since(prefix, int(revision)):
                 if not self._keeps(revision):
                     return Page(None, True, self.revision, self.epoch)
@@ -216,34 +256,25 @@ class MapData:
         if row.ttl:
             self.lifetimes.begin(row)
 
+    def _keys(self, prefix: str, after: str | None = None) -> Iterator[str]:
+        sorted_rows: Any = self.rows
+        keys = sorted_rows.irange(prefix if after is None else after, inclusive=(after is None, True))
+        return takewhile(lambda key: key.startswith(prefix), keys)
+
     def _keeps(self, revision: int) -> bool:
         return self.revision - len(self.history.rows) <= revision <= self.revision
 
 
+def holds(condition: Condition, row: Row | None) -> bool:
+    """Whether a condition holds for the row of its key."""
+    return is_as_expected(row, condition.revision) and is_as_expected(row, condition.value)
+
+
 def is_as_expected(row: Row | None, expected: bytes | int | None) -> bool:
-    """Whether a key has a revision, or a value. Equal dicts may have different bytes."""
+    """Whether a key has a revision, or a value."""
     if not isinstance(expected, bytes):
         return expected in (None, row.revision if row else 0)
-    try:
-        return row is not None and (row.value == expected or _are_equal(*map(decoder_of(Any), (row.value, expected))))
-    except UNREADABLE:
-        return False
-
-
-def _are_equal(one: Any, other: Any) -> bool:
-    """Like ``==``, but no bool equals a number."""
-    pairs = [(one, other)]
-    if one != other:
-        return False
-    for a, b in pairs:
-        if isinstance(a, bool) != isinstance(b, bool):
-            return False
-        if isinstance(a, dict):
-            keys = {key: key for key in b}
-            pairs += (((key, value), (keys[key], b[key])) for key, value in a.items())
-        elif isinstance(a, list | tuple):
-            pairs += zip(a, b, strict=True)
-    return True
+    return row is not None and are_equal(row.value or b"", expected)
 
 
 def _size(row: Row) -> int:

@@ -1,7 +1,4 @@
-"""A replicated map with compare-and-set, prefix scans, watches, and keys that end with their owner or after a time.
-
-A watch keeps nothing at the members. It reads the changes after its revision from the map's history, and waits when
-there are none. So it continues without a gap when members fail, or restart from their logs.
+"""A replicated map with compare-and-set, transactions, scans, watches, and keys that end by themselves.
 
 Spec: Ownership.
 """
@@ -10,22 +7,35 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections import deque
-from collections.abc import AsyncIterator, Callable
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Self
+from collections.abc import Awaitable, Callable, Mapping
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
 from vsync.errors import VsyncError
 from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
-from vsync.tools.data.hosted import Hosted, Signals, check_encoded, checked_value, decoded
-from vsync.tools.data.map_data import Get, MapData, Page, Put, Reap, Row, Scan, Since
+from vsync.tools.data.hosted import Hosted, Signals
+from vsync.tools.data.map_data import (
+    Condition,
+    DeletePrefix,
+    Get,
+    MapData,
+    Page,
+    Put,
+    Reap,
+    Row,
+    Scan,
+    Since,
+    Transact,
+    holds,
+)
 from vsync.tools.data.map_epochs import Epochs
 from vsync.tools.data.map_upkeep import Due, Upkeep
+from vsync.tools.data.map_watches import Watch
+from vsync.tools.data.upgrades import update_if_upgraded
+from vsync.tools.data.values import check_encoded, checked_value, decoded, reads_as
 from vsync.tools.members.presence import presence_of
-from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.client import ANY, Client
-from vsync.tools.rpc.replies import Unanswered
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
@@ -37,8 +47,14 @@ class Compacted(VsyncError):
     """A map no longer has the changes that a watch or a long scan needs. Scan it again, and watch from there."""
 
 
-class Record(NamedTuple, Generic[T]):
-    """A key of a ``Map``, as a change has left it.
+class _RecordFields(NamedTuple, Generic[T]):
+    key: str
+    value: T
+    revision: int
+
+
+class Record(_RecordFields[T]):
+    """A key of a ``Map``, as a change has left it: a named tuple. You may edit its value, and still expect the record.
 
     Attributes:
         key: The key.
@@ -49,6 +65,7 @@ class Record(NamedTuple, Generic[T]):
     key: str
     value: T
     revision: int
+    _stored: bytes | None = None  # the value as it was read
 
 
 class ScanResult(dict[str, T]):
@@ -71,7 +88,7 @@ class Map(Generic[T]):
     Args:
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
         name: The name of the map, unique among those of the service.
-        values: The type of the values. Every member checks it. An encoded value may have 512 KiB.
+        values: The type of the values that this handle writes and reads. An encoded value may have 512 KiB.
         history: How many changes this member keeps for watches; but at most 32 MiB of them, and those that are over
             five minutes old only within 2 MiB.
 
@@ -87,7 +104,8 @@ class Map(Generic[T]):
         self._epochs = Epochs()
         earlier = Signals()
         self._hosted = hosted = Hosted(client, f"map {name}", lambda signals: MapData(signals, history, Due(earlier)))
-        hosted.check_updates(self._check)
+        hosted.check_updates(_check)
+        hosted.require_upgrade(Transact, DeletePrefix)
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
             Upkeep(service, hosted, earlier)
@@ -109,7 +127,7 @@ class Map(Generic[T]):
         """
         if value is None:
             raise Refused(f"the value for {key!r} is None, which stands for an absent key: call delete()")
-        self._epochs.note_revision(key, revision := await self._put(key, value, None, ttl, ephemeral))
+        self._epochs.note_revision(key, revision := await self._put(key, self._encoded(key, value), ttl, ephemeral))
         return revision
 
     async def delete(self, key: str) -> bool:
@@ -121,7 +139,21 @@ class Map(Generic[T]):
         Returns:
             Whether it existed.
         """
-        return bool(await self._put(key, None, None, None, False))
+        return bool(await self._put(key, None, None, False))
+
+    async def delete_prefix(self, prefix: str) -> int:
+        """Delete all keys that begin with a prefix, atomically. A watch gets a deletion for each.
+
+        Args:
+            prefix: The prefix.
+
+        Returns:
+            How many keys there were.
+
+        Raises:
+            Refused: Nothing was sent: the prefix is invalid, or a member's release of vsync lacks this call.
+        """
+        return await update_if_upgraded(self._hosted.item, DeletePrefix(_checked_key(prefix)), int)
 
     async def compare_and_set(
         self,
@@ -148,21 +180,46 @@ class Map(Generic[T]):
         Raises:
             Refused: As for ``put``.
         """
-        value, revision = (expected.value, expected.revision) if isinstance(expected, Record) else (expected, None)
-        if isinstance(expected, Record) and type(revision) is not int:
-            raise Refused(f"the expected record of {key!r} has the revision {revision!r}: pass one from record()")
-        if value is None:
-            return await self.record(key) is None if new is None else bool(await self._put(key, new, 0, ttl, ephemeral))
-        data = checked_value(f"the expected value of {key!r}", value, self._decode)
-        typed = self._decode(data)
-        while not await self._put(key, new, revision, ttl, ephemeral, data):
-            if typed == decoder_of(Any)(data):  # the members compare values without their type, and so sets as lists
-                return False
-            row = next(iter((await self._read(Get(key), True)).rows or ()), None)
-            if not row or not row.value or self._value(key, row.value) != typed or revision not in (None, row.revision):
-                return False
-            data = row.value
-        return True
+        condition, data = self._condition(key, expected), self._encoded(key, new)
+        if condition.revision == 0 and condition.value is None and data is None:
+            return await self._row(key) is None
+        return await self._send_if([condition], lambda conditions: self._put(key, data, ttl, ephemeral, *conditions))
+
+    async def transact(
+        self,
+        expected: Mapping[str, T | Record[T] | None],
+        new: Mapping[str, T | None],
+        *,
+        ttl: float | None = None,
+        ephemeral: bool = False,
+    ) -> bool:
+        """Set or delete several keys atomically, if several keys are as expected.
+
+        No read or scan sees a part of it. A watch gets its changes in the order of ``new``, with consecutive revisions.
+
+        Args:
+            expected: By key, what ``compare_and_set`` takes: a value, None, or a ``Record``.
+            new: The new values by key; None deletes one. With ``expected``, they must fit into a message of 1 MiB.
+            ttl: As for ``put``, for each key that is set.
+            ephemeral: As for ``put``, for each key that is set.
+
+        Returns:
+            Whether all keys were as expected. Otherwise nothing has changed.
+
+        Raises:
+            Refused: Nothing was sent: an argument is invalid, or a member's release of vsync lacks this call.
+        """
+        if not isinstance(expected, Mapping) or not isinstance(new, Mapping):
+            raise Refused("transact takes two dicts: what you expect by key, and the new values by key")
+        conditions = [self._condition(key, each) for key, each in expected.items()]
+        values = {_checked_key(key): self._encoded(key, value) for key, value in new.items()}
+
+        async def send(conditions: list[Condition]) -> int:
+            seconds, now = _checked_ttl(ttl), asyncio.get_running_loop().time()
+            change = Transact(conditions, values, await self._owner(ephemeral), seconds, now)
+            return await update_if_upgraded(self._hosted.item, change, int)
+
+        return await self._send_if(conditions, send)
 
     async def get(self, key: str, *, linearizable: bool = True) -> T | None:
         """Read the value of a key.
@@ -187,11 +244,10 @@ class Map(Generic[T]):
         Returns:
             The record, or None if the key is absent.
         """
-        rows = (await self._read(Get(_checked_key(key)), linearizable)).rows
-        if not rows:
+        if not (row := await self._row(key, linearizable)):
             return None
-        self._epochs.note_revision(key, rows[0].revision)
-        return Record(key, self._value(key, rows[0].value), rows[0].revision)
+        self._epochs.note_revision(key, row.revision)
+        return self._record(row)
 
     async def scan(self, prefix: str = "", *, linearizable: bool = True) -> ScanResult[T]:
         """Read all keys that begin with a prefix, as of one revision. A large result is fetched in pages.
@@ -216,14 +272,14 @@ class Map(Generic[T]):
         revision, last = first.revision, page.revision
         while revision < last:  # the later pages may show later changes: apply them all
             page = self._same_map(first, await self._read(Since(prefix, revision), True))
-            rows |= {row.key: row.value for row in page.rows or ()}
-            revision = _reached(page)
+            rows |= {row.key: row.value for row in page.rows or () if row.revision <= last}
+            revision = min(page.reached, last)  # a page may end within a transaction
         result = ScanResult[T]((key, self._value(key, rows[key])) for key in sorted(rows) if rows[key] is not None)
         result.revision = revision
         self._epochs.note_revision(prefix, revision)
         return result
 
-    def watch(self, prefix: str = "", *, after: int | None = None) -> AsyncIterator[Record[T | None]]:
+    def watch(self, prefix: str = "", *, after: int | None = None) -> Watch[T]:
         """Follow the changes of the keys with a prefix: ``async for key, value, revision in map.watch(prefix)``.
 
         Each change comes once, in the order of the revisions, and only when all members have applied and logged it. A
@@ -234,36 +290,74 @@ class Map(Generic[T]):
             after: Begin after this revision, as from ``scan``. By default, the watch begins at its first read.
 
         Returns:
-            An async iterator of records, with the value None for a key that was deleted or has ended.
+            An async iterator of records, with the value None for a key that was deleted or has ended. Its attribute
+            ``revision`` is a cursor, after which another watch can continue.
 
         Raises:
             Compacted: On reading, if the map no longer has the next change, its state was lost, or it has been
                 restored or forced to continue since.
-            Excluded: On reading, if this process has failed. Watch again after the last revision that you got.
+            Excluded: On reading, if this process has failed. Watch again after its ``revision``.
         """
         if after is not None and (type(after) is not int or not 0 <= after < 1 << 63):
             raise Refused(f"after={after!r} is invalid: pass a revision, such as that of a scan")
-        return _Changes(self, _checked_key(prefix), after)
+        return Watch(self, _checked_key(prefix), after)
 
     def _value(self, key: str, data: bytes | None) -> T:
         return decoded(f"the value of {key!r} in {self.name!r}", data, self._decode)
 
+    def _encoded(self, key: str, value: T | None) -> bytes | None:
+        return None if value is None else checked_value(f"the value for {key!r}", value, self._decode)
+
+    def _record(self, row: Row) -> Record[T]:
+        value: Any = None if row.value is None else self._value(row.key, row.value)
+        record: Record[T] = Record(row.key, value, row.revision)
+        record._stored = row.value
+        return record
+
+    def _condition(self, key: str, expected: T | Record[T] | None) -> Condition:
+        """A record stands for its value too, because a map whose state was lost gives its revision again."""
+        _checked_key(key)
+        value, revision = (expected.value, expected.revision) if isinstance(expected, Record) else (expected, None)
+        if isinstance(expected, Record):
+            if type(revision) is not int:
+                raise Refused(f"the expected record of {key!r} has the revision {revision!r}: pass one from record()")
+            if expected._stored:
+                return Condition(key, revision, expected._stored)
+        if value is None:
+            return Condition(key, 0, None)
+        return Condition(key, revision, checked_value(f"the expected value of {key!r}", value, self._decode))
+
+    async def _send_if(self, wanted: list[Condition], send: Callable[[list[Condition]], Awaitable[int]]) -> bool:
+        """Members compare without a type. So if a value is stored in another encoding, expect that one instead."""
+        conditions = wanted
+        while not await send(conditions):
+            if not any(each.value and self._decode(each.value) != decoder_of(Any)(each.value) for each in wanted):
+                return False
+            conditions = []
+            for each in wanted:
+                row = await self._row(each.key)
+                if row and row.value and each.value and reads_as(row.value, each.value, self._decode):
+                    each = Condition(each.key, each.revision, row.value)
+                if not holds(each, row):
+                    return False
+                conditions.append(each)
+        return True
+
     async def _put(
-        self,
-        key: str,
-        value: object,
-        revision: int | None,
-        ttl: float | None,
-        owned: bool,
-        present: bytes | None = None,
+        self, key: str, data: bytes | None, ttl: float | None, ephemeral: bool, condition: Condition | None = None
     ) -> int:
-        if ttl is not None and (type(ttl) not in (int, float) or not 0 < ttl < math.inf):
-            raise Refused(f"ttl={ttl!r} is invalid: pass a positive number of seconds")
-        data = None if value is None else checked_value(f"the value for {key!r}", value, self._decode)
-        change = Put(_checked_key(key), data, revision, "", ttl or 0, asyncio.get_running_loop().time(), present)
-        if owned:
-            change.owner = await presence_of((await self._hosted.client._caller()).process)
+        revision, present = (condition.revision, condition.value) if condition else (None, None)
+        change = Put(
+            _checked_key(key), data, revision, "", _checked_ttl(ttl), asyncio.get_running_loop().time(), present
+        )
+        change.owner = await self._owner(ephemeral)
         return await self._hosted.item.update(change, returns=int)
+
+    async def _owner(self, ephemeral: bool) -> str:
+        return await presence_of((await self._hosted.client._caller()).process) if ephemeral else ""
+
+    async def _row(self, key: str, linearizable: bool = True) -> Row | None:
+        return next(iter((await self._read(Get(_checked_key(key)), linearizable)).rows or ()), None)
 
     async def _read(self, query: Get | Scan | Since, linearizable: bool) -> Page:
         page = await self._hosted.item.read(query, returns=Page, linearizable=linearizable)
@@ -281,55 +375,21 @@ class Map(Generic[T]):
             )
         return page
 
-    def _check(self, change: object) -> None:
-        if isinstance(change, Put):
-            _checked_key(change.key)
-            if not 0 <= change.ttl < math.inf or math.isnan(change.nonce) or len(change.owner) > 64:
-                raise Refused(f"the change of {change.key!r} is malformed")
-            if change.value is not None:
-                check_encoded(f"the value for {change.key!r}", change.value, self._decode)
+
+def _check(change: object) -> None:
+    if isinstance(change, Put | Transact):
+        if not 0 <= change.ttl < math.inf or math.isnan(change.nonce) or len(change.owner) > 64:
+            raise Refused("the change of the map is malformed")
+        for key, value in change.values.items() if isinstance(change, Transact) else [(change.key, change.value)]:
+            _checked_key(key)
+            if value is not None:
+                check_encoded(f"the value for {key!r}", value)
 
 
-class _Changes(Generic[T]):
-    """The iterator of ``Map.watch``. Unlike a generator, it survives a read that is cancelled."""
-
-    def __init__(self, of: Map[T], prefix: str, after: int | None) -> None:
-        self._map, self._prefix, self._revision = of, prefix, after
-        epoch = of._epochs.epoch_of(prefix, after or 0)
-        self._page = Page([], False, 0 if epoch is None else after or 0, epoch)  # the last one
-        self._reading = asyncio.Lock()
-        self._unread: deque[Row] = deque()
-
-    def __aiter__(self) -> Self:
-        return self
-
-    async def __anext__(self) -> Record[T | None]:
-        async with self._reading:
-            while not self._unread:
-                try:
-                    await self._fetch()
-                except Unanswered:
-                    await asyncio.sleep(RETRY_SECONDS)
-            row = self._unread.popleft()
-        self._map._epochs.note_revision(self._prefix, row.revision, self._page.epoch)
-        return Record(row.key, None if row.value is None else self._map._value(row.key, row.value), row.revision)
-
-    async def _fetch(self) -> None:
-        """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
-        hosted, revision = self._map._hosted, self._revision
-        _, group, _ = await hosted.client._resolve(f"read {hosted.name}")
-        if self._page.is_last and revision is not None:
-            _, revision = await hosted.wait(self._prefix, revision)
-        page = await self._map._read(Since(self._prefix, revision), True)
-        if not group.is_gone:  # else what was skipped may not have been logged, and its revisions may be given again
-            self._page = self._map._same_map(self._page, page)
-            self._revision = _reached(page)
-            self._unread += page.rows or ()
-
-
-def _reached(page: Page) -> int:
-    """The revision up to which a page has all changes."""
-    return page.revision if page.is_last or not page.rows else page.rows[-1].revision
+def _checked_ttl(ttl: float | None) -> float:
+    if ttl is not None and (type(ttl) not in (int, float) or not 0 < ttl < math.inf):
+        raise Refused(f"ttl={ttl!r} is invalid: pass a positive number of seconds")
+    return ttl or 0
 
 
 def _checked_key(key: str) -> str:

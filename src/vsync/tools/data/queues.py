@@ -15,9 +15,10 @@ from vsync.node import Refused
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
-from vsync.tools.data.hosted import Hosted, check_encoded, checked_value, decoded
+from vsync.tools.data.hosted import Hosted
 from vsync.tools.data.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take, Taken
 from vsync.tools.data.replicated import Item
+from vsync.tools.data.values import check_encoded, checked_value, decoded
 from vsync.tools.members.presence import presence_of, while_present
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
@@ -75,7 +76,7 @@ class Queue(Generic[T]):
     Args:
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
         name: The name of the queue, unique among those of the service.
-        jobs: The type ``T`` of the jobs. Every member checks it. An encoded job may have 512 KiB.
+        jobs: The type ``T`` of the jobs that this handle puts and takes. An encoded job may have 512 KiB.
 
     Raises:
         Refused: The name is taken, or the service has joined.
@@ -241,7 +242,7 @@ class Queue(Generic[T]):
         if isinstance(change, Put):
             if not isinstance(change.key, str) or len(change.key) > KEY_CHARACTERS_MAX:
                 raise Refused(f"the key of a job must be a str of at most {KEY_CHARACTERS_MAX} characters")
-            check_encoded("the job", change.body, self._decode)
+            check_encoded("the job", change.body)
 
 
 class _Returns:

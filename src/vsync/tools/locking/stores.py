@@ -9,14 +9,14 @@ Paper: Birman and Joseph 1987, section 3.11.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Final
 
 from msgspec import Struct
 
 from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of, encoded
-from vsync.tools.data.boards import Table, check_value, replicated_table
+from vsync.tools.data.boards import Table, check_change, replicated_table
 from vsync.tools.data.replicated import Replicated
 from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
@@ -86,14 +86,14 @@ class Stores:
     def __init__(self, member: Member) -> None:
         self._member = member
         self._locks = LocksMachine()
-        self._tables: dict[str, tuple[Replicated[Table], Callable[[bytes], Any]]] = {}
+        self._tables: dict[str, Replicated[Table]] = {}
         self._attachments = attachments = member.share(Attachments)
         attachments.add_entry(LOCK, self._lock)
         attachments.add_entry(READ, self._read, None)
         attachments.add_entry(COMMIT, self._commit, updates=True)
         attachments.on_departures.append(lambda remaining: self._tell(self._locks.fail(remaining)))
 
-    def add(self, name: str, decode: Callable[[bytes], Any]) -> Replicated[Table]:
+    def add(self, name: str) -> Replicated[Table]:
         """Add a store, and return its table."""
 
         def lock(request: Request[tuple[Path, str, bool]]) -> None:
@@ -107,7 +107,7 @@ class Stores:
                 raise Refused(f"{name!r} is a store: change it in a transaction")
 
         service = self._member.service
-        self._tables[name] = (table := replicated_table(service, name, decode)), decode
+        self._tables[name] = table = replicated_table(service, name)
         table._replica.checks.append(check_sender)
         self._attachments.add_entry(lock_entry(name), lock)
         self._attachments.add_entry(end_entry(name), end)
@@ -118,7 +118,7 @@ class Stores:
     def _table(self, name: str) -> Replicated[Table]:
         if lock_entry(name) not in self._member.entries.required:
             raise Refused(f"{self._member.name!r} has no store {name!r}")
-        return self._tables[name][0]
+        return self._tables[name]
 
     def _lock(self, request: Request[LockRequest]) -> None:
         self._table(request.body.store)
@@ -148,9 +148,7 @@ class Stores:
         """Update several tables in one event. So a log or a checkpoint has all of these updates, or none."""
         for name, change in request.body.items():
             self._table(name)
-            for key, data in change.items():
-                if data is not None:
-                    check_value(key, data, self._tables[name][1])
+            check_change(change)
         for name, change in request.body.items():
             self._table(name)._replica.apply(change, request)
         request.defer()

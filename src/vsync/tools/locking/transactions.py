@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
 from vsync.node import Excluded, Refused
 from vsync.node.values.bodies import BODY_BYTES_MAX, decoder_of, encoded
 from vsync.node.values.events import T
-from vsync.tools.data.boards import stored
+from vsync.tools.data.boards import stored, value_of
 from vsync.tools.data.replicated import update_everywhere
 from vsync.tools.locking.lock_table import Path
 from vsync.tools.locking.retries import Retries, Retry
@@ -106,7 +106,7 @@ class Store(Generic[T]):
     Args:
         service: A ``Service`` that has not joined yet, which then has the store; or a ``Client`` of such a one.
         name: The name of the store, unique within the service.
-        values: The type ``T`` of the values. Every member checks it.
+        values: The type ``T`` of the values that this handle writes and reads. Reading another raises ``Refused``.
 
     Raises:
         Refused: The name is taken, or the service has joined.
@@ -116,7 +116,7 @@ class Store(Generic[T]):
         self.service: Any = checked_client(service)
         self._name = name
         self._decode: Callable[[bytes], T] = decoder_of(values)
-        self._table = service._member.share(Stores).add(name, self._decode) if isinstance(service, Service) else None
+        self._table = service._member.share(Stores).add(name) if isinstance(service, Service) else None
         self._session: Session | None = None  # the latest one
 
     @contextlib.asynccontextmanager
@@ -193,7 +193,9 @@ class Store(Generic[T]):
             Excluded: This process has failed.
         """
         if self._table:
-            return {key: self._decode(data) for key, data in (await self._table.current()).values.items()}
+            return {
+                key: value_of(key, data, self._decode) for key, data in (await self._table.current()).values.items()
+            }
         while True:
             with contextlib.suppress(Deadlock):  # a retry goes before younger transactions
                 async with self.transaction() as transaction:
@@ -355,7 +357,7 @@ class Transaction(Generic[T]):
         else:
             data = (await store._committed(work.family.session, key, is_prefix=False)).get(key)
             self._check_usable()
-        return None if data is None else store._decode(data)
+        return None if data is None else value_of(key, data, store._decode)
 
     async def scan(self, prefix: str = "") -> dict[str, T]:
         """Lock all keys with a prefix for reading, and read their values. Nobody else can add such a key meanwhile.
@@ -380,7 +382,8 @@ class Transaction(Generic[T]):
         committed = with_prefix(await store._committed(work.family.session, prefix, is_prefix=True), prefix)
         self._check_usable()
         own = {key: data for (name, key), data in work.writes.items() if name == store._name and key.startswith(prefix)}
-        return {key: store._decode(data) for key, data in sorted((committed | own).items()) if data is not None}
+        rows = sorted((committed | own).items())
+        return {key: value_of(key, data, store._decode) for key, data in rows if data is not None}
 
     async def put(self, key: str, value: T | None) -> None:
         """Lock a key and write its value. Others see it after the outermost transaction has committed.

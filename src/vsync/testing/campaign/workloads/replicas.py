@@ -1,4 +1,4 @@
-"""Updates that raise at one member or at all, and a client that sends a board values of the wrong type."""
+"""Updates that raise at one member or at all, and a client that sends a board malformed values."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from typing import Any
 
 from vsync import tools
 from vsync.node import Refused
-from vsync.node.values.bodies import UNREADABLE
 from vsync.testing.campaign.workloads.generations import Replica
 from vsync.testing.campaign.workloads.workload import Session, Workload, check_agreement
 from vsync.testing.histories import Verdict
@@ -73,12 +72,14 @@ class Replicas(Workload):
 
 
 async def _poison(session: Session, board: tools.Board[str]) -> None:
-    """Send the board a value that is not a string, bypassing the check in ``post``; then read it."""
-    value = session.chance.choice((b"sale", b"\x07", b"\xc1"))
+    """Send the board bytes that encode no value, bypassing the check in ``post``; then read it."""
+    value = session.chance.choice((b"sale", b"\xa5", b"\xc1"))
     with contextlib.suppress(Refused), session.call("poison", value.hex()):
         await tools.Item(tools.Client(session.node, "replicas"), "notes").update({"today": value})
     with session.call("read board") as operation:
         try:
             await board.read()
-        except UNREADABLE as error:
+        except Refused as error:
+            if "another type" not in str(error):
+                raise
             operation.ok(repr(error))

@@ -1,0 +1,71 @@
+"""The reader's side of a watch of a ``Map``.
+
+A watch keeps nothing at the members. It reads the changes after its revision from the map's history, and waits when
+there are none. So it continues without a gap when members fail, or restart from their logs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from typing import TYPE_CHECKING, Generic, Self
+
+from vsync.node.values.events import T
+from vsync.tools.data.map_data import Page, Row, Since
+from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.replies import Unanswered
+
+if TYPE_CHECKING:
+    from vsync.tools.data.maps import Map, Record
+
+
+class Watch(Generic[T]):
+    """The result of ``Map.watch``: an async iterator of records. Cancelling a read loses no change."""
+
+    def __init__(self, of: Map[T], prefix: str, after: int | None) -> None:
+        self._map, self._prefix = of, prefix
+        self._fetched = after  # the revision up to which it has all changes, read or unread
+        self._skipped = after  # the same, as of the last fetch that brought none
+        self._returned = 0  # the revision of the last change that was read
+        epoch = of._epochs.epoch_of(prefix, after or 0)
+        self._page = Page([], False, 0 if epoch is None else after or 0, epoch)  # the last one
+        self._reading = asyncio.Lock()
+        self._unread: deque[Row] = deque()
+
+    @property
+    def revision(self) -> int | None:
+        """The cursor: a watch with this as ``after`` returns exactly the changes that this one has yet to return.
+
+        It also advances while other keys change. Without ``after``, it is None until the first read has begun.
+        """
+        return None if self._skipped is None else max(self._skipped, self._returned)
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Record[T | None]:
+        async with self._reading:
+            while not self._unread:
+                try:
+                    await self._fetch()
+                except Unanswered:
+                    await asyncio.sleep(RETRY_SECONDS)
+            row = self._unread.popleft()
+        self._returned = row.revision
+        self._map._epochs.note_revision(self._prefix, row.revision, self._page.epoch)
+        return self._map._record(row)  # type: ignore[return-value]
+
+    async def _fetch(self) -> None:
+        """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
+        hosted, revision = self._map._hosted, self._fetched
+        _, group, _ = await hosted.client._resolve(f"read {hosted.name}")
+        if self._page.is_last and revision is not None:
+            _, revision = await hosted.wait(self._prefix, revision)
+        page = await self._map._read(Since(self._prefix, revision), True)
+        if not group.is_gone:  # else what was skipped may not have been logged, and its revisions may be given again
+            self._page = self._map._same_map(self._page, page)
+            self._fetched = page.reached
+            self._unread += page.rows or ()
+            if not page.rows:
+                self._skipped = page.reached
+                self._map._epochs.note_revision(self._prefix, page.reached, page.epoch)

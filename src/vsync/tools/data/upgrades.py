@@ -1,0 +1,113 @@
+"""Changes that release 8f337303 does not know, in a service that may still have members of that release.
+
+Such a member cannot decode the change, so the update raises there. If it succeeded at the others, that member would be
+excluded as diverged. So the others refuse it too, unless all members are *confirmed* to be upgraded. A caller confirms
+that with two ordered requests: all members answer the first with their view, and the second names that view. It counts
+only in that view, so a joiner is never covered, and all members decide alike on each update.
+
+Unlike ``members.rollout``, this does not shut out older members. They can join as long as they can read the state.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from vsync.node import Refused
+from vsync.tools.data.replicated import Item
+from vsync.tools.members.member import Member
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.group_watches import GroupWatch
+from vsync.tools.rpc.replies import ALL, EntryFailed, Replies
+from vsync.tools.rpc.request import Request
+from vsync.types import Address
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
+CONFIRM: Final = OWN + "confirm upgrade"
+
+R = TypeVar("R")
+
+
+class NotUpgraded(Refused):
+    """A member of the service runs a release of vsync that does not know this call. Nothing has changed."""
+
+
+class UpgradedMembers:
+    """The members that are confirmed to be upgraded, as one of them knows it."""
+
+    def __init__(self, member: Member) -> None:
+        self._member = member
+        self._confirmed: set[Address] = set()
+        member.add_entry(CONFIRM, Entry(handler=self._confirm, body=int), "abcast")
+        member.on_views.append(lambda view: self._confirmed.intersection_update(member.group.view.members))
+
+    def are_all(self) -> bool:
+        """Whether that covers the current view."""
+        return self._confirmed.issuperset(self._member.group.view.members)
+
+    def _confirm(self, request: Request[int]) -> tuple[int, bool]:
+        view = self._member.group.view
+        if request.body == view.number:
+            self._confirmed = set(view.members)
+        request.rank = 0  # a successor that has no rank yet applies updates, too
+        return view.number, self.are_all()
+
+
+class _Finding:
+    """What one process has last found out about a service, and for which of its members."""
+
+    def __init__(self) -> None:
+        self.asking = asyncio.Lock()
+        self.members: tuple[GroupWatch, list[Address]] | None = None
+        self.view = 0
+
+
+class _Findings(defaultdict[str, _Finding]):
+    def __init__(self) -> None:
+        super().__init__(_Finding)
+
+
+async def upgraded_view(caller: Caller, watch: GroupWatch, *, ask_again: bool = False) -> int:
+    """Return a recent view in which all members are confirmed, or 0 if one is older. Raises ``Unanswered``."""
+    finding = caller.share(_Findings)[watch.name]
+    async with finding.asking:
+        if ask_again or finding.members != (watch, watch.members):
+            members = watch, watch.members.copy()
+            finding.view, finding.members = await _confirm(caller, watch), members
+        return finding.view
+
+
+async def update_if_upgraded(item: Item[Any], change: object, returns: TypeForm[R]) -> R:
+    """Like ``Item.update``, for a change that only upgraded members know. Raises ``NotUpgraded``."""
+    failed: tuple[GroupWatch, int, EntryFailed] | None = None
+    while True:
+        caller, watch, _ = await item.client._resolve(item._entry)
+        if not (view := await upgraded_view(caller, watch, ask_again=bool(failed))):
+            raise NotUpgraded(f"a member of {watch.name!r} runs a vsync that lacks this call: finish the upgrade first")
+        if failed and failed[:2] == (watch, view):  # nobody has joined, so there was another reason
+            raise failed[2]
+        try:
+            return await item.update(change, returns=returns)
+        except EntryFailed as error:
+            if error.replies:  # it was applied
+                raise
+            failed = watch, view, error
+
+
+async def _confirm(caller: Caller, watch: GroupWatch) -> int:
+    view = 0
+    while True:
+        try:
+            replies: Replies[tuple[int, bool]] = await caller.ask(watch, CONFIRM, view, "abcast", ALL, tuple[int, bool])
+        except EntryFailed:
+            return 0
+        view, is_confirmed = replies[0].body
+        if is_confirmed:
+            return view
+        if replies.failed:  # that one may have been older
+            view = 0

@@ -1,0 +1,76 @@
+"""Services whose members run different releases: of the application, or of vsync."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import services, serving
+from vsync import tools
+from vsync.tools.data import upgrades
+from vsync.tools.data.map_data import DeletePrefix
+
+
+def as_released(service: tools.Service) -> None:
+    """Take away the entries that release 8f337303 does not have."""
+    del service._member.entries.required[upgrades.CONFIRM]
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_value_of_a_new_type_excludes_no_member(live: Live) -> None:
+    """Of a map, queue, board, store or configuration. An older member is told when it reads the value."""
+
+    def build(service: tools.Service, kind: type = int) -> tuple:
+        made = (tool(service, tool.__name__, kind) for tool in (tools.Map, tools.Queue, tools.Board, tools.Store))
+        return *made, tools.Configuration(service, "setting", kind, 0)
+
+    (old,), client = await services(live, build, 1)
+    new = serving(client.node, lambda service: build(service, int | str))
+    await until(lambda: new.is_open)
+    map, queue, board, store, setting = new.tool
+    await map.put("k", "text")
+    await queue.put("text")
+    await board.post("k", "text")
+    async with store.transaction() as transaction:
+        await transaction.put("k", "text")
+    await setting.set("text")
+    joiner = serving(live.nodes[1], build)
+    await until(lambda: joiner.is_open)
+    for member in (old, joiner):
+        map, queue, board, store, setting = member.tool
+        for reading in (map.get("k"), queue.take().__aenter__(), board.read(), store.snapshot(), setting.get()):
+            with pytest.raises(vsync.Refused, match="another type"):
+                await reading
+    assert await tools.Configuration(client, "setting", int | str, 0).get() == "text"
+    assert len(old.members) == 3
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_new_change_is_applied_by_all_members_or_by_none(live: Live) -> None:
+    """After a join, the members refuse it until they are confirmed again. A caller that had not noticed repeats it."""
+
+    def build(service: tools.Service) -> tools.Map:
+        return tools.Map(service, "m", int)
+
+    (a,), client = await services(live, build, 1)
+    map = tools.Map(client, "m", int)
+    assert await map.transact({}, {"a": 1, "b": 2})
+    old = serving(live.nodes[1], lambda service: (build(service), as_released(service)))
+    await until(lambda: old.is_open)
+    with pytest.raises(tools.EntryFailed, match="support"):
+        await tools.Item(client, "map m").update(DeletePrefix(""))
+    with pytest.raises(vsync.Refused, match="finish the upgrade"):
+        await map.delete_prefix("")
+    old.stop()
+    await old.task
+    await asyncio.sleep(0.1)
+    assert await map.delete_prefix("a") == 1
+    for _ in range(2):  # under the same address, so the caller sees the same members
+        new = serving(live.nodes[1], build)
+        await until(lambda member=new: member.is_open)
+        await asyncio.sleep(0.1)
+        assert await map.transact({"b": 2}, {"c": 3})
+        new.stop()
+        await new.task
+    assert await a.tool.scan() == {"b": 2, "c": 3}
