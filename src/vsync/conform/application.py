@@ -8,7 +8,8 @@ Spec: the service events of VSProperties. Paper: Chockler, Keidar and Vitenberg 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from itertools import pairwise
 from typing import Any, Final
 
 import attrs
@@ -55,6 +56,11 @@ class Member:
     """The primitive of each multicast that has not begun."""
     sent: dict[str, int] = attrs.field(factory=dict)
     """The number of the view in which each multicast began."""
+    forgotten: dict[str, str] = attrs.field(factory=dict)
+    """The same as `requested`, for those from before a restart. They need not begin."""
+    in_doubt: dict[str, int] = attrs.field(factory=dict)
+    """The multicasts that began before a restart, and so may be lost; each with the number of restarts before it."""
+    restarts: int = 0
     flushed: set[str] = attrs.field(factory=set)
     safe: set[str] = attrs.field(factory=set)
 
@@ -76,7 +82,7 @@ class Application:
         self.now_ms = 0
         self._settings = settings
         self._installed = {first.id: first}
-        self._messages = 0
+        self._primitives: dict[str, str] = {}  # of all messages
         self._has_state = settings.reaches("state")
         for name in first.members:
             self._record("install", name, view=_as_json(first))
@@ -103,8 +109,8 @@ class Application:
 
     def request(self, name: str, primitive: str) -> str:
         """Return the name of a new message, which a node is asked to multicast."""
-        self._messages += 1
-        self.members[name].requested[message := f"m{self._messages}"] = primitive
+        message = f"m{len(self._primitives) + 1}"
+        self.members[name].requested[message] = self._primitives[message] = primitive
         return message
 
     def stop(self, name: str, *, is_crash: bool) -> None:
@@ -112,6 +118,31 @@ class Application:
         member = self.members[name]
         member.is_running, member.has_crashed = False, is_crash
         self._record("crash", name)
+
+    def suspend(self, name: str) -> None:
+        """Note that a node has crashed, and will restart. To the guarantees, it only pauses."""
+        member = self.members[name]
+        member.forgotten |= member.requested
+        member.in_doubt = dict.fromkeys(member.sent, member.restarts) | member.in_doubt
+        member.is_running, member.requested = False, {}
+        member.restarts += 1
+
+    def resume(self, name: str) -> list[str]:
+        """Note that a node restarts, and return what it has delivered, in order."""
+        self.members[name].is_running = True
+        return [event["message"] for event in self.events if event["event"] == "deliver" and event["process"] == name]
+
+    def lost_in_restarts(self) -> set[str]:
+        """Return the last multicasts before each restart, as far as nobody has delivered them."""
+        lost = set()
+        for member in self.members.values():
+            has_later = set()  # the restarts before which a later message got through
+            for message, restarts in reversed(member.in_doubt.items()):
+                if any(message in other.delivered for other in self.members.values()):
+                    has_later.add(restarts)
+                elif restarts not in has_later:
+                    lost.add(message)
+        return lost
 
     def outsiders(self) -> list[str]:
         """Return the running nodes that an installed view has excluded, although they did not ask to leave."""
@@ -131,7 +162,7 @@ class Application:
             raise Misbehaviour(f"floods the application: a run may have {RUN_EVENTS_MAX:,} events", is_costly=True)
         match output:
             case Deliver(message=message, sender=sender):
-                if early := [other for other, each in self.members.items() if message in each.requested]:
+                if early := [m.name for m in self.members.values() if message in m.requested or message in m.forgotten]:
                     raise Misbehaviour(f"delivered {message} before {early[0]} began to multicast it (multicast_ok)")
                 member.delivered.add(message)
                 self._record("deliver", name, message=message, sender=sender)
@@ -158,6 +189,8 @@ class Application:
             self._breach(f"{name} says that it is excluded, but it was never suspected")
 
     def _multicast(self, member: Member, message: str) -> None:
+        if message in member.forgotten:  # the node has stored the request
+            member.requested = {message: member.forgotten.pop(message), **member.requested}
         if (primitive := member.requested.get(message)) is None:
             raise Misbehaviour(
                 f'began to multicast "{message}" (multicast_ok), which it was not asked for, or has begun before'
@@ -200,6 +233,8 @@ class Application:
         if self._settings.level == "views":
             if view not in self.given:
                 self._breach(f"{member.name} installs {view}, which is not one of the given views")
+            elif member.view and view.id > member.view.id + 1:
+                self._breach(f"{member.name} installs {view}, but has skipped {self.given[member.view.id]}")
             return
         for name in view.members:
             if name not in self.members:
@@ -234,19 +269,34 @@ class Application:
         sure = [m for m in voters if m.name in settled and m.is_running and not (m.is_doubted or m.is_leaving)]
         return not any(m.has_crashed for m in voters) or len(sure) > sum(not m.is_running for m in voters)
 
-    def debts(self) -> Iterator[Breach]:
+    def is_in_debt(self) -> bool:
+        """Return whether the group has still something to do. The latest messages are the quickest way to tell."""
+        return next(self.debts(reversed), None) is not None
+
+    def debts(self, order: Callable[[Any], Iterator[str]] = iter) -> Iterator[Breach]:
         """Yield what the group has still to do."""
         group = self.in_group()
-        yield from (Breach("MembershipPrecision", sentence) for sentence in self._missing_views(group))
-        for sender in group:
-            for message in sender.requested:
+        if self._settings.reaches("views"):
+            yield from (Breach("MembershipPrecision", sentence) for sentence in self._missing_views(group))
+        for sender in self.members.values():
+            is_bound = sender.is_running and not (sender.has_left and sender.is_doubted)
+            for message in sender.requested if is_bound else ():
                 yield Breach("MulticastLiveness", f"{sender.name} never begins to multicast {message} (multicast_ok)")
-            for message, view in sender.sent.items():
-                for member in group:
-                    if message not in member.delivered and self._is_receiver(member, sender, view):
-                        yield Breach("MulticastLiveness", f"{member.name} never delivers {message} of {sender.name}")
-            for message in sorted(sender.flushed - sender.safe):
+            for message in order(sender.sent):
+                if (is_bound and message not in sender.in_doubt) or self._has_spread(message):
+                    for member in group:
+                        if message not in member.delivered and self._is_receiver(member, sender, sender.sent[message]):
+                            sentence = f"{member.name} never delivers {message} of {sender.name}"
+                            yield Breach("MulticastLiveness", sentence)
+            for message in sorted(sender.flushed - sender.safe) if sender.is_running and not sender.has_left else ():
                 yield Breach("SafeLiveness", f"{sender.name} never reports {message} as safe")
+
+    def _has_spread(self, message: str) -> bool:
+        """Whether a fixed group must deliver a message although its sender has crashed. Elsewhere, views decide."""
+        if self._settings.reaches("views"):
+            return False
+        is_uniform = self._primitives[message] == "uniform"
+        return any(message in m.delivered and (m.is_running or is_uniform) for m in self.members.values())
 
     def _is_receiver(self, member: Member, sender: Member, view: int) -> bool:
         if self._settings.profile == PRIMARY or member is sender:
@@ -264,6 +314,9 @@ class Application:
             assert member.view is not None
             if set(member.view.members) != set(names):
                 yield f"{member.name} stays in {member.view}, although the running members are {', '.join(names)}"
+        for one, other in pairwise(group):
+            if one.view and other.view and one.view.id != other.view.id:
+                yield f"{one.name} stays in {one.view}, and {other.name} in {other.view}"
 
     def _can_join(self, joiner: Member) -> bool:
         return any(m.name in joiner.contacts and not (m.is_doubted or m.is_leaving) for m in self.in_group())

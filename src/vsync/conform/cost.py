@@ -40,7 +40,7 @@ class Cost:
 def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iterator[tuple[RunResult, Cost]]:
     """Yield a run for each operation of the level, with its cost. That means nothing if the run has failed."""
     operations: dict[str, Move] = {name: Multicast("n2", name) for name in settings.used_primitives(features)}  # type: ignore[arg-type]
-    operations |= {"crash": Crash(f"n{COST_NODES}")} if "crash" in settings.possible_faults() else {}
+    operations |= {"crash": Crash(f"n{COST_NODES}")} if settings.reaches("views") and "crash" in settings.faults else {}
     operations |= {"join": Join()} if settings.reaches("state") else {}
     for operation, move in operations.items():
         scenario = Scenario(COST_NODES, (move,))

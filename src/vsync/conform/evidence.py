@@ -16,7 +16,7 @@ from vsync.check.show.layout import laid_out
 from vsync.check.show.page import Sheet, as_page
 from vsync.check.show.selection import Part, rows_of
 from vsync.conform.levels import Settings
-from vsync.conform.moves import Join, Multicast, Scenario, Suspect
+from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect
 from vsync.conform.packets import mechanism_of
 from vsync.conform.protocol import VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
@@ -73,7 +73,7 @@ def told_moves(result: RunResult) -> Iterator[str]:
     """Yield a line for each move of a run, and each reaction of the harness, with its time."""
     for made in result.made:
         match move := made.move:
-            case Multicast():
+            case Multicast() | Burst():
                 words = f"{move.node} multicasts {made.created} ({move.primitive})"
             case Join():
                 words = f"{made.created} starts, and joins"

@@ -33,6 +33,12 @@ _WITHOUT_VIEWS: Final = {
     "causal": (*_FIFO, "Causal"),
     "total": (*_FIFO, "Causal", "WeakTotalOrder", "StrongTotalOrder"),
 }
+_WITH_CRASHES: Final = {
+    "fifo": ("ReliableFIFO",),
+    "causal": ("ReliableFIFO", "ReliableCausal"),
+    "total": ("ReliableFIFO", "ReliableCausal", "ReliableTotalOrder"),
+}
+"""What a fixed group must guarantee as well if its nodes crash."""
 _NEEDS: Final = {
     "WeakTotalOrder": "abcast",
     "ABCASTOrder": "abcast",
@@ -55,10 +61,12 @@ class Settings:
 
     Attributes:
         level: One of `fifo`, `causal`, `total`, `views`, `membership` and `state`.
-        faults: The faults that may occur, as far as the level has them. By default, all.
+        faults: The faults that may occur. By default, all that the level has. Below the level `views`, nodes crash
+            only if a shorter list names `crash`, or if the program has the feature `restart`.
         primitives: The kinds of multicast that may be requested, as far as the level and the program have them.
         nodes: How many nodes a run begins with. By default, from 2 to 5.
-        failures: How many nodes may crash or be wrongly suspected in one run. By default, all but one.
+        failures: How many nodes may crash or be wrongly suspected in one run. By default, all but one; in a
+            fixed group, a minority crashes for good, and any node restarts.
         concurrent: Whether a node may be asked to multicast before all have delivered the messages of the others.
         profile: What the program promises, as for `vsync check`.
         without: Guarantees that are not checked.
@@ -111,14 +119,25 @@ class Settings:
         order = list(LEVELS)
         return order.index(self.level) >= order.index(level)
 
-    def possible_faults(self) -> tuple[str, ...]:
-        """Return the faults that are allowed, and that the level has."""
-        return tuple(name for name in (FAULTS if self.reaches("views") else NETWORK_FAULTS) if name in self.faults)
+    def possible_faults(self, features: Iterable[str] = ()) -> tuple[str, ...]:
+        """Return the faults that are allowed, and that the level has for a program with these features."""
+        has_crashes = self._is_narrowed() or "restart" in features
+        of_level = FAULTS if self.reaches("views") else (*NETWORK_FAULTS, *["crash"] * has_crashes)
+        return tuple(name for name in of_level if name in self.faults)
+
+    def refuse_absent_faults(self, *, are_named: bool = False) -> None:
+        """Raise InputError if a fault is asked for by name that would never occur."""
+        if (are_named or self._is_narrowed()) and "suspicion" in self.faults and not self.reaches("views"):
+            raise InputError(f"the level {self.level} has no fault 'suspicion': leave it out, or test the level views")
+
+    def _is_narrowed(self) -> bool:
+        return {*self.faults} != {*FAULTS}
 
     def used_features(self, declared: Iterable[str]) -> tuple[str, ...]:
         """Return those of a program's features that this level uses."""
         declared = [name for name in declared if name in self.primitives or name not in PRIMITIVES]
         since = {"reset": "fifo", "uniform": "total", "gbcast": "views", "flush": "views", "leave": "membership"}
+        since |= {} if self.reaches("views") else {"restart": "fifo"}
         return tuple(name for name, level in since.items() if name in declared and self.reaches(level))
 
     def used_primitives(self, features: Iterable[str]) -> tuple[str, ...]:
@@ -133,8 +152,9 @@ class Settings:
         used |= {"uniform"} if self.profile != PRIMARY and "abcast" in used else set()  # as these profiles order it
         left_out = {*self.without, *_OF_SEVERAL_GROUPS, *([] if self.reaches("state") else ["StateAtJoin"])}
         promised = PROFILES[self.profile]
+        more = _WITH_CRASHES.get(self.level, ()) if "crash" in self.possible_faults(features) else ()
         return tuple(
             name
-            for name in _WITHOUT_VIEWS.get(self.level, promised)
+            for name in (*_WITHOUT_VIEWS.get(self.level, promised), *more)
             if name in promised and name not in left_out and _NEEDS.get(name, "") in used
         )

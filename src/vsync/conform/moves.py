@@ -1,26 +1,32 @@
 """Scenarios: the moves that the harness makes in a run.
 
-Moves take no time, except `Wait` and `Settle`. A fault ends by itself after its `ms`, and a move that does not apply,
-such as a multicast of a crashed node, is skipped. So any part of a scenario is a scenario, which shrinking relies on.
+Moves take no time, except `Wait`, `Until` and `Settle`. A fault ends by itself after its `ms`, and a move that does not
+apply, such as a multicast of a crashed node, is skipped. So any part of a scenario is a scenario, which shrinking
+relies on.
 """
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal
+from collections.abc import Sequence
+from typing import Annotated, Final, Literal, get_args
 
 from msgspec import Meta, Struct
 
-from vsync.conform.levels import NODES_MAX
+from vsync.conform.levels import JOINS_MAX, NODES_MAX, Settings
 from vsync.conform.protocol import HARNESS
 
 ANY: Final = "*"
 """In place of the name of a node: every node."""
 MOVES_MAX: Final = 1_000
 
+MS_MAX: Final = 60_000
+BURST_MAX: Final = 1_000
+
 Ms = Annotated[int, Meta(ge=1, le=60_000)]
 """A duration in milliseconds, from 1 to 60,000."""
-Moment = Literal["now", "send", "deliver", "install"]
-"""When a node crashes: at once, or in its next step that sends, delivers or installs something."""
+Moment = Literal["now", "send", "deliver", "install", "store"]
+"""When a node crashes: at once, or in its next step that sends, delivers, installs or stores something."""
+Primitive = Literal["cbcast", "abcast", "uniform", "gbcast"]
 
 
 class _Move(Struct, frozen=True, tag_field="move", tag=str.lower, forbid_unknown_fields=True):
@@ -35,6 +41,17 @@ class Multicast(_Move, frozen=True):
 
     def __str__(self) -> str:
         return f"{self.node} multicasts ({self.primitive})"
+
+
+class Burst(_Move, frozen=True):
+    """The application at a node multicasts so many messages in a row."""
+
+    node: str
+    count: Annotated[int, Meta(ge=1, le=BURST_MAX)]
+    primitive: Literal["cbcast", "abcast", "uniform", "gbcast"] = "cbcast"
+
+    def __str__(self) -> str:
+        return f"{self.node} multicasts {self.count} messages ({self.primitive})"
 
 
 class Flush(_Move, frozen=True):
@@ -71,6 +88,24 @@ class Wait(_Move, frozen=True):
         return f"time passes for {self.ms} ms"
 
 
+class Until(_Move, frozen=True):
+    """Time passes until a node writes a packet of this kind, or `deliver`, `install` or `store`; at most for `ms`.
+
+    First, `skip` such steps go by. The faults that follow this move apply to the outputs of the step. The kind of a
+    packet consists of the words that are values in its body, and some of them are enough.
+    """
+
+    node: str
+    kind: str
+    ms: Ms = 10_000
+    skip: Annotated[int, Meta(ge=0)] = 0
+
+    def __str__(self) -> str:
+        does = f"{self.kind}s" if self.kind in get_args(Moment) else f'sends "{self.kind}"'
+        again = f" in {self.skip + 1} steps" if self.skip else ""
+        return f"time passes until {self.node} {does}{again}, at most for {self.ms} ms"
+
+
 class Settle(_Move, frozen=True):
     """Time passes until the faults so far have ended, and the group has done all that it was asked for."""
 
@@ -85,8 +120,11 @@ class _OnLink(_Move, frozen=True):
 
     @property
     def _link(self) -> str:
-        source = "" if self.source == ANY else f" from {self.source}"
-        return source + ("" if self.dest == ANY else f" to {self.dest}")
+        return _link(self.source, self.dest)
+
+
+def _link(source: str, dest: str) -> str:
+    return ("" if source == ANY else f" from {source}") + ("" if dest == ANY else f" to {dest}")
 
 
 class Delay(_OnLink, frozen=True):
@@ -103,6 +141,16 @@ class Lose(_OnLink, frozen=True):
 
     def __str__(self) -> str:
         return f"packets{self._link} are lost for {self.ms} ms"
+
+
+class Drop(_Move, frozen=True):
+    """The next packet on a link is lost."""
+
+    source: str
+    dest: str
+
+    def __str__(self) -> str:
+        return f"the next packet{_link(self.source, self.dest)} is lost"
 
 
 class Reorder(_OnLink, frozen=True):
@@ -132,7 +180,7 @@ class Partition(_Move, frozen=True):
 
 
 class Crash(_Move, frozen=True):
-    """A node crashes: now, or in its next step that sends, delivers or installs something.
+    """A node crashes: now, or in its next step that sends, delivers, installs or stores something.
 
     Of the packets of that step, only those to the nodes in `reaching` get out. The crash is detected after `ms`.
     """
@@ -144,10 +192,31 @@ class Crash(_Move, frozen=True):
 
     def __str__(self) -> str:
         detected = f"; that is detected after {self.ms} ms" if self.ms > 1 else ""
-        if self.when == "now":
-            return f"{self.node} crashes{detected}"
-        packets = f"reach only {', '.join(self.reaching)}" if self.reaching else "are not sent"
-        return f"{self.node} will crash in its next step that {self.when}s, whose packets {packets}{detected}"
+        return _crash_sentence(self) + detected
+
+
+class Restart(_Move, frozen=True):
+    """A node crashes, as with `Crash`, and comes back after `ms` with what it has stored.
+
+    With `when="store"`, it crashes just before the last `store` of the step.
+    """
+
+    node: str
+    when: Moment = "now"
+    reaching: tuple[str, ...] = ()
+    ms: Ms = 1
+
+    def __str__(self) -> str:
+        return f"{_crash_sentence(self)}; it restarts after {self.ms} ms"
+
+
+def _crash_sentence(crash: Crash | Restart) -> str:
+    if crash.when == "now":
+        return f"{crash.node} crashes"
+    packets = f"reach only {', '.join(crash.reaching)}" if crash.reaching else "are not sent"
+    if crash.when == "store":
+        return f"{crash.node} will crash just before it stores; the earlier packets of that step {packets}"
+    return f"{crash.node} will crash in its next step that {crash.when}s, whose packets {packets}"
 
 
 class Suspect(_Move, frozen=True):
@@ -164,17 +233,20 @@ class Suspect(_Move, frozen=True):
         return f"{self.node} is wrongly suspected{'' if self.by == ANY else f' by {self.by}'} for {self.ms} ms"
 
 
-LinkFault = Delay | Lose | Reorder | Duplicate
-Move = Multicast | Flush | Join | Leave | Wait | Settle | LinkFault | Partition | Crash | Suspect
+LinkFault = Delay | Lose | Drop | Reorder | Duplicate
+Request = Multicast | Burst | Flush | Join | Leave
+Move = Request | Wait | Until | Settle | LinkFault | Partition | Crash | Restart | Suspect
 """Any move."""
 
 FAULT_OF: Final[dict[type, str]] = {
     Delay: "delay",
     Lose: "loss",
+    Drop: "loss",
     Reorder: "reorder",
     Duplicate: "duplicate",
     Partition: "partition",
     Crash: "crash",
+    Restart: "crash",
     Suspect: "suspicion",
 }
 """The name of the fault that each kind of move needs."""
@@ -190,3 +262,27 @@ class Scenario(Struct, frozen=True, forbid_unknown_fields=True):
 def node_names(count: int) -> tuple[str, ...]:
     """Return the names of the first nodes."""
     return tuple(f"n{number}" for number in range(1, count + 1))
+
+
+def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> str:
+    """Return why no run with these settings and this program can have a move; nothing if one can."""
+    needed = {Flush: "flush", Leave: "leave", Restart: "restart"}.get(type(move))
+    if needed and needed not in settings.used_features(features):
+        if needed in features:
+            return f"the level {settings.level} does not use the feature {needed}"
+        return f"the program does not declare the feature {needed}"
+    if (fault := FAULT_OF.get(type(move))) and fault not in settings.possible_faults(features):
+        if fault == "suspicion" and not settings.reaches("views"):
+            return f"the level {settings.level} has no fault 'suspicion'"
+        return f"the settings do not name the fault {fault!r}"
+    if isinstance(move, Multicast | Burst) and move.primitive not in settings.used_primitives(features):
+        return f"the primitives of this test are only {', '.join(settings.used_primitives(features))}"
+    return "nodes join only at the level state" if isinstance(move, Join) and not settings.reaches("state") else ""
+
+
+def unknown_nodes(scenario: Scenario) -> list[str]:
+    """Return the names in the moves that no node of the scenario can have."""
+    known = {ANY, HARNESS, *node_names(scenario.nodes + min(scenario.moves.count(Join()), JOINS_MAX))}
+    named = [getattr(move, field, ANY) for move in scenario.moves for field in ("node", "source", "dest", "by")]
+    named += [name for move in scenario.moves for field in ("side", "reaching") for name in getattr(move, field, ())]
+    return sorted({*named} - known)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from vsync.conform.moves import ANY, Delay, Duplicate, LinkFault, Lose, Partition, Reorder
+from vsync.conform.moves import ANY, Delay, Drop, Duplicate, LinkFault, Lose, Partition, Reorder
 from vsync.conform.protocol import HARNESS
 
 LATENCY_MS: Final = 1
@@ -24,11 +24,11 @@ class Network:
         self.faults_until_ms = 0
         self._is_lossy = is_lossy
         self._lasting: list[tuple[int, Delay | Lose | Partition]] = []  # each with its end
-        self._for_next_packet: list[Reorder | Duplicate] = []
+        self._for_next_packet: list[Drop | Reorder | Duplicate] = []
 
     def add(self, fault: LinkFault | Partition, now_ms: int) -> None:
         """Let a fault begin."""
-        if isinstance(fault, Reorder | Duplicate):
+        if isinstance(fault, Drop | Reorder | Duplicate):
             self._for_next_packet.append(fault)
         else:
             self._lasting.append((now_ms + fault.ms, fault))
@@ -47,6 +47,9 @@ class Network:
         for once in self._for_next_packet:
             if _affects(once, source, dest):
                 self._for_next_packet.remove(once)
+                if isinstance(once, Drop):
+                    self.faults_until_ms = max(self.faults_until_ms, now_ms)
+                    return ()
                 self.faults_until_ms = max(self.faults_until_ms, at_ms + once.ms)
                 return (at_ms, at_ms + once.ms) if isinstance(once, Duplicate) else (at_ms + once.ms,)
         return (at_ms,)

@@ -52,6 +52,7 @@ class _Body(msgspec.Struct):
     timer: str = ""
     node: str = ""
     view: View | None = None
+    stored: dict[str, msgspec.Raw] | None = None
 
 
 @attrs.define(eq=False)
@@ -162,7 +163,9 @@ class _Reader:
         }
         if body.type == "timer":
             self._timers.add(len(self._steps))
-        if body.type != "init":
+        if body.stored is not None:
+            self._note(line.dest, "restarts")
+        elif body.type != "init":
             self._note(line.dest, words.get(body.type, f"is asked to {body.type}"))
 
     def _note(self, node: str, text: str) -> None:

@@ -6,6 +6,7 @@ docs/reference/conform-protocol.md specifies the protocol for people, and `schem
 from __future__ import annotations
 
 import difflib
+import re
 from typing import Annotated, Any, Final, get_args
 
 import msgspec
@@ -15,7 +16,7 @@ PROTOCOL: Final = "vsync-conform"
 VERSION: Final = 1
 HARNESS: Final = "c1"
 """The name of the harness in `src` and `dest`. Maelstrom's clients have such names."""
-FEATURES: Final = ("reset", "uniform", "gbcast", "leave", "flush")
+FEATURES: Final = ("reset", "uniform", "gbcast", "leave", "flush", "restart")
 
 LINE_BYTES_MAX: Final = 1 << 20
 STEP_LINES_MAX: Final = 10_000
@@ -23,6 +24,10 @@ STEP_BYTES_MAX: Final = 16 << 20
 RUN_STEPS_MAX: Final = 100_000
 RUN_BYTES_MAX: Final = 128 << 20
 RUN_EVENTS_MAX: Final = 10_000
+
+_WORD: Final = re.compile(rb'"(?i:type|kind)"\s*:\s*"?([\w.-]{1,32})|:\s*"([A-Za-z][A-Za-z_-]{1,31})"')
+_KIND_BYTES: Final = 2_000
+_KIND_WORDS: Final = 4
 
 Name = Annotated[str, Meta(min_length=1, max_length=200)]
 
@@ -43,6 +48,12 @@ class Packet(Struct, frozen=True):
 
     dest: str
     body: bytes
+
+    @property
+    def kind(self) -> str:
+        """The first words that are values in the body, such as "data flush"; a `type` may also be a number."""
+        words = dict.fromkeys(tag or word for tag, word in _WORD.findall(self.body, 0, _KIND_BYTES))
+        return b" ".join([*words][:_KIND_WORDS]).decode() or "packet"
 
 
 class View(Struct, frozen=True):
@@ -122,6 +133,12 @@ class Excluded(_Body, frozen=True, tag="excluded"):
     """The node has learned that the group continues without it."""
 
 
+class Store(_Body, frozen=True, tag="store"):
+    """Sets keys of the stable storage, all or none. The value `null` removes a key."""
+
+    values: dict[str, Raw]
+
+
 class Error(_Body, frozen=True, tag="error"):
     """What Maelstrom's libraries reply if a handler fails."""
 
@@ -129,7 +146,19 @@ class Error(_Body, frozen=True, tag="error"):
 
 
 Body = (
-    Features | InitOk | Done | SetTimer | CancelTimer | MulticastOk | Deliver | Install | Safe | Left | Excluded | Error
+    Features
+    | InitOk
+    | Done
+    | SetTimer
+    | CancelTimer
+    | MulticastOk
+    | Deliver
+    | Install
+    | Safe
+    | Left
+    | Excluded
+    | Store
+    | Error
 )
 Output = Packet | Body
 TYPES: Final[tuple[str, ...]] = tuple(kind.__struct_config__.tag for kind in get_args(Body))

@@ -105,7 +105,7 @@ class ReferenceNode(Speaker):
         site, process = self._site, self._process
         match body["type"]:
             case "init":
-                self.tell("features", features=FEATURES)
+                self.tell("features", features=[name for name in FEATURES if name != "restart"])
                 self._call(site.join(self._contacts) if self._is_joining else [])
             case "multicast":
                 assert self._group is not None

@@ -17,7 +17,7 @@ from vsync.check.checker import check_file, check_without
 from vsync.check.profiles import PRIMARY, CheckOptions, plan_for
 from vsync.check.results import CheckResult, Ending, Status
 from vsync.conform.levels import Settings
-from vsync.conform.moves import Scenario
+from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
 from vsync.conform.protocol import VERSION
 from vsync.conform.run import BadNode, Made, RealTimeRun, Run, Step
@@ -62,6 +62,7 @@ class RunResult:
         settings: What it was tested for.
         scenario: What the harness was to do.
         made: The moves that applied.
+        skipped: The others, such as a multicast of a node that had crashed.
         steps: The inputs and outputs of the nodes.
         events: The service events, as lines of a trace.
         features: What the program declared.
@@ -87,6 +88,7 @@ class RunResult:
     packets: int
     delays: int
     steps_left_out: int = 0
+    skipped: tuple[Move, ...] = ()
 
     def trace(self) -> bytes:
         """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
@@ -112,6 +114,7 @@ def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
         settings=settings,
         scenario=scenario,
         made=run.made,
+        skipped=tuple(run.skipped),
         steps=run.steps,
         events=events,
         features=run.features,

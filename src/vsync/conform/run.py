@@ -8,18 +8,20 @@ from __future__ import annotations
 
 import heapq
 import time
+from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import count
 from typing import Any, Final
 
 import attrs
-from msgspec import Struct, field
+from msgspec import Raw, Struct, field
 
 from vsync.conform import moves, protocol
 from vsync.conform.application import Application, Breach
 from vsync.conform.levels import JOINS_MAX, Settings
-from vsync.conform.moves import ANY, FAULT_OF, Move, Scenario, node_names
+from vsync.conform.moves import ANY, Move, Scenario, node_names, why_impossible
 from vsync.conform.network import Network
 from vsync.conform.processes import Node, Nodes, Processes
 from vsync.conform.protocol import HARNESS, Misbehaviour, Output, Packet, View, encode, input_line
@@ -31,7 +33,12 @@ BLOCKED_MS: Final = 500
 """How long a run continues after its faults if the group need not make progress."""
 START_FACTOR: Final = 3
 
-_MOMENTS: Final[dict[str, type]] = {"send": Packet, "deliver": protocol.Deliver, "install": protocol.Install}
+_MOMENTS: Final[dict[type, str]] = {
+    Packet: "send",
+    protocol.Deliver: "deliver",
+    protocol.Install: "install",
+    protocol.Store: "store",
+}
 
 
 class Step(Struct):
@@ -52,6 +59,17 @@ class Step(Struct):
     def events(self) -> range:
         """The indexes of the service events of this step."""
         return range(self.first_event, self.first_event + self.event_count)
+
+    @property
+    def moments(self) -> set[str]:
+        """Which of `send`, `deliver`, `install` and `store` the step does."""
+        return {_MOMENTS[type(output)] for output in self.outputs if type(output) in _MOMENTS}
+
+    def has(self, kind: str) -> bool:
+        """Return whether this is a step that an `Until` waits for."""
+        if kind in _MOMENTS.values():
+            return kind in self.moments
+        return any(type(each) is Packet and {*kind.split()} <= {*each.kind.split()} for each in self.outputs)
 
 
 class BadNode(Exception):
@@ -80,6 +98,7 @@ class Run:
         steps: The steps of the nodes so far.
         steps_without_breach: How many there were before the first that broke a rule of the application.
         made: The moves that took effect.
+        skipped: The others.
         features: What the program has declared.
         stuck: What the group failed to do, if it had to make progress.
         was_progress_due: Whether it had to, at the end.
@@ -93,6 +112,7 @@ class Run:
         self.nodes: dict[str, Node] = {}
         self.steps: list[Step] = []
         self.made: list[Made] = []
+        self.skipped: list[Move] = []
         self.features: tuple[str, ...] = ()
         self.stuck: Breach | None = None
         self.was_progress_due = True
@@ -105,7 +125,10 @@ class Run:
         self._numbers = count()
         self._requests = count(1)
         self._timers: dict[tuple[str, str], int] = {}
-        self._armed: dict[str, moves.Crash] = {}
+        self._armed: dict[str, moves.Crash | moves.Restart] = {}
+        self._stored: defaultdict[str, dict[str, Raw]] = defaultdict(dict)
+        self._is_awaited: Callable[[Step], object] | None = None
+        self._paused: Step | None = None  # the awaited step, whose outputs have yet to take effect
         self._suspicions: dict[tuple[str, str], int] = {}  # by node and suspect: until when
         self._detected: list[str] = []
         self._victims: set[str] = set()  # the nodes that have crashed, will crash, or were wrongly suspected
@@ -119,12 +142,8 @@ class Run:
         for name in first.members:
             self._init(name, first.members, first)
         for move in self.scenario.moves:
-            if self._applies(move):
-                self.made.append(Made(self.now_ms, move))
-                self._make(move)
-            if self.stuck:
-                break
-        else:
+            self.make(move)
+        if not self.stuck:
             self._settle()
         if not self.stuck:
             end_ms, steps = self.now_ms + LINGER_MS, len(self.steps) + LINGER_STEPS
@@ -134,29 +153,59 @@ class Run:
             self._settle()
         for name in self.application.outsiders():
             self.application.stop(name, is_crash=False)
+        self._leave_out(self.application.lost_in_restarts())
+
+    def _leave_out(self, messages: set[str]) -> None:
+        """Remove the multicasts of these messages from the events. The checker would take them for causes."""
+        events = self.application.events
+        gone = [n for n, event in enumerate(events) if event.get("message") in messages] if messages else []
+        for step in self.steps if gone else ():
+            start, stop = (n - bisect_left(gone, n) for n in (step.events.start, step.events.stop))
+            step.first_event, step.event_count = start, stop - start
+        for n in reversed(gone):
+            del events[n]
 
     # -- Moves ----------------------------------------------------------------------------------
 
+    def make(self, move: Move) -> None:
+        """Make a move, unless it does not apply, or the run has already failed."""
+        if isinstance(move, moves.Request) or getattr(move, "when", "") == "now":
+            self._resume()
+        if not self.stuck and self._applies(move):
+            self.made.append(Made(self.now_ms, move))
+            self._make(move)
+        elif not self.stuck:
+            self.skipped.append(move)
+
+    def active(self) -> list[str]:
+        """Return the nodes that take requests."""
+        return [member.name for member in self.application.in_group() if not member.is_leaving]
+
     def _applies(self, move: Move) -> bool:
-        if type(move) in FAULT_OF and FAULT_OF[type(move)] not in self._faults:
+        if why_impossible(move, self.settings, self.features):
             return False
-        features = self.settings.used_features(self.features)
-        active = [member.name for member in self.application.in_group() if not member.is_leaving]
         match move:
-            case moves.Multicast(node=node, primitive=primitive):
-                has_turn = self.settings.concurrent or self.application.busy_senders() <= {node}
-                return has_turn and node in active and primitive in self.settings.used_primitives(features)
+            case moves.Multicast(node=node) | moves.Burst(node=node):
+                return node in self.active() and (self.settings.concurrent or self.application.busy_senders() <= {node})
             case moves.Flush(node=node):
-                return node in active and "flush" in features
+                return node in self.active()
             case moves.Leave(node=node):
-                return node in active and len(active) > 2 and "leave" in features
+                return node in self.active() and len(self.active()) > 2
             case moves.Join():
-                return self.settings.reaches("state") and len(self.nodes) < self.scenario.nodes + JOINS_MAX
-            case moves.Crash(node=node) | moves.Suspect(node=node):
-                by = move.by if isinstance(move, moves.Suspect) else ANY
+                return len(self.nodes) < self.scenario.nodes + JOINS_MAX
+            case moves.Crash() | moves.Restart():
+                return self._may_crash(move)
+            case moves.Suspect(node=node, by=by):
                 return self._may_fail(node) and by != node and by in (ANY, *self.application.running())
             case _:
                 return True
+
+    def _may_crash(self, crash: moves.Crash | moves.Restart) -> bool:
+        if self.settings.reaches("views"):
+            return self._may_fail(crash.node)
+        crashed = sum(member.has_crashed for member in self._members.values())
+        keeps_majority = isinstance(crash, moves.Restart) or 2 * (crashed + 1) < self.scenario.nodes
+        return keeps_majority and crash.node in self.application.running() and self._is_within_limit(crash.node)
 
     def _may_fail(self, name: str) -> bool:
         """Whether a node may crash or be excluded: some member of the latest given view must remain."""
@@ -170,10 +219,8 @@ class Run:
 
     def _make(self, move: Move) -> None:
         match move:
-            case moves.Multicast(node=node, primitive=primitive):
-                message = self.application.request(node, primitive)
-                self.made[-1] = Made(self.now_ms, move, message)
-                self._request(node, "multicast", message=message, primitive=primitive)
+            case moves.Multicast() | moves.Burst():
+                self._multicast(move)
             case moves.Flush(node=node):
                 self._members[node].flushed.update(self._members[node].sent, self._members[node].requested)
                 self._request(node, "flush")
@@ -183,15 +230,19 @@ class Run:
             case moves.Join():
                 self._join(node_names(len(self.nodes) + 1)[-1])
             case moves.Wait(ms=ms):
-                end_ms = self.now_ms + ms
-                while self._next(end_ms):
-                    pass
+                self._wait(ms)
+            case moves.Until(node=node, kind=kind, ms=ms, skip=skip):
+                self._resume()
+                seen = count()
+                self._is_awaited = lambda step: step.node == node and step.has(kind) and next(seen) == skip
+                self._wait(ms)
+                self._is_awaited = None
             case moves.Settle():
                 self._settle()
-            case moves.Crash(node=node, when="now"):
+            case moves.Crash(node=node, when="now") | moves.Restart(node=node, when="now"):
                 self._victims.add(node)
                 self._stop(node, crash=move)
-            case moves.Crash(node=node):
+            case moves.Crash(node=node) | moves.Restart(node=node):
                 self._victims.add(node)
                 self._armed[node] = move
             case moves.Suspect(node=node, ms=ms, by=by):
@@ -207,6 +258,20 @@ class Run:
             case _:
                 self._network.add(move, self.now_ms)
 
+    def _multicast(self, move: moves.Multicast | moves.Burst) -> None:
+        messages: list[str] = []
+        while len(messages) < getattr(move, "count", 1) and self._members[move.node].is_running:
+            messages.append(self.application.request(move.node, move.primitive))
+            created = " to ".join(dict.fromkeys((messages[0], messages[-1])))
+            self.made[-1] = attrs.evolve(self.made[-1], created=created)
+            self._request(move.node, "multicast", message=messages[-1], primitive=move.primitive)
+
+    def _wait(self, ms: int) -> None:
+        self._resume()
+        end_ms = self.now_ms + ms
+        while self._paused is None and self._next(end_ms):
+            pass
+
     def _join(self, name: str) -> None:
         self.made[-1] = attrs.evolve(self.made[-1], created=name)
         self.nodes |= self._copies.start([name])
@@ -217,32 +282,53 @@ class Run:
 
     def _settle(self) -> None:
         """Let time pass until the faults have ended and the group owes nothing, or its time is up."""
-        application, began_ms, seen = self.application, self.now_ms, -1
-        while True:
+        self._resume()
+        application, began_ms, seen = self.application, self.now_ms, (-1, -1)
+        while self._paused is None:
             calm_ms = max(began_ms, self._faults_until_ms, self._network.faults_until_ms)
             if self.now_ms < calm_ms:
                 self._next(calm_ms)
                 continue
-            if seen != len(application.events):
+            if seen != (len(application.events), self._faults_until_ms):
                 for name in application.outsiders():
                     self._stop(name)
-                seen = len(application.events)
-                debt, self.was_progress_due = next(application.debts(), None), application.is_progress_due()
-                if debt is None:
+                seen = len(application.events), self._faults_until_ms
+                self.was_progress_due = application.is_progress_due()
+                if not application.is_in_debt():
                     return
                 continue
             if not self._next(calm_ms + (self.settings.patience_ms if self.was_progress_due else BLOCKED_MS)):
-                self.stuck = debt if self.was_progress_due else None
+                self.stuck = next(application.debts()) if self.was_progress_due else None
                 return
 
     # -- Failures and their detection -----------------------------------------------------------
 
-    def _stop(self, name: str, crash: moves.Crash | None = None) -> None:
-        if self._members[name].is_running:
-            if crash is None or crash.when != "now":
-                self._react(f"{name} crashes" if crash else f"{name} is out of the group, and is stopped")
-            self.application.stop(name, is_crash=crash is not None)
+    def _stop(self, name: str, crash: moves.Crash | moves.Restart | None = None) -> None:
+        if not self._members[name].is_running:
+            return
+        if crash is None or crash.when != "now":
+            self._react(f"{name} crashes" if crash else f"{name} is out of the group, and is stopped")
+        self._armed.pop(name, None)
+        if isinstance(crash, moves.Restart):
+            self.application.suspend(name)
+            self._timers = {key: number for key, number in self._timers.items() if key[0] != name}
+            self._after_fault(crash.ms, partial(self._restart, name))
+            return
+        self.application.stop(name, is_crash=crash is not None)
+        if self.settings.reaches("views"):
             self._after_fault(crash.ms if crash else 1, partial(self._detect, name))
+        else:
+            self._faults_until_ms = max(self._faults_until_ms, self.now_ms)
+
+    def _restart(self, name: str) -> None:
+        self._react(f"{name} restarts")
+        if "reset" not in self.features or self.settings.real_time:
+            logged = bytes(self.nodes[name].stderr)
+            self._copies.end_run(keep=True, broken=name)
+            self.nodes |= self._copies.start([name])
+            self.nodes[name].stderr += logged
+        first = self.application.given[0]
+        self._init(name, first.members, first, stored=self._stored[name], delivered=self.application.resume(name))
 
     def _detect(self, name: str) -> None:
         if self.settings.level == "views":
@@ -308,10 +394,10 @@ class Run:
         action()
         return True
 
-    def _init(self, name: str, names: Iterable[str], view: View | None) -> None:
+    def _init(self, name: str, names: Iterable[str], view: View | None, **more: object) -> None:
         body = {"type": "init", "msg_id": next(self._requests), "node_id": name, "node_ids": list(names)}
         body |= {"protocol": protocol.PROTOCOL, "version": protocol.VERSION, "level": self.settings.level}
-        self._input(HARNESS, name, encode(body | {"faults": self._faults, "view": view}), is_init=True)
+        self._input(HARNESS, name, encode(body | {"faults": self._faults, "view": view, **more}), is_init=True)
 
     def _request(self, name: str, kind: str, **fields: Any) -> None:
         self._input(HARNESS, name, encode({"type": kind, "msg_id": next(self._requests), **fields}))
@@ -332,19 +418,14 @@ class Run:
         self._arrived += source not in (HARNESS, name)
         line = input_line(source, name, body, self.now_ms)
         self._depth[name] = max(depth, self._depth.get(name, 0))
-        events = self.application.events
-        self.steps.append(step := Step(self.now_ms, name, line, [], sent_in, len(events)))
+        self.steps.append(step := Step(self.now_ms, name, line, [], sent_in, len(self.application.events)))
         try:
             if len(self.steps) > protocol.RUN_STEPS_MAX:
                 raise Misbehaviour(_TOO_BUSY, is_costly=True)
             step.outputs = self._exchange(name, line, is_init)
-            self._carry_out(name, step.outputs)
         except Misbehaviour as cause:
             raise BadNode(name, line, cause) from None
-        finally:
-            step.event_count = len(events) - step.first_event
-        if not self.application.breaches:
-            self.steps_without_breach = len(self.steps)
+        self._took(step)
 
     def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
         seconds = self.settings.step_seconds * (START_FACTOR if is_init else 1)
@@ -352,15 +433,36 @@ class Run:
 
     # -- Outputs --------------------------------------------------------------------------------
 
-    def _carry_out(self, name: str, outputs: list[Output]) -> None:
-        crash = self._armed.get(name)
-        if crash and not (_MOMENTS[crash.when] in map(type, outputs) and self._may_fail(name)):
+    def _took(self, step: Step) -> None:
+        self._paused = step
+        if not (self._is_awaited and self._is_awaited(step)):
+            self._resume()
+
+    def _resume(self) -> None:
+        """Let the outputs of the latest step take effect, if they have not yet."""
+        step, self._paused = self._paused, None
+        if step is None:
+            return
+        try:
+            self._carry_out(step)
+        except Misbehaviour as cause:
+            raise BadNode(step.node, step.line, cause) from None
+        finally:
+            step.event_count = len(self.application.events) - step.first_event
+        if not self.application.breaches:
+            self.steps_without_breach = len(self.steps)
+
+    def _carry_out(self, step: Step) -> None:
+        crash = self._armed.get(name := step.node)
+        if crash and not (crash.when in step.moments and self._may_crash(crash)):
             crash = None
-        for output in outputs:
+        if crash and crash.when == "store":
+            del step.outputs[max(n for n, each in enumerate(step.outputs) if isinstance(each, protocol.Store)) :]
+        for output in step.outputs:
             match output:
                 case Packet(dest=dest):
                     gets_out = crash is None or dest in crash.reaching
-                    self.steps[-1].arrivals.append(self._send(name, output) if gets_out else ())
+                    step.arrivals.append(self._send(name, output) if gets_out else ())
                 case protocol.Done() | protocol.InitOk() | protocol.Error():
                     pass
                 case protocol.SetTimer(timer=timer, after_ms=after_ms):
@@ -370,6 +472,11 @@ class Run:
                     self._timers.pop((name, timer), None)
                 case protocol.Features(features=features):
                     self.features = features
+                case protocol.Store(values=values):
+                    self._count_bytes(sum(len(key) + len(value) for key, value in values.items()))
+                    self._stored[name] |= values
+                    for key in (key for key, value in values.items() if bytes(value) == b"null"):
+                        del self._stored[name][key]
                 case protocol.Excluded():
                     self.application.excluded(name)
                     self._stop(name)
@@ -386,19 +493,23 @@ class Run:
         if dest not in self._members:
             known = ", ".join(self._members)
             raise Misbehaviour(f'sent a packet to "{dest[:40]}", but the nodes are {known}, and the harness is c1')
-        self._bytes += len(packet.body) + _PACKET_OVERHEAD
-        if self._bytes > protocol.RUN_BYTES_MAX:
-            raise Misbehaviour(_TOO_BUSY, is_costly=True)
+        self._count_bytes(len(packet.body) + _PACKET_OVERHEAD)
         depth = self._depth[source] + (source != dest)
         for at_ms in (arrivals := self._network.arrivals(source, dest, self.now_ms)):
             self._at(at_ms, partial(self._input, source, dest, packet.body, depth, len(self.steps) - 1))
         return arrivals
 
+    def _count_bytes(self, count: int) -> None:
+        self._bytes += count
+        if self._bytes > protocol.RUN_BYTES_MAX:
+            raise Misbehaviour(_TOO_BUSY, is_costly=True)
+
 
 _PACKET_OVERHEAD: Final = 256  # so that many small packets in flight reach the limit, too
 _TOO_BUSY: Final = (
     f"and the others flood the network: a run may have {protocol.RUN_STEPS_MAX:,} steps and "
-    f"{protocol.RUN_BYTES_MAX >> 20} MiB of packets. Look for packets that cause more packets, and for short timers"
+    f"{protocol.RUN_BYTES_MAX >> 20} MiB of packets and stores. Look for packets that cause more packets, "
+    "and for short timers"
 )
 
 
@@ -433,10 +544,12 @@ class RealTimeRun(Run):
             node = self._processes.running[name]
             try:
                 if outputs := [node.read(line) for line in node.lines(0)]:
-                    self.steps.append(Step(self.now_ms, name, b"", outputs))
+                    self.steps.append(step := Step(self.now_ms, name, b"", outputs, -1, len(self.application.events)))
                     if len(self.steps) > protocol.RUN_STEPS_MAX:
                         raise Misbehaviour(_TOO_BUSY, is_costly=True)
-                    self._carry_out(name, outputs)
+                    self._took(step)
+                    if self._paused:
+                        return True
             except Misbehaviour as cause:
                 raise BadNode(name, b"", cause) from None
         return clock_ms < due_ms or super()._next(end_ms)

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import asdict, replace
 
 from vsync.conform.levels import JOINS_MAX, NODES_MAX
-from vsync.conform.moves import Crash, Delay, Join, Lose, Move, Multicast, Scenario, Suspect, Wait, node_names
+from vsync.conform.moves import Crash, Delay, Join, Lose, Move, Multicast, Restart, Scenario, Suspect, Wait, node_names
 from vsync.conform.protocol import HARNESS
 from vsync.conform.results import RunResult
 from vsync.conform.slicing import sliced
@@ -109,8 +109,8 @@ def _simpler(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
 def _plainer(move: Move) -> Iterator[Move]:
     if isinstance(move, Multicast) and move.primitive != "cbcast":
         yield Multicast(move.node)
-    if isinstance(move, Crash) and move.when != "now":
-        yield Crash(move.node, ms=move.ms)
+    if isinstance(move, Crash | Restart) and move.when != "now":
+        yield type(move)(move.node, ms=move.ms)
     if isinstance(move, Lose):  # a retransmission takes many steps
         yield Delay(move.source, move.dest, max(move.ms, HELD_MS))
     if isinstance(move, Suspect):

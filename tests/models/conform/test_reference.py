@@ -170,3 +170,28 @@ def test_an_interrupted_draw_is_not_taken_for_flakiness(monkeypatch):
     monkeypatch.setattr(Choices, "pick", interrupted)
     with pytest.raises(KeyboardInterrupt):
         each_scenario(Settings(level="fifo", nodes=3), (), 0, 10, drawn.append)
+
+
+def test_a_given_view_may_not_be_skipped():
+    skipping = rewriting("install", lambda node, fields: None if fields["view"]["id"] == 2 else fields)
+    assert "has skipped view 2" in run("views", 4, Crash("n4"), Crash("n3"), node=skipping).failure.sentence
+
+
+def test_a_leaver_must_finish_its_multicasts():
+    class Dropping(ReferenceNode):
+        def step(self, source, body):
+            if body["type"] != "multicast":
+                super().step(source, body)
+
+    assert run("membership", 3, Multicast("n3"), Leave("n3")).failure is None
+    assert "n3 never begins" in run("membership", 3, Multicast("n3"), Leave("n3"), node=Dropping).failure.sentence
+
+
+def test_the_members_must_end_in_one_view():
+    class Restless(ReferenceNode):
+        def tell(self, kind, **fields):
+            super().tell(kind, **fields)
+            if (kind, self.name) == ("features", "n1"):
+                super().tell("install", view={"id": 2, "members": ["n1", "n2"]})
+
+    assert "and n2 in view 1" in run("membership", 2, node=Restless).failure.sentence

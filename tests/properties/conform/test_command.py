@@ -250,7 +250,7 @@ find(strategies.integers(10**8, 10**9), lambda n: n // 100 == 1234567, settings=
         ("--level fifo", "give a level and a program"),
         ("-- ./node", "give a level and a program"),
         ("--level fifo --faults los -- ./node", "unknown fault 'los'"),
-        ("--level fifo --faults crash -- ./node", "has no fault 'crash'"),
+        ("--level fifo --faults crash,suspicion -- ./node", "has no fault 'suspicion'"),
         ("--level fifo --nodes 1 -- ./node", "from 2 to 9"),
         ("--level fifo --primitives abcast -- ./node", "must include cbcast"),
         ("--level fifo --step-timeout nan -- ./node", "more than 0"),

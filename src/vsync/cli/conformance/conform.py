@@ -29,7 +29,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
 from vsync.conform.levels import FAULTS, LEVELS, Settings
-from vsync.conform.search import REAL_TIME_RUNS, RUNS, Report, check_program, run_scenario
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, Report, check_program, replayed
 from vsync.conform.slicing import sliced
 from vsync.conform.starters import STARTERS, write_starter
 from vsync.errors import InputError, VsyncError
@@ -71,7 +71,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="N",
         help="how many nodes may crash or be suspected in a run (default: any)",
     )
-    add("--faults", metavar="LIST", help=f"none, or some of {', '.join(FAULTS)}, with commas (default: all)")
+    add(
+        "--faults",
+        metavar="LIST",
+        help=f"none, or some of {', '.join(FAULTS)}, with commas (default: those of the level)",
+    )
     add("--primitives", metavar="LIST", help=f"request only some of {', '.join(PRIMITIVES)} (default: all)")
     add_profile_options(parser)
     add("--real-time", action="store_true", help="the program has its own timers and writes no done; no shrinking")
@@ -130,7 +134,7 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     events = [fields for _, fields in reader.objects()]
-    result = sliced(whole := run_scenario(program, recorded.settings, recorded.scenario))
+    result = sliced(whole := replayed(program, recorded.settings, recorded.scenario))
     is_same = events in (result.events, whole.events) and (result.failure and result.failure.rule) == recorded.failure
     if result.failure:
         how = "as recorded" if is_same else "but it differs from the recorded one"
@@ -173,10 +177,7 @@ def _settings(arguments: argparse.Namespace) -> Settings:
         memory_mib=arguments.memory_limit,
         real_time=arguments.real_time,
     )
-    if faults and (absent := [name for name in settings.faults if name not in settings.possible_faults()]):
-        raise InputError(
-            f"the level {settings.level} has no fault {absent[0]!r}: leave it out, or test the level views"
-        )
+    settings.refuse_absent_faults(are_named=faults is not None)
     return settings
 
 

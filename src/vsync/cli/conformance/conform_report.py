@@ -79,7 +79,7 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
     return {
         "level": settings.level,
         "profile": settings.profile,
-        "faults": settings.possible_faults(),
+        "faults": settings.possible_faults(report.features),
         "features": report.features,
         "runs": report.runs,
         "steps": report.steps,
@@ -130,7 +130,7 @@ def _test_cases(report: Report) -> Iterator[TestCase]:
 def _coverage(report: Report, columns: int) -> Iterator[Text]:
     advice = "" if report.settings.real_time else '; with "reset", the processes would be reused, which is faster'
     parts = {
-        "Faults": report.settings.possible_faults() or ["none"],
+        "Faults": report.settings.possible_faults(report.features) or ["none"],
         "Features": report.features or [f"none{advice}"],
         "Exercised (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],

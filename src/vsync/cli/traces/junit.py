@@ -33,6 +33,7 @@ def junit_text(title: str, named_suites: Iterable[tuple[str, Iterable[TestCase]]
     for element in (suites, *suites):
         for tag, attribute in ({"testcase": "tests"} | COUNT_ATTRIBUTES).items():
             element.set(attribute, str(len([*element.iter(tag)])))
+    del suites.attrib["skipped"]  # the schema of Jenkins allows it only on a suite
     indent(suites)
     return '<?xml version="1.0" encoding="utf-8"?>\n' + INVALID_XML.sub("\ufffd", tostring(suites, "unicode")) + "\n"
 

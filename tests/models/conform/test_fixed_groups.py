@@ -1,0 +1,134 @@
+"""Crashes and restarts in a fixed group, and the moves that aim at one step."""
+
+import json
+import sys
+
+import pytest
+
+from support import gossip_node as gossip
+from vsync.conform import Scenario, Settings, check_program, run_scenario, save
+from vsync.conform.cost import ReferenceNodes
+from vsync.conform.moves import Burst, Crash, Drop, Join, Lose, Multicast, Restart, Settle, Suspect, Until, Wait
+from vsync.conform.reference import Speaker
+from vsync.conform.results import play
+from vsync.errors import InputError
+
+CAUSAL = Settings(level="causal", patience_ms=200)
+PROGRAM = [sys.executable, gossip.__file__]
+
+
+def run(*moves, mistake="", nodes=3):
+    return play(ReferenceNodes(gossip.gossip_node(mistake)), CAUSAL, Scenario(nodes, moves))
+
+
+def delivered(result, node):
+    return [event["message"] for event in result.events if (event["event"], event["process"]) == ("deliver", node)]
+
+
+def restarts(result):
+    return [body for step in result.steps if "stored" in (body := json.loads(step.line)["body"])]
+
+
+@pytest.mark.parametrize(
+    ("mistake", "moves", "rule"),
+    [
+        ("relays nothing", [Crash("n1", "send", ("n2",)), Multicast("n1")], "MulticastLiveness"),
+        ("delivers again", [Multicast("n1"), Settle(), Restart("n2")], "NoDuplication"),
+        (
+            "acknowledges before it stores",
+            [Crash("n3"), Restart("n2", "store", ("n1",)), Multicast("n1")],
+            "MulticastLiveness",
+        ),
+    ],
+)
+def test_a_mistake_shows_only_with_a_crash(mistake, moves, rule):
+    assert run(*moves).failure is None
+    assert run(*moves, mistake=mistake).failure.rule == rule
+    assert run(*(move for move in moves if not isinstance(move, Crash | Restart)), mistake=mistake).failure is None
+
+
+def test_a_restarted_node_gets_its_storage_and_catches_up():
+    result = run(Multicast("n1"), Settle(), Restart("n2", ms=50), Multicast("n3"))
+    ((init,),) = [restarts(result)]
+    assert (init["stored"], init["delivered"]) == ({"known": [["m1", "n1"]]}, ["m1"])
+    assert (result.failure, delivered(result, "n2")) == (None, ["m1", "m2"])
+
+
+def test_a_store_sets_and_removes_keys_and_a_restart_cancels_timers():
+    class Node(Speaker):
+        def step(self, source, body):
+            assert body["type"] == "init"
+            self.tell("features", features=["restart"])
+            if "stored" not in body and self.name == "n1":
+                self.tell("store", values={"a": 1, "b": 2})
+                self.tell("store", values={"a": None, "c": [None]})
+                self.tell("set_timer", timer="t", after_ms=5)
+
+    result = play(ReferenceNodes(Node), CAUSAL, Scenario(2, (Restart("n1"),)))
+    assert [init["stored"] for init in restarts(result)] == [{"b": 2, "c": [None]}]
+
+
+def test_a_multicast_may_be_lost_in_a_restart_of_its_sender():
+    result = run(Restart("n1", "store"), Multicast("n1"), Settle(), Multicast("n1"))
+    assert (result.failure, delivered(result, "n2")) == (None, ["m2"])
+    assert [result.events[n]["process"] for step in result.steps for n in step.events] == [
+        step.node for step in result.steps for _ in step.events
+    ]
+
+
+def test_a_message_may_not_be_lost_if_a_later_one_from_before_the_restart_is_delivered():
+    class Skipping(gossip.gossip_node()):
+        def learn(self, entries):
+            super().learn([each for each in entries if each[0] != "m1"])
+
+    moves = (Burst("n1", 2), Restart("n1"))
+    assert play(ReferenceNodes(Skipping), CAUSAL, Scenario(3, moves)).failure.rule == "ReliableFIFO"
+
+
+def test_only_a_minority_crashes_for_good_but_all_may_restart():
+    result = run(Crash("n1"), Crash("n2"), Crash("n3"), Restart("n3"), Restart("n4"), Restart("n5"), nodes=5)
+    assert (result.skipped, len(restarts(result))) == ((Crash("n3"),), 3)
+
+
+def test_faults_after_until_apply_to_the_step_that_it_has_waited_for():
+    """n1 offers its message at 0, 20, 40 and 60 ms. The third offer is the first that could get through."""
+    aimed = (Until("n1", "offer", skip=1), Drop("n1", "n2"))
+    result = run(Lose("n1", "n2", 30), Multicast("n1"), *aimed, nodes=2)
+    assert [made.at_ms for made in result.made] == [0, 0, 0, 40]
+    assert [event["at_ms"] for event in result.events if event["process"] == "n2"] == [0, 61]
+    assert run(Until("n1", "offer", 7), Wait(1)).made[1].at_ms == 7
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("features", [["restart"], ["restart", "reset"]])
+def test_a_restart_works_with_processes_and_is_drawn(features, tmp_path):
+    moves = (Multicast("n1"), Settle(), Restart("n2", ms=30), Burst("n1", 3))
+    result = run_scenario([*PROGRAM, *features], CAUSAL, Scenario(2, moves))
+    assert (result.failure, delivered(result, "n2")) == (None, ["m1", "m2", "m3", "m4"])
+    assert "restarts" in save(result, tmp_path)["picture"].read_text()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("move", "message"),
+    [
+        (Crash("n1"), "do not name the fault 'crash'"),
+        (Restart("n1"), "does not declare the feature restart"),
+        (Suspect("n1", 5), "has no fault 'suspicion'"),
+        (Join(), "only at the level state"),
+        (Multicast("n1", "abcast"), "only cbcast"),
+        (Multicast("n3"), "names the node 'n3'"),
+        (Wait(0), "not valid"),
+    ],
+)
+def test_the_python_api_refuses_a_move_that_cannot_be_made(move, message):
+    with pytest.raises(InputError, match=message):
+        run_scenario(PROGRAM, CAUSAL, Scenario(2, (move,)))
+
+
+@pytest.mark.slow
+def test_the_python_api_warns_of_a_skipped_move_and_refuses_a_fault_that_the_level_lacks():
+    with pytest.warns(UserWarning, match=r"skipped: Multicast\(node='n1'"):
+        run_scenario(PROGRAM, Settings(level="fifo", faults="crash"), Scenario(3, (Crash("n1"), Multicast("n1"))))
+    with pytest.raises(InputError, match="has no fault 'suspicion'"):
+        check_program(PROGRAM, Settings(level="total", faults="delay,suspicion"))
