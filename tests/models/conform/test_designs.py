@@ -1,0 +1,49 @@
+"""The bugs that are planted in the programs of `designs/` are real. Its README says how to search for them."""
+
+import os
+import shutil
+import subprocess
+from functools import cache
+
+import attrs
+import pytest
+
+from models.conform.designs.planting import SOURCE, build, read_bugs
+from vsync.conform import run_scenario
+from vsync.conform.application import RULES
+
+pytestmark = pytest.mark.slow
+
+# The names of the held-out bugs would give them away.
+BUGS = {str(bug): bug for bug in read_bugs("open")}
+BUGS |= {f"held-out-{number}": bug for number, bug in enumerate(read_bugs("held-out"), 1)}
+
+
+@pytest.fixture(scope="module")
+def executable(tmp_path_factory):
+    """A function that builds a program with all its bugs. In CI, a module that cannot be fetched is a failure."""
+    if not shutil.which("go"):
+        pytest.skip("the programs are written in Go, and Go is not installed")
+
+    @cache
+    def built(program):
+        if program == "raft":
+            fetched = subprocess.run(["go", "mod", "download"], cwd=SOURCE, capture_output=True, text=True)
+            if fetched.returncode and not os.environ.get("VSYNC_IN_CI"):
+                pytest.skip(f"Go cannot fetch etcd's Raft library: {fetched.stderr.strip()}")
+        return build(tmp_path_factory.mktemp(program), program, list(BUGS.values()))
+
+    return built
+
+
+@pytest.mark.parametrize("name", BUGS)
+def test_a_scripted_run_shows_the_bug(executable, name):
+    """The run of a bug violates its rule with the bug, and passes without it."""
+    bug = BUGS[name]
+    program = executable(bug.program)
+    assert run_scenario([program], bug.settings, bug.scenario).failure is None
+    # Only a lack of progress takes the whole patience to show, and a broken program may be busy all that time.
+    settings = bug.settings if bug.breaks in RULES else attrs.evolve(bug.settings, patience_ms=2_000)
+    failure = run_scenario([program, bug.name], settings, bug.scenario).failure
+    assert failure, f"the run passes, although the program {bug.mistake}"
+    assert failure.rule == bug.breaks
