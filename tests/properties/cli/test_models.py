@@ -36,7 +36,7 @@ def test_a_module_selects_its_quick_models(vsync: CommandLine, spec: Path) -> No
     assert vsync("models", "Counter", "--spec-directory", spec) == 0
     assert "CounterSmall" in vsync.out
     assert "CounterLarge" not in vsync.out
-    assert "Skipped 2 slow models. To include all: vsync models Counter --full" in vsync.out
+    assert "Skipped 2 slow models. To include all: vsync models Counter --full --spec-directory" in vsync.out
 
 
 @pytest.mark.parametrize("columns", ["80", ""])

@@ -2,7 +2,8 @@
 
 `models` checks the stored models with TLC, and compares each result with the expected one; a model with a planted bug
 passes only if it is violated. Begin there. `model_report` prints the results, and `counterexamples` prints or writes
-the violating runs. Three other uses of that command have a module each:
+the violating runs. `unread_files` names the author's files that no model has read. Three other uses of that command
+have a module each:
 
 - `own_models`: a configuration file of the user's own;
 - `apalache_models`: `--engine apalache`;

@@ -12,6 +12,7 @@ from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.findings import Step
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.catalog.unread import edited
 
 MODEL_LINES_MAX = 18
 """With more models than this, the report has a line for each module, so that it fits a screen."""
@@ -63,18 +64,11 @@ def files_read(of_runs: Iterable[Iterable[Path]]) -> Iterator[Text]:
     bundled = [path for path in files if path.is_relative_to(spec_directory())]
     if own := [path for path in files if path not in bundled]:
         top = Path(os.path.commonpath([path.parent for path in own]))
-        named = own if len(own) <= FILE_NAMES_MAX else _edited(own)
+        named = own if len(own) <= FILE_NAMES_MAX else edited(own)
         yield _files_line(str(top), [path.relative_to(top).as_posix() for path in named], len(own))
     if bundled:
         names = [path.name for path in bundled] if len(bundled) <= FILE_NAMES_MAX else []
         yield _files_line(f"the bundled specification, {spec_directory()}", names, len(bundled))
-
-
-def _edited(files: Sequence[Path]) -> list[Path]:
-    """Return those of the files that the bundled specification does not have with the same content."""
-    names = {path.name for path in files}
-    originals = {path.read_bytes() for path in spec_directory().rglob("*") if path.name in names}
-    return [path for path in files if not path.is_file() or path.read_bytes() not in originals]
 
 
 def _files_line(place: str, names: Sequence[str], number: int) -> Text:
@@ -86,8 +80,6 @@ def _files_line(place: str, names: Sequence[str], number: int) -> Text:
 def summary(results: Sequence[ModelResult]) -> Text:
     """Return a sentence that sums up the results."""
     wrong = [result.model.name for result in results if not result.as_expected]
-    if not results:
-        return Text("No model was selected.")
     return Text(models_as_expected(wrong, len(results)), style="bold red" if wrong else "green")
 
 
@@ -108,15 +100,14 @@ def listed(models: Sequence[Model]) -> Iterator[Text | Hanging]:
         yield from in_columns((f"  {model.name}", model.note) for model in own)
 
 
-def skipped(models: Sequence[Model], selected: Sequence[Model], names: Sequence[str]) -> str:
+def skipped(models: Sequence[Model], selected: Sequence[Model], names: Sequence[str], directory: Path | None) -> str:
     """Return a sentence that counts the slow models of the same modules, or "" if none was skipped."""
     modules = [name for name in names if any(name == model.checks for model in models)]
     slow = [model for model in models if model not in selected and (not names or model.checks in modules)]
     if not slow:
         return ""
-    return (
-        f"Skipped {counted(len(slow), 'slow model')}. To include all: {command('vsync', 'models', *modules, '--full')}"
-    )
+    again = command("vsync", "models", *modules, "--full", *(("--spec-directory", directory) if directory else ()))
+    return f"Skipped {counted(len(slow), 'slow model')}. To include all: {again}"
 
 
 def _of_model(result: ModelResult) -> Text:
@@ -125,6 +116,9 @@ def _of_model(result: ModelResult) -> Text:
     assert result.tlc is not None, "an expected result comes from TLC"
     if result.tlc.violated:
         return Text(f"violates {result.tlc.violated}, as expected")
+    listed = result.model.configuration.listed
+    if not (listed.invariants or listed.properties or result.model.deadlock):
+        return Text("lists no invariant or property to check")
     if result.model.random:
         return Text(f"holds in {result.model.random.runs} random runs, with {result.tlc.generated} states")
     return Text(f"holds in all {result.tlc.distinct} states{'' if result.pinned else ', not pinned'}")

@@ -12,7 +12,7 @@ JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.reports.results
 results (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`,
 the names of the models whose counts were rewritten. If one model is checked and violated, `found` is its
 counterexample: a list of `state`, `action` and `changes`. With `--counterexamples` it is `counterexamples`, the paths
-of the files.
+of the files. `unread` has a sentence for each file of `--spec-directory` that should have been read, and was not.
 
 Spec: each `models.toml` below `spec/`.
 """
@@ -24,8 +24,15 @@ from typing import Any
 
 from rich.text import Text
 
-from vsync.cli.modelcheck import apalache_models, counterexamples, exported_models, model_report, own_models
-from vsync.cli.options import positive
+from vsync.cli.modelcheck import (
+    apalache_models,
+    counterexamples,
+    exported_models,
+    model_report,
+    own_models,
+    unread_files,
+)
+from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
@@ -57,7 +64,7 @@ EXAMPLES = ("vsync models --list", "vsync models Flush", "vsync models MCFlush_F
 EXIT_CODES = {
     0: "every model gave its expected result, or your own model holds",
     1: "a model gave another result, or your own model is violated",
-    2: "a model could not be checked: invalid input, no Java, or Ctrl-C",
+    2: "something was not checked: invalid input, an edited file that no model read, no Java, or Ctrl-C",
 }
 
 
@@ -108,6 +115,7 @@ def add_spec_directory(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    refuse_beside(arguments, "--list", ["--pin", "--distributed", "--counterexamples"], why="it checks nothing")
     if arguments.engine == "apalache":
         if arguments.distributed or arguments.changed:
             raise InputError(f"{'--changed' if arguments.changed else '--distributed'} requires --engine tlc")
@@ -118,24 +126,32 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError("--time-limit requires --engine apalache")
     full = arguments.full or arguments.changed
     path, selected = select_models(arguments.spec_directory, arguments.name, full=full)
-    more = Text(model_report.skipped(load_models(path), selected, arguments.name), style="dim")
+    known = load_models(path)
+    more = Text(model_report.skipped(known, selected, arguments.name, arguments.spec_directory), style="dim")
+    if not selected and not arguments.list:
+        raise InputError(f"{path} has no {'quick ' if known else ''}model. {more.plain or 'Add one to models.toml.'}")
     has_twins = arguments.changed or (full and not arguments.export and not arguments.list)
     models = including_twins(selected) if has_twins else selected
     if arguments.pin and not arguments.export and not arguments.list:
         forget_removed(path)
     if arguments.changed and not (models := CheckedModels(path, models, module_folders()).changed()):
         terminal.show(Text("No model has changed since TLC checked it."))
-        return Outcome(exit=Exit.HOLDS, fields={"models": []})
+        return _with_unread(Outcome(exit=Exit.HOLDS, fields={"models": []}), known, (), arguments, terminal)
     if arguments.export:
         return exported_models.for_tlc(models, arguments, terminal)
     if arguments.list:
         terminal.show(*model_report.listed(models), *([more] if more else []))
         return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
-    return _check(models, path, more, arguments, terminal)
+    return _check(models, known, path, more, arguments, terminal)
 
 
 def _check(
-    models: Sequence[Model], path: Path, more: Text, arguments: argparse.Namespace, terminal: Terminal
+    models: Sequence[Model],
+    known: Sequence[Model],
+    path: Path,
+    more: Text,
+    arguments: argparse.Namespace,
+    terminal: Terminal,
 ) -> Outcome:
     """Check the models and show the results, followed by the sentence `more` about skipped models."""
     record = CheckedModels(path, models, module_folders()) if arguments.pin else None
@@ -172,7 +188,26 @@ def _check(
     if arguments.pin:
         fields["pinned"] = [model.name for model in models if model.name in pinned]
         terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'nothing new'}")
-    return Outcome(exit=exit_of(results), fields=fields)
+    return _with_unread(Outcome(exit=exit_of(results), fields=fields), known, results, arguments, terminal)
+
+
+def _with_unread(
+    outcome: Outcome,
+    known: Sequence[Model],
+    results: Sequence[ModelResult],
+    arguments: argparse.Namespace,
+    terminal: Terminal,
+) -> Outcome:
+    """Name the author's files that were not read. A check of the whole directory then does not count as holding."""
+    directory = arguments.spec_directory
+    sentences = [] if arguments.name else [*unread_files.unlisted(directory, known)]
+    if not arguments.changed and all(each.tlc for each in results):
+        sentences += unread_files.unread(directory, known, {path for each in results for path in each.files})
+    terminal.show(*(Text(each, style="yellow") for each in sentences))
+    is_incomplete = sentences and not arguments.name and outcome.exit is Exit.HOLDS
+    return Outcome(
+        exit=Exit.NOT_CHECKED if is_incomplete else outcome.exit, fields={**outcome.fields, "unread": sentences}
+    )
 
 
 def select_models(directory: Path | None, names: Iterable[str], *, full: bool) -> tuple[Path, tuple[Model, ...]]:
@@ -212,7 +247,7 @@ def _how_distributed(results: Sequence[ModelResult]) -> str:
     some = f"TLC's distributed mode checked {len(results) - len(ordinary)} of them"
     if not ordinary:
         return f"{some}."
-    return f"{some}. Temporal properties or new premises needed the ordinary mode: {', '.join(ordinary)}."
+    return f"{some}. Temporal properties or cases to reach needed the ordinary mode: {', '.join(ordinary)}."
 
 
 def _exit(result: ModelResult) -> Exit:

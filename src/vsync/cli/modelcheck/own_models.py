@@ -21,9 +21,10 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders
-from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.reports import results_json
-from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_other_text
+from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_empty, refuse_other_text
+from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import reason_of_failure
@@ -76,6 +77,7 @@ def _model(given: Path, directory: Path | None) -> Model:
         )
     if given.suffix and given not in (config, module):
         raise InputError(f"{given} would not be read: the model consists of {config} and {module}. Name one of these.")
+    refuse_ignored(config)
     return Model(
         name=config.stem,
         module=module,
@@ -92,6 +94,7 @@ def _model(given: Path, directory: Path | None) -> Model:
         note=str(config),
         length="medium",
         heap_mb=HEAP_MB,
+        new_constants=Configuration.read(config).valued,
         sources=Sources.below(directory) if directory else Sources.beside(module),
     )
 
@@ -124,6 +127,8 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
     if tlc.verdict is not Verdict.HOLDS and not tlc.verdict.violated:
         raise InputError(_failure_message(model, tlc))
     refuse_other_text(tlc, modules)
+    refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
+    refuse_empty(model, tlc)
     return ModelResult(model=model, tlc=tlc, reasons=())
 
 

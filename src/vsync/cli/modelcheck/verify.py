@@ -27,33 +27,36 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from vsync.cli.layout import counted
-from vsync.cli.modelcheck import model_report, models
+from vsync.cli.modelcheck import model_report, models, unread_files
 from vsync.cli.modelcheck.models import add_spec_directory
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation import campaigns, scenario
 from vsync.cli.simulation.campaigns import Campaign, add_campaign_arguments
 from vsync.cli.simulation.scenario import ScenarioReport
 from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
 from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import module_folders, modules_from, spec_directory
-from vsync.modelcheck.catalog.models import load_models, models_to_verify
+from vsync.modelcheck.catalog.models import Model, load_models, models_to_verify
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import including_twins
 from vsync.modelcheck.tla.sources import Sources
+from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tlc.tlc import find_jar, find_java
+from vsync.modelcheck.validation import service
 from vsync.sim.scenario import read_scenario
 
 DESCRIPTION = (
     "Check the specification and the implementation together: model-check two models of each module with TLC, run all "
     "scenarios, simulate the protocols from many seeds, check every run, and validate some of the runs against the "
-    "specification. This takes about two minutes of CPU time, spread over all cores. The other models and the proofs "
+    "specification. This takes about a minute of CPU time, spread over all cores. The other models and the proofs "
     "are left to --full. Needs Java."
 )
 EXIT_CODES = {
     0: "everything that was checked holds",
     1: "a model, a proof, a scenario or a simulated run failed",
-    2: "something could not be checked: invalid input, no Java, or Ctrl-C",
+    2: "something was not checked: invalid input, an edited file that was not read, no Java, or Ctrl-C",
 }
 RUNS = 60
 SAMPLE = 2
@@ -79,12 +82,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     library = _library_for_traces(directory) if arguments.sample else module_folders()
     prover = _prover() if arguments.full else None  # a missing z3 is reported before the models, not after them
     selected = including_twins(known) if arguments.full else models_to_verify(known)
+    if known and not selected:
+        raise InputError(f"{directory} has no quick model: add --full, or set `verify = true` in some tables")
     results = models.check_models(selected, terminal, cores=arguments.cores, verbose=arguments.full)
     scenarios = _run_scenarios(terminal)
     with modules_from(library):
         campaign = campaigns.run_and_check(arguments, terminal)
     proofs = prover.check_proofs(directory, terminal) if prover else None
     problems = [*_problems(results, scenarios, campaign), *(proofs.problems if proofs else ())]
+    unread = [] if problems else _unread(arguments.spec_directory, known, results, campaign, library)
+    problems += unread
     seconds = time.monotonic() - began
     terminal.show(*_report(results, scenarios, campaign, proofs.line if proofs else None))
     shown = problems[:PROBLEMS_MAX] if terminal.is_screen else problems
@@ -97,6 +104,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(Text(f"Left to --full: {counted(skipped, 'further model')}, and the proofs.", style="dim"))
     terminal.show(_last_line(results, scenarios, campaign, problems, seconds))
     ends = [models.exit_of(results), *(each.exit for each in scenarios), campaign.exit]
+    ends += [Exit.NOT_CHECKED] if unread else []
     ends += [proofs.exit] if proofs else []
     fields = {
         "seed": arguments.seed,
@@ -118,6 +126,22 @@ def _library_for_traces(directory: Path) -> tuple[Path, ...]:
     for module in {path.name: path for folder in reversed(library) for path in folder.glob("Trace*.tla")}.values():
         sources.modules(module, library)
     return library
+
+
+def _unread(
+    directory: Path | None,
+    known: Sequence[Model],
+    results: Sequence[ModelResult],
+    campaign: Campaign,
+    library: Sequence[Path],
+) -> list[str]:
+    """Return a sentence for each of the author's files that neither a model nor the validation of a run has read."""
+    names = {service.MODULE} if campaign.spec else set()
+    names.update(name for each in campaign.spec if each.protocol for name in each.protocol.modules)
+    roots = [next(path for folder in library if (path := folder / f"{name}.tla").is_file()) for name in names]
+    read = {module.path for root in roots for module in modules_used(root, library).values()}
+    read.update(path for each in results for path in each.files)
+    return [*unread_files.unlisted(directory, known), *unread_files.unread(directory, known, read)]
 
 
 def _prover() -> ModuleType:
@@ -206,5 +230,5 @@ def _last_line(
         return Text(
             f"NOT VERIFIED: {counted(len(problems), 'problem')}, see above ({seconds:.0f} s).", style="bold red"
         )
-    runs = f"{len(results)} models, {len(scenarios)} scenarios and {campaign.report.runs} runs"
+    runs = f"{counted(len(results), 'model')}, {len(scenarios)} scenarios and {counted(campaign.report.runs, 'run')}"
     return Text(f"VERIFIED: {runs} ({seconds:.0f} s).", style="bold green")

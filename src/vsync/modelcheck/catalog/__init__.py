@@ -11,7 +11,8 @@ People write `models.toml`, with a table for each model, and a few `.cfg` files.
 6. `pins` stores the state count and the depth, and `checked` a digest of the text that was checked. `results` has the
    format of the file for both, and `toml_files` does the writing. `digests` decides which text counts.
 
-Instead of running a model, `export` writes it into a folder for plain TLC.
+Instead of running a model, `export` writes it into a folder for plain TLC. After a run, `unread` finds the author's
+files that no model has read.
 
 A verdict alone says too little, so there are four more checks:
 

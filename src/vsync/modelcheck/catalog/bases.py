@@ -29,7 +29,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.modelcheck.tla.configurations import CONSTANTS, SECTIONS, Configuration, assignments_in
+from vsync.modelcheck.tla.configurations import CONSTANTS, SECTIONS, Configuration, assignments_in, refuse_ignored
 from vsync.modelcheck.tlc.engine_process import disk_needed
 
 KEYS: Final = (*SECTIONS, "add", "remove")
@@ -72,6 +72,7 @@ class Configurations:
             raise InputError(f"{name}: the bases form a cycle, {cycle}: give one of these models a .cfg file instead")
         if name not in self._known:
             if path := self._file(name):
+                refuse_ignored(path)
                 self._known[name] = Configuration.read(path)
             else:
                 base = self.content(self._base(name), (*derived, name))
@@ -79,12 +80,9 @@ class Configurations:
         return self._known[name]
 
     def new_constants(self, name: str) -> tuple[str, ...]:
-        """Returns the names that a model gives a value and its base does not, except model values such as `p = p`."""
-        if "base" not in self._tables[name][1]:
-            return ()
-        inherited, own = self.content(self._base(name)).constants, self.content(name).constants
-        values = [key for key, given in own.items() if given.startswith("=") and given != f"= {key}"]
-        return tuple(key for key in values if key not in inherited)
+        """Returns the names that a model gives a value and its base, if it has one, does not."""
+        inherited = self.content(self._base(name)).constants if "base" in self._tables[name][1] else {}
+        return tuple(key for key in self.content(name).valued if key not in inherited)
 
     def _file(self, name: str) -> Path | None:
         """Returns the written configuration of a model; None if it has a base."""

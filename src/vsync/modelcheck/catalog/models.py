@@ -109,6 +109,7 @@ class Model:
     as a `.cfg` file has neither. `sources` says where the modules that it uses are.
 
     `premises` are those of its guarantees, and `witnessed` is the recorded digest of the text on which it reached them.
+    `recorded` is that of the text on which it last gave its expected result.
     """
 
     name: str
@@ -125,6 +126,7 @@ class Model:
     premises: tuple[Premise, ...] = ()
     unreached: tuple[str, ...] = ()
     witnessed: str | None = None
+    recorded: str | None = None
     fix: tuple[tuple[str, str], ...] = ()
     deadlock: bool
     verify: bool
@@ -202,6 +204,7 @@ def load_models(path: Path) -> tuple[Model, ...]:
         raise InputError(f"there is no {LIST} in {path} or below it: name another directory")
     catalog = _Catalog(path if path.is_dir() else path.parent, lists)
     models = [catalog.model(name) for name, (file, _) in catalog.tables.items() if file in lists]
+    catalog.refuse_unused_premises()
     return tuple(sorted(models, key=lambda model: model.checks) if len(lists) > 1 else models)
 
 
@@ -232,9 +235,9 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
 
 
 def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
-    """Raises InputError if the table of a model gives a value to a name that none of its modules has.
+    """Raises InputError if a model gives a value to a name that none of its modules has.
 
-    TLC ignores such a value. After a spelling mistake it would check the base again, and report that it holds.
+    TLC ignores such a value. After a spelling mistake it would check other bounds, and report that they hold.
     """
     modules = modules_used(model.module, library).values() if model.new_constants else ()
     words = {word for module in modules for word in re.findall(r"\w+", module.plain)}
@@ -311,6 +314,7 @@ class _Catalog:
             premises=self._premises.of(table["checks"], module.stem, listed) if table["verdict"] == "holds" else (),
             unreached=tuple(map(str, table.get("unreached", ()))),
             witnessed=str(self._witnessed.get(name, {}).get("digest", "")) or None,
+            recorded=str(self._counts.get(name, {}).get("digest", "")) or None,
             deadlock=table.get("deadlock", False),
             verify=table.get("verify", False),
             ci=table.get("ci", False),
@@ -328,6 +332,16 @@ class _Catalog:
         _check_verdict(model, listed)
         _check_reaches(model)
         return model
+
+    def refuse_unused_premises(self) -> None:
+        """Raises InputError for premises that apply to no model. A copy of the specification may lack some models."""
+        if self._sources.copy is None:
+            self._premises.refuse_unused(
+                [
+                    (table["checks"], self._configurations.content(name).listed)
+                    for name, (_, table) in self.tables.items()
+                ]
+            )
 
     def _module(self, name: str) -> Path:
         """Returns the module of a model: beside its list, or else the first one of that name in the directory."""

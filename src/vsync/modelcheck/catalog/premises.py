@@ -57,6 +57,20 @@ class Premises:
             for name, guarantees in sorted(needed_by.items())
         )
 
+    def refuse_unused(self, models: Sequence[tuple[str, Listed]]) -> None:
+        """Raises InputError if a guarantee has premises, but none of these models lists it.
+
+        Each model is given by the module that it checks, and by what it lists.
+        """
+        for module, table in self._tables.items():
+            own = [each for checks, each in models if module in (checks, _DEFAULT)]
+            listed = {name for each in own for name in (*each.invariants, *each.properties)}
+            if unused := [name for name in table.guarantees if name.rpartition("!")[2] not in listed]:
+                raise InputError(
+                    f"[{module}] in {FILE} has premises for {unused[0]}, which none of its models lists: "
+                    "correct the names, or remove the entry"
+                )
+
     def _formula(self, checks: str, name: str) -> str:
         own, default = self._tables[checks], self._tables[_DEFAULT]
         if formula := own.premises.get(name) or default.premises.get(name):

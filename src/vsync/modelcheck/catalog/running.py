@@ -18,7 +18,7 @@ import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.modelcheck.catalog.digests import premise_digests
+from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import HEAP_MB, LENGTHS, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
@@ -152,6 +152,15 @@ def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
             )
 
 
+def refuse_empty(model: Model, tlc: TlcResult) -> None:
+    """Raises InputError if the properties of a model hold only because it has no state."""
+    listed = model.configuration.listed
+    if tlc.verdict is Verdict.HOLDS and tlc.distinct == 0 and (listed.invariants or listed.properties):
+        raise InputError(
+            f"{model.name} has no initial state, so nothing was checked: correct its constants or its initial predicate"
+        )
+
+
 def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from what `model` expects; empty if it does not."""
     if model.verdict == "violated":
@@ -192,6 +201,11 @@ def _vacuity(premise: Premise) -> str:
         f"it never reaches {premise.name}, a premise of {', '.join(premise.guarantees)}: "
         f'raise its bounds, or add "{premise.name}" to `unreached` in its table'
     )
+
+
+def _has_reached(model: Model, library: Sequence[Path]) -> bool:
+    """Whether a model has no cases under `reaches`, or the record shows that its present text reaches them."""
+    return not model.reaches or model.recorded == model_digests([model], library)[model.name]
 
 
 def _can_be_confirmed(model: Model) -> bool:
@@ -241,7 +255,8 @@ class _Runner:
         refuse_unknown_constants(model, library)
         digest = premise_digests([model], library).get(model.name)
         due = () if digest == model.witnessed else model.claimed
-        distributed = distributed and not due  # what a distributed run prints stays with its workers
+        # what a distributed run prints stays with its workers, so it cannot show what is reached
+        distributed = distributed and not due and _has_reached(model, library)
         is_live = model.kind == "liveness"
         alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=due, random=model.random)
         confirmed = None if distributed else self._confirm(model, library, due)
@@ -257,6 +272,7 @@ class _Runner:
             brief=model.brief,
         )
         refuse_other_text(tlc, modules)
+        refuse_empty(model, tlc)
         missed = _missed(due, tlc)
         reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
         return ModelResult(

@@ -1,7 +1,7 @@
 """Reads and writes TLC configurations (`.cfg`): the values of the constants, and the properties to check.
 
-A configuration has sections, each opened by a word such as INVARIANTS. Values are kept as text, and nothing is
-rejected here: TLC reports what is wrong with a configuration.
+A configuration has sections, each opened by a word such as INVARIANTS. Values are kept as text. TLC reports what is
+wrong with a configuration, except for the parts that it skips in silence, which `refuse_ignored` looks for.
 
 Order is preserved, because it can change the result of a run. Of several invariants that are false in a state, TLC
 names the first. It also sorts strings and model values by their first mention, which decides each CHOOSE and each
@@ -35,6 +35,8 @@ SECTIONS: Final = {
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*"'
 _WORD: Final = re.compile(rf'{_STRING}|[^\s,"]+')
 _ASSIGNMENT: Final = re.compile(rf"{_STRING}|\b(?P<name>\w+(?:\([^()]*\))?)\s*(?P<sign>=|<-)")
+_END_FOR_TLC: Final = re.compile(r'"(?:[^"\\\n]|\\[ntrf"\\])*"|(?P<stray>[";?`]|[^ -~\t\r\n])')
+"""A string, or a character that TLC takes for the end of the file."""
 
 
 @attrs.frozen(kw_only=True)
@@ -86,6 +88,11 @@ class Configuration:
         return {_unqualified(name): re.split(r"\W", given)[-1] for name, given in replaced.items()}
 
     @property
+    def valued(self) -> tuple[str, ...]:
+        """The names that are given a value, except model values such as `p = p`."""
+        return tuple(name for name, given in self.constants.items() if given.startswith("=") and given != f"= {name}")
+
+    @property
     def settings(self) -> dict[str, str]:
         """All that determines the runs, in a form that can be compared. The properties to check are left out."""
         constants = {name: re.sub(r"(?<!\w) | (?!\w)", "", given) for name, given in self.constants.items()}
@@ -103,14 +110,25 @@ class Configuration:
 
 def assignments_in(text: str) -> dict[str, str]:
     """Returns what a text such as `Limit = 3  Send <- Drop` gives to each name: `= 3` and `<- Drop`."""
-    found = [each for each in _ASSIGNMENT.finditer(text) if each["name"]]
-    ends = [*(each.start() for each in found), len(text)][1:]
-    assignments = {}
-    for each, end in zip(found, ends, strict=True):
-        value = _on_one_line(text[each.end() : end])
-        module = re.match(r"\[ ?(\w+) ?\]", value)
-        assignments[f"{module[1]}!{each['name']}" if module else each["name"]] = f"{each['sign']} {value}"
-    return assignments
+    return dict(_assignments(text))
+
+
+def refuse_ignored(config: Path) -> None:
+    """Raises InputError if TLC would skip a part of a configuration, and give a verdict on the rest."""
+    text = text_of(config)
+    plain = without_comments(f"{text}\n*)")
+    if not plain.endswith("*)"):
+        raise InputError(f"{config} has a comment that never ends, so TLC would skip the rest: close it with *)")
+    if stray := next((each for each in _END_FOR_TLC.finditer(plain) if each["stray"]), None):
+        line = plain.count("\n", 0, stray.start()) + 1
+        raise InputError(f"{config}, line {line}: TLC would skip all that follows {stray[0]!r}: remove the character")
+    given: dict[str, str] = {}
+    for section, body, _ in _sections(text):
+        if section in ("TYPE", "TYPE_CONSTRAINT"):
+            raise InputError(f"{config} has a section {section}, which TLC ignores: use INVARIANT or CONSTRAINT")
+        for name, value in _assignments(body) if section == CONSTANTS else ():
+            if given.setdefault(name, value) != value:
+                raise InputError(f"{config} has both {name} {given[name]} and {name} {value}: remove one of them")
 
 
 def text_of(config: Path) -> str:
@@ -151,6 +169,15 @@ def with_only_property(text: str, name: str) -> str:
         if section == "PROPERTIES":
             text = text[:start] + text[end:]
     return f"{text}\nPROPERTY {name}\n"
+
+
+def _assignments(text: str) -> Iterator[tuple[str, str]]:
+    found = [each for each in _ASSIGNMENT.finditer(text) if each["name"]]
+    ends = [*(each.start() for each in found), len(text)][1:]
+    for each, end in zip(found, ends, strict=True):
+        value = _on_one_line(text[each.end() : end])
+        module = re.match(r"\[ ?(\w+) ?\]", value)
+        yield f"{module[1]}!{each['name']}" if module else each["name"], f"{each['sign']} {value}"
 
 
 def _unqualified(name: str) -> str:

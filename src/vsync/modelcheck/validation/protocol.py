@@ -66,7 +66,7 @@ class ProtocolResult:
     """TLC's verdict on the protocol events of one trace.
 
     ``line`` is the line of the file (the header is line 1) that ``module`` rejects. ``steps`` counts the checked
-    protocol events, and ``unchecked`` those that no Trace module knows.
+    protocol events, and ``unchecked`` those that no Trace module knows. ``modules`` are those that took part.
     """
 
     accepted: bool
@@ -75,6 +75,7 @@ class ProtocolResult:
     module: str | None = None
     line: int | None = None
     reason: str = ""
+    modules: frozenset[str] = frozenset()
 
 
 def check_protocol_with_tlc(
@@ -146,10 +147,13 @@ def _result(actions: frozenset[int], parts: Sequence[Recorded]) -> ProtocolResul
     checked = {line for part in parts for line in part.lines}
     steps, unchecked = len(actions & checked), len(actions - checked)
     rejected = [(part.rejected, part.module) for part in parts if part.rejected is not None]
+    modules = frozenset(part.module for part in parts if part.lines)
     if not rejected:
-        return ProtocolResult(accepted=True, steps=steps, unchecked=unchecked)
+        return ProtocolResult(accepted=True, steps=steps, unchecked=unchecked, modules=modules)
     (line, reason), module = min(rejected)
-    return ProtocolResult(accepted=False, steps=steps, unchecked=unchecked, module=module, line=line, reason=reason)
+    return ProtocolResult(
+        accepted=False, steps=steps, unchecked=unchecked, module=module, line=line, reason=reason, modules=modules
+    )
 
 
 # -- Running TLC ------------------------------------------------------------------------------------

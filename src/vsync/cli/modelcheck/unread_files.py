@@ -1,0 +1,24 @@
+"""What `vsync models` and `vsync verify` say about the files of `--spec-directory` that they have not read."""
+
+from collections.abc import Collection, Iterator, Sequence
+from pathlib import Path
+
+from vsync.cli.layout import command
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.unread import smallest_reader, unlisted_configurations, unread_edits
+
+
+def unlisted(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
+    """Yield a sentence for each configuration that no table names."""
+    for path in unlisted_configurations(known) if directory else ():
+        yield f"{path} was not checked, because it has no table in models.toml: add one, or move the file away"
+
+
+def unread(directory: Path | None, known: Sequence[Model], read: Collection[Path]) -> Iterator[str]:
+    """Yield a sentence for each edited module that is not among the files `read`."""
+    for path in unread_edits(directory, read) if directory else ():
+        if model := smallest_reader(path, known):
+            check = command("vsync", "models", model.name, "--spec-directory", str(directory))
+            yield f"{path} is edited, but none of the selected models reads it: run, for example, {check}"
+        else:
+            yield f"{path} is edited, but no model reads it: restore it, or select the models by name"

@@ -1,0 +1,49 @@
+"""Finds the files of an author's directory that a check of the whole directory has not read.
+
+Without this, an edit of a module that only slow models use would pass with the quick ones, and a configuration that
+has no table would never be checked.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
+from pathlib import Path
+
+from vsync.errors import InputError
+from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.running import modules_of
+
+
+def edited(files: Iterable[Path]) -> list[Path]:
+    """Returns those of the files that the bundled specification does not have with the same content."""
+    files = list(files)
+    names = {path.name for path in files}
+    originals = {path.read_bytes() for path in spec_directory().rglob("*") if path.name in names}
+    return [path for path in files if not path.is_file() or path.read_bytes() not in originals]
+
+
+def unlisted_configurations(models: Sequence[Model]) -> list[Path]:
+    """Returns the author's configurations that lie beside the lists of these models, and belong to none of them."""
+    listed = {model.configured_in for model in models}
+    beside = {path for folder in {model.folder for model in models} for path in folder.glob("*.cfg")}
+    return edited(sorted(beside - listed))
+
+
+def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:
+    """Returns the edited copies of bundled modules in a directory that are not among the files `read`."""
+    bundled = {path.name for path in spec_directory().rglob("*.tla")}
+    done = {path.resolve() for path in read}
+    return edited(
+        path for path in sorted(directory.rglob("*.tla")) if path.name in bundled and path.resolve() not in done
+    )
+
+
+def smallest_reader(module: Path, models: Sequence[Model]) -> Model | None:
+    """Returns a model that reads a module: if possible one that holds, and of these the smallest."""
+    library, wanted = module_folders(), module.resolve()
+    for model in sorted(models, key=lambda each: (each.verdict != "holds", not each.states, each.states or 0)):
+        try:
+            if any(each.path.resolve() == wanted for each in modules_of(model, library)):
+                return model
+        except InputError:  # it is reported when this model is checked
+            continue
+    return None
