@@ -13,6 +13,7 @@ Staying(view) == {SelectSeq(view, LAMBDA p : p \in stay) : stay \in SUBSET Range
 (* In place of Successors.                                                  *)
 NobodyStays(view)     == Joiners(Process \ (Range(view) \cup excluded))
 JoinersFirst(view)    == {j \o s : s \in Staying(view), j \in NobodyStays(view)}
+Reorders(view)        == UNION {Orders(Range(next)) : next \in Staying(view)}
 ExcludedReturns(view) == {s \o j : s \in Staying(view), j \in Joiners(Process \ Range(view))}
 
 (* In place of IsNextView.                                                  *)
