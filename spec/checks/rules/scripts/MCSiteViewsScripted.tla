@@ -6,17 +6,20 @@
 EXTENDS SiteViews, Scripted
 
 (* All sites have persistent state. Site 7 is a later incarnation of site   *)
-(* 6, and process 8 is on site 3. An operator acts in one script only.      *)
+(* 6, and process 8 is on site 3. An operator acts in one script only, and  *)
+(* in one only site 1 votes.                                                *)
 Three          == <<1, 2, 3>>
 OnThird        == [p \in {8} |-> 3]
 Always(s)      == TRUE
 SixthBefore(t) == IF t = 7 THEN {6} ELSE {}
 Evicted        == IF script = "OverrulesTheLiving" THEN crashed ELSE {}
+Voting(view)   == IF script = "WitnessCommitsTwice" THEN Sites(view) \cap {1} ELSE Sites(view)
 
 OneSiteAMachineInv == \A v \in decided : \A t \in Sites(v) : Earlier(t) \cap Sites(v) = {}
 
 Do(x) ==
     CASE x[1] = "TakeOver" -> TakeOver(x[2])
+      [] x[1] = "Reconsider" -> Reconsider(x[2])
       [] x[1] = "Commit" -> Commit(x[2])
       [] x[1] = "Crash" -> Crash(x[2])
       [] x[1] = "Forget" -> Forget(x[2])
@@ -69,6 +72,12 @@ WitnessInstalls ==
     <<"Summon", 1, 3>>, <<"Testify", 3, 1>>, <<"ReceiveAcknowledgement", 1, 3>>>> \o GetsVote(1, 2)
     \o <<<<"Commit", 1>>, <<"Install", 1, 1>>, <<"Join", 1, 6>>, <<"Propose", 1>>,
     <<"Summon", 1, 3>>, <<"Install", 3, 1>>>>
+
+(* The witness of the only voter commits a view, which it does not install, *)
+(* and then another one.                                                    *)
+WitnessCommitsTwice ==
+    <<<<"Crash", 1>>, <<"Suspect", 1, {2}>>, <<"Propose", 1>>, <<"Commit", 1>>,
+    <<"Trust", 1, {2}>>, <<"Reconsider", 1>>, <<"Propose", 1>>, <<"Commit", 1>>>>
 
 (* An excluded site joins again.                                            *)
 JoinsTwice ==
@@ -136,6 +145,7 @@ Scripts ==
     [AnswersAfterCommit |-> AnswersAfterCommit,
      CeasesAfterCommit |-> CeasesAfterCommit,
      WitnessInstalls |-> WitnessInstalls,
+     WitnessCommitsTwice |-> WitnessCommitsTwice,
      JoinsTwice |-> JoinsTwice,
      EarlierJoins |-> EarlierJoins,
      ForgetsEarly |-> ForgetsEarly,
