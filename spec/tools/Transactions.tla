@@ -100,6 +100,9 @@ Ask(x)    == Settle(held, Append(waiting, x))
 Commit(t) == Keep(held \cup Inherited(t), LAMBDA x : ~ Within(x.of, t))
 Abort(t)  == Keep(held, LAMBDA x : ~ Within(x.of, t))
 
+(* The transaction of request i stops waiting, and keeps its locks.         *)
+Withdraw(i) == Settle(held, Without(waiting, i))
+
 (* A process fails, with the outermost transactions of these names.         *)
 Fail(names) == Keep(held, LAMBDA x : x.of[1] \notin names)
 
@@ -140,6 +143,7 @@ NoDeadlockInv ==
 TransactionsNext(L) ==
     \E x \in L :
         \/ Fail({x.of[1]})
+        \/ \E i \in DOMAIN waiting : Withdraw(i)
         \/ \E t \in {SubSeq(x.of, 1, n) : n \in DOMAIN x.of} :
             \/ Abort(t)
             \/ /\ \A i \in DOMAIN waiting : ~ Within(waiting[i].of, t)

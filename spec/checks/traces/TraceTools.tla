@@ -53,6 +53,7 @@ Allowed(action, a) ==
       [] action = "Transactions!Ask"    -> T!Ask(a.x)
       [] action = "Transactions!Commit" -> T!Commit(a.t)
       [] action = "Transactions!Abort"  -> T!Abort(a.t)
+      [] action = "Transactions!Withdraw" -> T!Withdraw(a.i)
       [] action = "Transactions!Fail"   -> T!Fail(Set(a.names))
       [] action = "Migration!Announce"  -> M!Announce(a.old, a.new)
       [] action = "Migration!HandOver"  -> M!HandOver(a.old)

@@ -17,6 +17,9 @@ AllowsPhantoms(x, y) == Same(x, y) \/ Covers(x, y)
 (* The latest request in a deadlock is refused, whatever its age.           *)
 IgnoresAge(W, i, j) == j <= i
 
+(* Those behind a withdrawn request are not looked at again.                *)
+WakesNobody(i) == waiting' = Without(waiting, i) /\ UNCHANGED held
+
 (* No request is ever refused.                                              *)
 FindsNoDeadlock(H, W) == {}
 =============================================================================

@@ -26,6 +26,7 @@ Next ==
     \/ /\ committed' = <<>>
        /\ \/ \E t \in Askers, m \in Modes : Idle(t) /\ Ask(Asked(t, m))
           \/ \E t \in Askers : Abort(t)
+          \/ \E i \in DOMAIN waiting : Withdraw(i)
           \/ Fail({1})
 
 Spec == TransactionsInit /\ committed = <<>> /\ [][Next]_<<vars, committed>>

@@ -111,6 +111,10 @@ def _locks(
     elif method == "end":
         path = [numbers[given[0], each] for each in given[1]]
         yield "Transactions!Commit" if commits else "Transactions!Abort", {"t": path}, first, last
+    elif method == "withdraw":
+        for i, x in enumerate(before.waiting, start=1):
+            if (x.process, x.path, x.number) == given:
+                yield "Transactions!Withdraw", {"i": i}, first, last
     else:
         names = [lock(x)["of"][0] for x in (*before.held, *before.waiting) if x.process not in given[0]]
         yield "Transactions!Fail", {"names": names}, first, last
@@ -172,7 +176,7 @@ def _recovery(_: str, marks: Any, same: object, result: Any, nodes: list[str]) -
 
 _WRAPPED: list[tuple[object, tuple[str, ...], Callable[..., Iterator[Step]]]] = [
     (SemaphoresMachine, ("p", "v", "fail"), _semaphores),
-    (LocksMachine, ("ask", "end", "fail"), _locks),
+    (LocksMachine, ("ask", "end", "withdraw", "fail"), _locks),
     (Roster, ("announce", "hand_over", "ranked"), _migration),
     (CohortMachine, ("take_over",), _cohort),
     (CallMachine, ("answered", "gone"), _call),

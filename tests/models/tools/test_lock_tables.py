@@ -83,6 +83,10 @@ def test_the_lock_table_decides_as_its_definition(families, children, depths) ->
                 )
                 plain.waiting.append(lock)
                 got, expected = machine.ask(lock), plain.settle()
+            elif roll < 0.76 and plain.waiting:
+                lock = chance.choice(plain.waiting)
+                plain.waiting.remove(lock)
+                got, expected = machine.withdraw(lock.process, lock.path, lock.number, home="s"), plain.settle()
             elif roll < 0.95:
                 if (commits := chance.random() < 0.5) and path[1:]:
                     plain.held += [replace(x, path=path[:-1]) for x in plain.held if x.path == path]

@@ -1,4 +1,4 @@
-"""Semaphores and transactions for clients, for child tasks and for successors; several stores; scans; no starvation."""
+"""Semaphores and transactions for clients and successors; cancelled waits; several stores; scans; no starvation."""
 
 import asyncio
 import contextlib
@@ -9,6 +9,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
+from vsync.node.host.log import Log
 from vsync.tools.locking import stores
 from vsync.tools.locking.sessions import ATTACH
 
@@ -101,36 +102,66 @@ async def in_a_group(work) -> None:
         raise errors.exceptions[0] from None
 
 
-async def awaited_later(work) -> None:
-    task = asyncio.create_task(work)
-    await asyncio.sleep(1)
-    await task
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_holder_that_awaits_a_child_task_is_in_no_deadlock(live: Live) -> None:
+    """It may stop waiting at any time. A child that waits long for its creator's semaphore is reported in the log."""
+    (a,), _ = await services(live, tools.Semaphores, 1)
+    warnings = []
+    live.patch.setattr(Log, "warning", lambda self, event, **fields: warnings.append(fields))
+
+    async def enter(*names: str, pause: float = 0) -> None:
+        async with a.tool.hold(names[0]):
+            await asyncio.sleep(pause)
+            if names[1:]:
+                await enter(*names[1:])
+
+    stranger = await is_waiting(enter("window", "door", pause=9))
+    async with a.tool.hold("door"):
+        children = [asyncio.create_task(enter(name)) for name in ("window", "door")]
+        await asyncio.wait(children, timeout=7)
+        await asyncio.sleep(15)
+    await asyncio.gather(stranger, *children)
+    assert warnings == [{"name": "door"}]
 
 
 @cluster_test(worlds=ONE_WORLD)
-async def test_a_deadlock_through_a_child_task_is_found(live: Live) -> None:
-    """But a child that the holder does not await, or need not, just waits."""
-    (a,), _ = await services(live, tools.Semaphores, 1)
+async def test_a_cancelled_request_of_a_transaction_is_withdrawn(live: Live) -> None:
+    """From that moment it completes no deadlock, and blocks nobody; also if a member has joined while it waited."""
 
-    async def enter() -> None:
-        async with a.tool.hold("door"):
-            pass
+    def build(service: tools.Client) -> tools.Store:
+        return tools.Store(service, "x", int)
 
-    async with a.tool.hold("door"):
-        for start in (
-            asyncio.create_task,
-            asyncio.gather,
-            asyncio.shield,
-            in_a_group,
-            awaited_later,
-            lambda work: asyncio.wait_for(asyncio.gather(in_a_group(work)), 10),
-        ):
-            with pytest.raises(tools.Deadlock):
-                async with asyncio.timeout(10):
-                    await start(enter())
-        child = await is_waiting(enter())
-        await asyncio.wait([child, asyncio.create_task(asyncio.sleep(2))], return_when=asyncio.FIRST_COMPLETED)
-    await child
+    (a, _), client = await services(live, build, 2)
+    for one, other in ((a.tool, build(client)), (build(client), a.tool)):
+        async with contextlib.AsyncExitStack() as outer, one.transaction() as first:
+            second = await outer.enter_async_context(other.transaction())
+            await first.put("a", 1)
+            await second.get("b")
+            with pytest.raises(TimeoutError):
+                async with asyncio.timeout(1):
+                    await first.put("b", 1)
+            behind = await is_waiting(second.get("a"))
+            outer.push_async_callback(asyncio.wait_for, behind, 1)
+    async with a.tool.transaction() as first, build(client).transaction() as second:
+        await first.get("b")
+        writing = await is_waiting(second.put("b", 2))
+        reading = await is_waiting(tools.Store(await client_at(live.nodes[2]), "x").snapshot())
+        joiner = serving(live.nodes[3], build)
+        await until(lambda: joiner.is_open)
+        writing.cancel()
+        assert await asyncio.wait_for(reading, 1) == {"a": 1}
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_no_member_withdraws_a_request_unless_all_can(live: Live) -> None:
+    """One member lacks the entry, as one of 8f337303 does. All keep the same queue."""
+    (a, b), _ = await services(live, lambda service: tools.Store(service, "x", int), 2)
+    del b._member.entries.required[stores.WITHDRAW]
+    async with a.tool.transaction() as first, b.tool.transaction() as second:
+        await second.put("k", 1)
+        (await is_waiting(first.get("k"))).cancel()
+        await asyncio.sleep(1)
+        assert [len(each._member.share(stores.Stores)._locks.waiting) for each in (a, b)] == [1, 1]
 
 
 @cluster_test(worlds=VIRTUAL)
@@ -223,6 +254,7 @@ async def test_a_client_does_not_commit_at_the_next_group(live: Live) -> None:
             await asyncio.sleep(1)
             b = serving(live.nodes[2], two_stores)
             await until(lambda: b.is_open)
+            await asyncio.sleep(0.1)  # until the client's node knows of the new group
             await y.snapshot()
 
     with pytest.raises(tools.Unanswered, match="lost its locks"):

@@ -23,6 +23,7 @@ RandomNext ==
         Busy(t) /\ \/ Free(t) /\ Commit(t) /\ Called("commit", t, NoLock)
                    \/ Abort(t) /\ Called("abort", t, NoLock)
                    \/ Len(t) = 1 /\ Fail({t[1]}) /\ Called("abort", t, NoLock)
+    \/ \E i \in DOMAIN waiting : Withdraw(i) /\ Called("withdraw", waiting[i].of, waiting[i])
 
 RandomSpec ==
     TransactionsInit /\ committed = <<>> /\ call = <<"", <<>>, NoLock>> /\ [][RandomNext]_<<vars, committed, call>>
@@ -44,12 +45,12 @@ WaitsInv ==
         \/ \E j \in 1..(i - 1) : Behind(waiting[i], waiting[j])
 
 (* An end removes the locks and requests of just that transaction and its   *)
-(* descendants, and a commit hands its own locks to its parent. A new       *)
-(* request does not overtake. Only a request that something waits for is    *)
-(* refused, and the youngest first.                                         *)
+(* descendants, and a commit hands its own locks to its parent. A           *)
+(* withdrawal removes its request alone. A new request does not overtake.   *)
+(* Only a request that something waits for is refused, the youngest first.  *)
 CallsProp ==
     [][\E name \in {call'[1]}, t \in {call'[2]}, new \in {call'[3]} :
-        LET ends(x) == name # "ask" /\ Under(x.of, t)
+        LET ends(x) == IF name = "withdraw" THEN x = new /\ x \notin held ELSE name # "ask" /\ Under(x.of, t)
             asked   == {x \in Requests \cup {new} : x # NoLock /\ ~ ends(x)}
             kept    == {x \in held : ~ ends(x)} \cup
                        {[x EXCEPT !.of = SubSeq(t, 1, Len(t) - 1)] : x \in {y \in held : name = "commit" /\ y.of = t /\ Len(t) > 1}}

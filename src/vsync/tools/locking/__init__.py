@@ -10,6 +10,7 @@ Semaphores:
 
 - ``semaphores``: ``Semaphores``, and its entries at the members: holding, releasing, interrupting a holder that has
   lost its lease, and keeping fencing tokens increasing across restarts.
+- ``actors``: who holds a semaphore and waits for one: a task, or a thread of a blocking program.
 - ``claims``: their state machine: the queue of each semaphore, who is granted next and with which token, what becomes
   of a failed holder's permit, and the detection of deadlocks among *semaphores*.
 
@@ -21,13 +22,14 @@ Transactions:
 - ``locks``: the state machine of their locks: it grants requests, and passes a child's locks to its parent.
 - ``lock_table``: that machine's indexes, and which locks on keys and prefixes conflict.
 - ``deadlocks``: the detection of deadlocks among *transactions*, and the choice of the victim.
+- ``withdrawals``: a request whose wait is cancelled leaves its queue.
 - ``retries``: the next attempt of a victim keeps its age, so that it does not starve.
 
 Both:
 
 - ``sessions``: attaching a client, detaching it when its process has failed, and telling it that its locks are lost
   when all members that knew of them are gone.
-- ``wait_graph``: reachability in a graph of waits, and which asyncio tasks of one process await each other.
+- ``wait_graph``: reachability in a graph of waits.
 
 A lock alone cannot protect an outside resource. The holder a pauses just before a write, is excluded, and b gets the
 semaphore; then a wakes up and writes. So each grant has a fencing token, and the resource rejects a smaller one than it

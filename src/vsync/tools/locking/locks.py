@@ -84,6 +84,11 @@ class LocksMachine:
             table.release(lock)
         return outcomes
 
+    def withdraw(self, process: Address, path: Path, number: int, *, home: str = "") -> Outcomes:
+        """Remove the request with this number, if it still waits.  Spec: Transactions!Withdraw."""
+        branch = self._table.branches.get((process, home, path))
+        return self._settle(*self._remove([x for x in branch.waiting if x.number == number] if branch else []))
+
     def fail(self, members: Collection[Address]) -> Outcomes:
         """Abort the transactions of all other processes.  Spec: Transactions!Fail."""
         failed = [family for id, family in self._table.families().items() if id[0] not in members]

@@ -1,7 +1,8 @@
 """What a transaction that has deadlocked passes on to the next attempt.
 
-An attempt often has a task of its own, as under ``asyncio.wait_for``. So a task that ends leaves its retries to the one
-that awaits it, and a new transaction takes the nearest retry of its own task or of those that await it.
+The next transaction of the same task is the retry. An attempt may also have a task of its own, as under
+``asyncio.wait_for``. So a task that ends leaves its retry to the next task that runs the same function. If that is in
+fact a first attempt, it only gets a priority and some write locks that it did not need.
 
 Spec: Transactions (KeepsOldest).
 """
@@ -10,11 +11,12 @@ from __future__ import annotations
 
 import asyncio
 import heapq
-from typing import Any, NamedTuple
-
-from vsync.tools.locking.wait_graph import tasks_awaiting
+from typing import Any, Final, NamedTuple
 
 Task = asyncio.Task[Any]
+
+LEFT_MAX: Final = 1000
+"""How many retries of ended tasks are kept for one function. An application need not retry."""
 
 
 class Retry(NamedTuple):
@@ -28,32 +30,27 @@ class Retries:
     """The retries that are due in one store, for one session."""
 
     def __init__(self) -> None:
-        self._due: dict[Task, list[Retry]] = {}  # heaps
-        self._heirs: dict[Task, list[Task]] = {}  # a task that has ended no longer shows who awaited it
+        self._of_task: dict[Task, Retry] = {}
+        self._of_function: dict[object, list[Retry]] = {}  # heaps
 
     def leave(self, task: Task, retry: Retry) -> None:
         """Keep a retry for the next transaction of this task."""
-        self._keep([task, *tasks_awaiting(task, or_another=True)], retry)
+        self._of_task[task] = retry
+        task.add_done_callback(self._pass_on)
 
     def take(self, task: Task) -> Retry:
         """Return the retry that a new transaction of this task is; an empty one if it is a first attempt."""
-        if self._due:
-            for each in [task] if task in self._due else tasks_awaiting(task, or_another=True):
-                if due := self._due.get(each):
-                    if len(due) == 1:
-                        del self._due[each]
-                    return heapq.heappop(due)
-        return Retry()
-
-    def _keep(self, tasks: list[Task], retry: Retry) -> None:
-        if running := [each for each in tasks if not each.done()]:
-            task, *heirs = running
-            if task not in self._heirs:
-                task.add_done_callback(self._pass_on)
-            self._heirs[task] = heirs
-            heapq.heappush(self._due.setdefault(task, []), retry)
+        if task in self._of_task:
+            task.remove_done_callback(self._pass_on)
+            return self._of_task.pop(task)
+        left = self._of_function.get(_function_of(task))
+        return heapq.heappop(left) if left else Retry()
 
     def _pass_on(self, task: Task) -> None:
-        heirs = self._heirs.pop(task)
-        for retry in self._due.pop(task, ()):
-            self._keep(heirs, retry)
+        retry, left = self._of_task.pop(task, None), self._of_function.setdefault(_function_of(task), [])
+        if retry and len(left) < LEFT_MAX:
+            heapq.heappush(left, retry)
+
+
+def _function_of(task: Task) -> object:
+    return getattr(task.get_coro(), "cr_code", None)

@@ -24,9 +24,9 @@ from vsync.errors import VsyncError
 from vsync.node import Excluded, Refused
 from vsync.node.host.log import Log
 from vsync.node.values.watermark_names import TOKENS
+from vsync.tools.locking.actors import creators, current_actor, note_as_creator
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
 from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
-from vsync.tools.locking.wait_graph import tasks_awaiting
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import Start
@@ -41,8 +41,8 @@ from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 TOKENS_AT_ONCE: Final = 1 << 16
-FIRST_LOOK_SECONDS: Final = 0.05
-"""After this long, a P looks for holders that await its task; and again whenever it has waited twice as long."""
+WARN_AFTER_SECONDS: Final = 10
+"""A task that waits this long for a semaphore that its creator holds logs a warning."""
 P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED = (OWN + each for each in ("P", "V", "revoke", "block", "bequeath", "succeed"))
 SKIP: Final = OWN + "skip tokens"
 
@@ -77,33 +77,29 @@ class _Holder:
         self.permits: dict[str, dict[int, list[_Permit]]] = {}  # by semaphore and owner
         self.heir: Address | None = None
         self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
-        self._counts: dict[int, int] = {}  # by owner
-        self._owners: WeakKeyDictionary[asyncio.Task[Any], int] = WeakKeyDictionary()
+        self._owners: WeakKeyDictionary[object, int] = WeakKeyDictionary()
 
     @classmethod
     def of(cls, session: Session) -> _Holder:
         holder: _Holder = session.shared.get(cls) or session.shared.setdefault(cls, cls(session))
         return holder
 
-    def owner(self, task: asyncio.Task[Any] | None) -> int:
-        """The number of a task; a new one for None."""
+    def owner(self, actor: object) -> int:
+        """The number of an actor; a new one for None."""
         number = next(self.session.caller.tickets)
-        return self._owners.setdefault(task, number) if task else number
+        return self._owners.setdefault(actor, number) if actor else number
 
     async def wait(self, permit: _Permit) -> None:
-        """Wait for the outcome, and tell the members which holders in this process wait with it."""
-        task, seconds, told = asyncio.current_task(), FIRST_LOOK_SECONDS, list[int]()
-        assert task is not None
-        while not permit.changed.is_set():
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(seconds):
-                    await permit.changed.wait()
-                    return
-            owners = (self._owners.get(each, 0) for each in (task, *tasks_awaiting(task)))
-            blocked = sorted(each for each in owners if each in self._counts and each != permit.owner)
-            if blocked != told and await self.session.try_to_attach():
-                self.session.post(BLOCK, (permit.number, told := blocked))
-            seconds *= 2
+        """Wait for the outcome of a request."""
+        note_as_creator()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(WARN_AFTER_SECONDS):
+                await permit.changed.wait()
+                return
+        if permit.task and any(self._owners.get(each) in self.permits.get(permit.name, ()) for each in creators()):
+            event = "a task waits for a semaphore that its creator holds; if that awaits the task, both wait forever"
+            Log(self.session.caller.process.settings.address).warning(event, name=permit.name)
+        await permit.changed.wait()
 
     def told(self, permit: _Permit, outcome: Any) -> None:
         """Take a token or a refusal. A client gets each from all members."""
@@ -120,7 +116,6 @@ class _Holder:
 
     def add(self, permit: _Permit) -> None:
         self.permits.setdefault(permit.name, {}).setdefault(permit.owner, []).append(permit)
-        self._counts[permit.owner] = self._counts.get(permit.owner, 0) + 1
         if self.heir and not permit.is_scoped:
             self.session.post(BEQUEATH, ([permit.number], self.heir))
 
@@ -128,8 +123,6 @@ class _Holder:
         self.session.caller.listeners.pop(permit.number, None)
         if permit in (own := (owners := self.permits.get(permit.name, {})).get(permit.owner, [])):
             own.remove(permit)
-            if count := self._counts.pop(permit.owner) - 1:
-                self._counts[permit.owner] = count
             if not own:
                 del owners[permit.owner]
             if not owners:
@@ -189,6 +182,7 @@ class _Replica:
         return True
 
     def _block(self, request: Request[tuple[int, tuple[int, ...]]]) -> None:
+        """Only release 8f337303 sends this, and its members have to compute the same queues as this one."""
         self._tell(self.machine.block(request.sender, *request.body))
 
     def _bequeath(self, request: Request[tuple[list[int], Address]]) -> None:
@@ -257,7 +251,7 @@ class Semaphores:
         """
         holder = await self._holder()
         session, process, task = holder.session, holder.session.caller.process, asyncio.current_task()
-        permit, cause = _Permit(name, task, holder.owner(task), is_scoped=True), ""
+        permit, cause = _Permit(name, task, holder.owner(current_actor()), is_scoped=True), ""
 
         def majority_changed() -> None:
             nonlocal cause

@@ -26,7 +26,7 @@ from vsync.tools.rpc.envelopes import NOTHING, OWN
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
-LOCK, READ, COMMIT = OWN + "lock", OWN + "read", OWN + "commit"
+LOCK, READ, COMMIT, WITHDRAW = (OWN + each for each in ("lock", "read", "commit", "withdraw"))
 GRANTED: Final = 0
 """The outcome of a request that is granted. That of a refused one is its ``order``."""
 PAGE_BYTES: Final = 1 << 18
@@ -42,6 +42,15 @@ class LockRequest(Struct, array_like=True):
     home: str
     is_prefix: bool
     age: int
+
+
+class Withdrawal(Struct, array_like=True):
+    """The body of ``WITHDRAW``: a request of the sender, and the members that are known to have this entry."""
+
+    home: str
+    path: Path
+    number: int
+    able: tuple[Address, ...]
 
 
 class _SavedLocks(Struct):
@@ -89,6 +98,7 @@ class Stores:
         self._tables: dict[str, Replicated[Table]] = {}
         self._attachments = attachments = member.share(Attachments)
         attachments.add_entry(LOCK, self._lock)
+        attachments.add_entry(WITHDRAW, self._withdraw)
         attachments.add_entry(READ, self._read, None)
         attachments.add_entry(COMMIT, self._commit, updates=True)
         attachments.on_departures.append(lambda remaining: self._tell(self._locks.fail(remaining)))
@@ -129,6 +139,13 @@ class Stores:
             raise Refused("this request for a lock is malformed")
         lock = Lock(request.sender, x.path, x.key, x.writes, request._ask.number, x.store, x.home, x.is_prefix, x.age)
         self._tell(self._locks.ask(lock))
+
+    def _withdraw(self, request: Request[Withdrawal]) -> bool:
+        """Reply whether it takes effect; see ``withdrawals``."""
+        x, request.rank = request.body, 0  # a successor that has no rank yet keeps the locks, too
+        if are_all_able := set(self._member.group.view.members) <= set(x.able):
+            self._tell(self._locks.withdraw(request.sender, x.path, x.number, home=x.home))
+        return are_all_able
 
     def _read(self, request: Request[tuple[str, str, bool, str | None]]) -> tuple[dict[str, bytes], bool]:
         """Reply with the value of a key, or a page of those with a prefix; and with whether more follow."""

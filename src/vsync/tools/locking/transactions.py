@@ -36,6 +36,7 @@ from vsync.tools.locking.stores import (
     lock_entry,
     with_prefix,
 )
+from vsync.tools.locking.withdrawals import Withdrawals
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.replies import Unanswered
@@ -124,8 +125,8 @@ class Store(Generic[T]):
         """Run a transaction in an ``async with`` block. It commits at the end, and aborts if the block raises.
 
         Several may run at once in different tasks. If a commit is cancelled or raises, its outcome is unknown. After
-        ``Deadlock``, the next transaction of the task counts as the retry, also if the task awaits each attempt as a
-        task of its own. A retry goes before younger transactions, so it does not starve.
+        ``Deadlock``, the next transaction of the task counts as the retry; if the task ends, that of the next task
+        with the same function does. A retry goes before younger transactions, so it does not starve.
 
         Args:
             parent: The transaction of which this is a child; the same as ``parent.nested()``.
@@ -247,6 +248,7 @@ class Store(Generic[T]):
 async def _outcome(work: _Work, number: int) -> int | None:
     """Wait for the outcome of a request; None if its transaction or session ends first."""
     session = work.family.session
+    (withdrawals := Withdrawals.of(session)).prepare()
     outcome: asyncio.Future[int | None] = asyncio.get_running_loop().create_future()
 
     def tell(told: int | None = None) -> None:
@@ -257,6 +259,9 @@ async def _outcome(work: _Work, number: int) -> int | None:
     try:
         with session.watching_end(tell):
             return await outcome
+    except asyncio.CancelledError:
+        withdrawals.withdraw(work.family.home, work.path, number)
+        raise
     finally:
         del work.waiting[outcome], session.caller.listeners[number]
 
