@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import inspect
 import os
 import threading
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -15,10 +14,10 @@ from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.calls import Client, Guard, Handle
 from vsync.blocking.node import Node
+from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools.rpc.background import in_background
-from vsync.tools.rpc.entries import synchronous
 
 Setup = Callable[[tools.Service], object]
 
@@ -69,7 +68,7 @@ class Service(Client):
         """
         if self._member:
             raise Refused(f"this service has joined {self._name!r}: add its tools before `with service`")
-        self._setups.append(synchronous(setup))
+        self._setups.append(synchronous(setup, may_start_work=True))
         return setup
 
     def __enter__(self) -> Self:
@@ -169,11 +168,6 @@ class _Member:
     async def _serve(self, node: asynchronous.Node) -> None:
         service = tools.Service(node, self._name, credentials=self._credentials)
         self._tools = [setup(service) for setup in self._setups]
-        if unfinished := next(filter(inspect.iscoroutine, self._tools), None):
-            unfinished.close()
-            raise Refused(
-                f"the setup {unfinished.__name__} is async, but must finish before the join: write a plain def"
-            )
         async with service:
             self._is_decided.set()
             try:

@@ -37,6 +37,7 @@ NAMES: dict[str, dict[str, object]] = {
         "Replicated.save": lambda self: self._replica.save(),
         "Replicated.load": lambda self, data: self._replica.load(data),
     },
+    "tools.rpc.entries": {"synchronous": "node.client.user_code:synchronous"},
     "tools.rpc.replies": {"Replies.passed": "skipped"},
     "tools.rpc.request": {"Request.pass_over": "skip", "Request.finish": "_finish", "Request.speak_for": "_speak_for"},
     "tools.members.service": {

@@ -1,6 +1,9 @@
 """Access control for joins and requests."""
 
 import asyncio
+import concurrent.futures
+import contextlib
+from types import SimpleNamespace
 
 import pytest
 
@@ -8,7 +11,9 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
+from vsync.testing import simulate
 from vsync.tools import EntryFailed, Service
+from vsync.tools.members.prefetch import PREFETCH, Fetch
 from vsync.types import Address
 
 
@@ -77,3 +82,129 @@ async def test_a_filter_does_not_see_the_replies_of_the_tools(live: Live) -> Non
         await sensors.between(0)
         await asyncio.sleep(0.1)
         await asyncio.gather(map.put("k", 1), change)
+
+
+alone = cluster_test(1, worlds=("virtual",), seconds=20)
+
+
+async def says_no(*_) -> bool:
+    return False
+
+
+async def yields_no(*_):
+    yield False
+
+
+class Policy:
+    __call__ = says_no
+
+
+NO_ANSWERS = {
+    "a coroutine": lambda *_: says_no(),
+    "an async __call__": Policy(),
+    "a task": lambda *_: asyncio.ensure_future(says_no()),
+    "the future of a thread": lambda *_: concurrent.futures.Future(),
+    "an async generator": yields_no,
+    "a generator": lambda *_: (False for _ in "x"),
+    "a method": lambda *_: "x".isdigit,
+    "an error": lambda *_: 1 / 0,
+    "False": lambda *_: False,
+    "0": lambda *_: 0,
+    "an empty set": lambda *_: set(),
+}
+
+
+@pytest.mark.parametrize("guard", ["check_senders", "filter", "filtering", "check_joins"])
+def test_a_check_admits_only_on_a_true_answer(guard: str) -> None:
+    """A filter also lets pass what it says nothing about. `check_joins` gets the answer of an async function."""
+    answers = NO_ANSWERS | {"None": lambda *_: None, "True": lambda *_: True, "a name": lambda *_: "alice"}
+    admitted, chosen = [], []
+
+    def check(*arguments) -> object:
+        return answers[chosen[-1]](*arguments)
+
+    async def check_later(*arguments) -> object:
+        return check(*arguments)
+
+    def build(node: vsync.Node) -> Service:
+        service = Service(node, "s")
+        service.entry(lambda request: 42, name="secret")
+        if guard == "check_joins":
+            tools.check_joins(service, check_later)
+        elif guard != "filtering":
+            (Service.filter if guard == "filter" else tools.check_senders)(service, check)
+        return service
+
+    async def main(node: vsync.Node) -> None:
+        async with build(node), node.spawn() as other, contextlib.AsyncExitStack() as block:
+            if guard == "filtering":
+                await block.enter_async_context(tools.filtering(other, check))
+            for name in answers:
+                chosen.append(name)
+                with contextlib.suppress(EntryFailed, vsync.WrongCredentials):
+                    async with build(other) if guard == "check_joins" else contextlib.nullcontext():
+                        assert await tools.Client(other, "s").call("secret") == 42
+                    admitted.append(name)
+
+    assert simulate(main, nodes=1, seconds=20).results == {1: None}
+    assert admitted == ["None"] * guard.startswith("filter") + ["True", "a name"]
+
+
+@alone
+async def test_no_synchronous_callback_is_silently_left_unawaited(live: Live) -> None:
+    """An `async def` is refused at once, and a hidden one at its call. One that only notifies may start a task."""
+    hidden, (node,) = NO_ANSWERS["a coroutine"], await live.start()
+    service, started = Service(node, "s"), []
+    for register in (service.filter, service.on_view, lambda check: tools.check_senders(service, check)):
+        with pytest.raises(vsync.Refused, match="says_no is async"):
+            register(says_no)
+    with pytest.raises(vsync.Refused, match="says_no is async"):
+        await tools.filtering(node, says_no).__aenter__()
+    service.on_view(lambda view: started.append(task := asyncio.create_task(says_no())) or task)
+    service.entry(hidden, name="updates", updates=True)
+    tools.coordinated(service, name="participants", participants=hidden)(lambda request: 1)
+    data = tools.Replicated(service, "data", lambda: SimpleNamespace(update=hidden, read=hidden))
+    async with service:
+        for call in (service.ask("updates"), service.ask("participants"), data.update(1), data.read()):
+            with pytest.raises((EntryFailed, vsync.Refused), match="nothing awaits its coroutine"):
+                await call
+        with pytest.raises(vsync.Refused, match="nothing awaits its .*Task"):
+            await service.until(NO_ANSWERS["a task"])
+    assert len(started) == 1
+    (service := Service(node, "t")).on_view(hidden)
+    with pytest.raises(vsync.Refused, match="nothing awaits its coroutine"):
+        await service.__aenter__()
+
+
+@alone
+async def test_a_request_that_a_filter_has_answered_reaches_no_entry(live: Live) -> None:
+    """Nor a later filter."""
+    seen = []
+
+    def build(service: Service) -> None:
+        service.filter(lambda request: request.refuse("closed") if request.body else None)
+        service.filter(lambda request: seen.append("filter"))
+        service.entry(lambda request: seen.append("entry"), name="open")
+
+    _, client = await services(live, build, 1)
+    with pytest.raises(EntryFailed, match="closed"):
+        await client.ask("open", True)
+    await client.ask("open", False)
+    assert seen == ["filter", "entry"]
+
+
+@alone
+async def test_a_stranger_gets_no_state_and_calls_no_entry_of_the_members(live: Live) -> None:
+    """The tools' own entries pass no filter, so they check by themselves."""
+    (node,) = await live.start()
+    async with Service(node, "s", credentials="sesame") as locked, Service(node, "t") as public, node.spawn() as other:
+
+        def prefetch(service: Service, credentials: str):
+            return tools.Client(other, service.name).ask(PREFETCH, Fetch(service.me, 1, 0, [], credentials))
+
+        with pytest.raises(EntryFailed, match="needs credentials"):
+            await prefetch(locked, "guess")
+        assert [len(await prefetch(each, "sesame")) for each in (locked, public)] == [1, 1]
+        with pytest.raises(EntryFailed, match="only members"):
+            await tools.Client(other, "t").ask("vsync.enable", (0, {}))
+        assert (await public.ask("vsync.enable", (0, {}))).skipped == [public.me]

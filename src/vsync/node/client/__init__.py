@@ -25,7 +25,7 @@ Receiving:
 - ``state``: calls the application's ``save`` and ``load``, and splits a state into pieces and joins them again.
 - ``merged``: all groups as one stream, for ``Node.events``.
 - ``monitor``: the stream of joins, leaves and failures, for ``Node.monitor``.
-- ``user_code``: turns a stray ``CancelledError`` from a callback into an ordinary error.
+- ``user_code``: calls the synchronous callbacks, and turns a stray ``CancelledError`` of any into an ordinary error.
 
 Reaching the site:
 

@@ -1,4 +1,7 @@
-"""The errors of the application's callbacks.
+"""How the application's callbacks are called, and what counts as their failure.
+
+Many callbacks must finish before the next event. ``call_synchronously`` calls all of those, and refuses a result that
+has yet to be awaited: a lambda, a decorator or a callable object can hide an ``async`` function until then.
 
 A callback that awaits a cancelled task, or takes its result, raises ``CancelledError`` although nobody has cancelled
 the task that runs the callback. That is a failure like any other, and must not end that task silently.
@@ -7,12 +10,51 @@ the task that runs the callback. That is a failure like any other, and must not 
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
 import contextlib
-from collections.abc import Iterator
-from typing import Final
+import inspect
+from collections.abc import AsyncGenerator, Callable, Iterator
+from functools import partial
+from typing import Any, Final, TypeVar, cast
+
+from vsync.node.values.events import Refused, T
+
+F = TypeVar("F", bound=Callable[..., Any])
 
 FAILURES: Final = (Exception, asyncio.CancelledError)
 """What to catch around a plain function, during which no task can be cancelled."""
+
+_STARTED: Final = (asyncio.Future, concurrent.futures.Future)
+_COMMON: Final = frozenset((type(None), bool, int, float, str, bytes, tuple, list, dict))  # these are checked quickly
+
+
+def synchronous(function: F, *, may_start_work: bool = False) -> F:
+    """Return a callback that goes through ``call_synchronously``. Raises ``Refused`` if it is plainly ``async``."""
+    if inspect.iscoroutinefunction(function):
+        name = getattr(function, "__name__", function)
+        raise Refused(f"{name} is async, but must finish before the next event: write a plain def")
+    return cast("F", partial(call_synchronously, function, may_start_work=may_start_work))
+
+
+def call_synchronously(function: Callable[..., T], *arguments: object, may_start_work: bool = False) -> T:
+    """Call a callback, and return its result; or raise ``Refused`` if that has yet to be awaited.
+
+    One whose result is not needed ``may_start_work``, and return the task or the future: that runs by itself.
+    """
+    result = function(*arguments)
+    if type(result) in _COMMON or (may_start_work and isinstance(result, _STARTED)):
+        return result
+    return finished(result)
+
+
+def finished(result: T) -> T:
+    """Return the result of a callback, or raise ``Refused`` if it only stands for one that comes later."""
+    if inspect.iscoroutine(result):
+        result.close()
+    if inspect.isawaitable(result) or isinstance(result, concurrent.futures.Future | AsyncGenerator):
+        name = getattr(result, "__name__", "a callback")
+        raise Refused(f"{name} is async, and nothing awaits its {type(result).__name__}: write a plain def")
+    return result
 
 
 @contextlib.contextmanager

@@ -17,11 +17,11 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from vsync.node import Refused
+from vsync.node.client.user_code import synchronous
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.service import Service
 from vsync.tools.members.states import AttributeState
 from vsync.tools.rpc.client import Client, checked_client
-from vsync.tools.rpc.entries import synchronous
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
@@ -58,7 +58,7 @@ class Clock:
         self.service: Any = checked_client(service)
         self.error = math.inf
         self._every = every
-        self._local = local or loop.time
+        self._local = synchronous(local) if local else loop.time
         self._offset = 0 if local or getattr(loop, "is_virtual", False) else time.time() - loop.time()
         self._latest = -math.inf
         self._samples: deque[tuple[float, float, float]] = deque(maxlen=SAMPLES)  # when, the error then, the offset
@@ -162,7 +162,8 @@ class Sensors:
         if not seconds > 0:
             raise Refused(f"an interval of {seconds} seconds is not positive")
         self._open: tuple[float, list[Reading]] = -math.inf, []  # the end of the last interval, and what came since
-        self._clock, self._seconds, self._report, self._grace = clock, seconds, synchronous(report), grace
+        self._clock, self._seconds, self._grace = clock, seconds, grace
+        self._report = synchronous(report, may_start_work=True)
         self._keep, self._past = keep, list[Reading]()  # by time
         if not isinstance(service := clock.service, Service):
             return

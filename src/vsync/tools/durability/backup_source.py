@@ -21,6 +21,7 @@ from vsync.node import Refused
 from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.logs.backup_format import Begin, Chunk, Complete, RecordWriter
 from vsync.tools.members.rollout import RECOVERY
+from vsync.tools.rpc.access import check_credentials, passes_filters
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -91,9 +92,8 @@ class BackupSource:
         service = self._service
         if not self._is_serving:
             raise Refused("this member is still joining")
-        if service.credentials and request.body.credentials != service.credentials:
-            raise Refused("the service needs credentials, and these are missing or wrong")
-        if any(each(request) is False for each in service._member.entries.filters):
+        check_credentials(service.credentials, request.body.credentials)
+        if not passes_filters(service._member.entries.filters, request):
             raise Refused("a filter of the service refused the request")
 
     async def _write_checkpoint(self, records: RecordWriter) -> int:

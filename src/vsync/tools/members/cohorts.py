@@ -20,10 +20,10 @@ from msgspec.structs import replace
 
 from vsync.messages import Primitive
 from vsync.node import Refused, View
-from vsync.node.client.user_code import FAILURES
+from vsync.node.client.user_code import FAILURES, synchronous
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.service import H, Service
-from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of, synchronous
+from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of
 from vsync.tools.rpc.envelopes import Answer, Ask, raw
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -96,9 +96,8 @@ def coordinated(
     """
 
     def add(action: H) -> H:
-        cohort = _Cohort(
-            service, action, take_over or action, participants, got_reply and synchronous(got_reply), seconds
-        )
+        on_reply = got_reply and synchronous(got_reply, may_start_work=True)
+        cohort = _Cohort(service, action, take_over or action, synchronous(participants), on_reply, seconds)
         service._member.add_entry(
             name or action.__name__, Entry(handler=cohort.asked, body=body_of(action), seconds=seconds), requires
         )

@@ -34,6 +34,7 @@ from vsync.tools.members.replica import Replica
 from vsync.tools.members.reply_batch import ReplyBatch
 from vsync.tools.members.rollout import RECOVERY, Rollout
 from vsync.tools.members.states import ServiceState, TransientState
+from vsync.tools.rpc.access import check_is_member
 from vsync.tools.rpc.background import Work, in_background
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entries, Entry, Handler, body_of
@@ -139,8 +140,7 @@ class Member:
         """Add an entry that only members may call. Return a function that sends it a body, and returns the number."""
 
         def from_a_member(request: Request) -> Any:
-            if request.sender not in self.group.view.members:
-                raise Refused(f"{request.sender} is not a member, and only members may call this entry")
+            check_is_member(request.sender, self.group.view.members)
             return routine(request)
 
         def post(body: object) -> int:

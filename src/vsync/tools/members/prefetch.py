@@ -32,6 +32,7 @@ from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.events import Excluded
 from vsync.tools.logs.log import CHANGES, CHUNKS, Record, parts_of
 from vsync.tools.members.replica import CHECKPOINT, REST, Copy, Replica
+from vsync.tools.rpc.access import check_credentials
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
@@ -175,8 +176,7 @@ class Prefetch:
         fetch, sender, credentials = request.body, request.sender, self._member.service.credentials
         if fetch.member != self._member.group.me:
             return None
-        if credentials and fetch.credentials != credentials:
-            raise Refused("the service needs credentials, and these are missing or wrong")
+        check_credentials(credentials, fetch.credentials)
         if not fetch.number:
             self._begin(sender, fetch)
         if not (joiner := self._joiners.get(sender)) or (joiner.ticket, joiner.number) != (fetch.ticket, fetch.number):

@@ -16,10 +16,11 @@ from collections.abc import AsyncIterator, Callable
 from typing import Final
 
 from vsync.node import Group, Refused
+from vsync.node.client.user_code import synchronous
 from vsync.node.values.events import WrongCredentials
 from vsync.tools.members.cohorts import result_of
 from vsync.tools.members.service import Service
-from vsync.tools.rpc.entries import synchronous
+from vsync.tools.rpc.access import is_yes
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
@@ -33,18 +34,18 @@ def check_senders(service: Service, trusts: Callable[[Request], object]) -> None
 
     Args:
         service: The service. Its members are always trusted.
-        trusts: A plain function that takes the request. It must decide alike at all members.
+        trusts: A plain function that takes the request, and returns a true value to allow it. It must
+            decide alike at all members.
 
     Raises:
         Refused: The function is ``async``.
     """
+    trusts = synchronous(trusts)
 
     @service.filter
     def check(request: Request) -> None:
-        if request.sender not in service.group.view.members and not trusts(request):
+        if request.sender not in service.group.view.members and not is_yes(trusts(request)):
             raise Refused(f"{request.sender} is not trusted with {request.entry!r}")
-
-    synchronous(trusts)
 
 
 def check_joins(service: Service, admits: Callable[[Address, str], object]) -> None:
@@ -66,7 +67,7 @@ def check_joins(service: Service, admits: Callable[[Address, str], object]) -> N
     async def admit(request: Request[str]) -> str | None:
         if request.rank:
             return None
-        if not await result_of(admits, request.sender, request.body):
+        if not is_yes(await result_of(admits, request.sender, request.body)):
             raise Refused("these credentials are not admitted")
         return service.credentials
 

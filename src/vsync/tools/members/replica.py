@@ -26,9 +26,9 @@ from vsync.node.client.state import (
     resolved,
     run_synchronously,
 )
-from vsync.node.client.user_code import FAILURES
+from vsync.node.client.user_code import FAILURES, call_synchronously, synchronous
 from vsync.node.values.bodies import decoder_of, encoded
-from vsync.tools.rpc.entries import synchronous, type_of_first
+from vsync.tools.rpc.entries import type_of_first
 from vsync.tools.rpc.envelopes import NOTHING, Ask, raw
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -88,16 +88,18 @@ class Replica(Transferable):
         self.copy: Copy | None = None
         if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
             raise Refused(f"the data of {name!r} has only one of checkpoint() and restore(chunks): give it both")
-        self.change_type = type_of_first(synchronous(self.data.update))
+        for method in ("update", "read", "begin_era"):
+            synchronous(getattr(self.data, method, id))
+        self.change_type = type_of_first(self.data.update)
         self.is_readable = bool(read := getattr(self.data, "read", None))
-        self._decode_query = decoder_of(type_of_first(synchronous(read)) if read else Any)
+        self._decode_query = decoder_of(type_of_first(read) if read else Any)
         self._member = member
         self._new = new
         self._changes: list[bytes] | None = None if hasattr(self.data, "checkpoint") else []
 
     def read(self, query: Any) -> Any:
         """Answer an encoded query."""
-        return self.data.read(self._decode_query(query))
+        return call_synchronously(self.data.read, self._decode_query(query))
 
     def begin_era(self, era: int) -> None:
         """Tell the data that a part of its history may be lost, if it has a ``begin_era`` to hear of that."""
@@ -106,7 +108,7 @@ class Replica(Transferable):
 
     def _tell_of_era(self, era: int) -> bool:
         if begin := getattr(self.data, "begin_era", None):
-            begin(era)
+            call_synchronously(begin, era)
         return begin is not None
 
     def update(self, request: Request) -> None:
@@ -122,7 +124,7 @@ class Replica(Transferable):
         """Apply a change that a request makes, keep it for the log, and return the result if the caller wants it."""
         data, outcome = encoded(change) if self._keeps_changes else b"", RAISED
         try:
-            result, outcome = self.data.update(change), APPLIED
+            result, outcome = call_synchronously(self.data.update, change), APPLIED
             return raw(result) if request.wants_replies else NOTHING
         finally:
             self._keep([outcome + data], request._ask, request.sender)
@@ -149,7 +151,7 @@ class Replica(Transferable):
             other, outcome = None, RAISED
             asks.append(ask)
             try:
-                result, outcome = update(change), APPLIED
+                result, outcome = call_synchronously(update, change), APPLIED
                 results.append(NOTHING if result is None else raw(result))
             except FAILURES as error:
                 failure = error
@@ -244,7 +246,7 @@ class Replica(Transferable):
                 continue
             has_raised = change.startswith(RAISED)
             with contextlib.suppress(*FAILURES) if has_raised or succeeded else contextlib.nullcontext():
-                self.data.update(decoder_of(self.change_type)(change[1:]))
+                call_synchronously(self.data.update, decoder_of(self.change_type)(change[1:]))
                 succeeded.update([index] if has_raised else [])
         return succeeded
 
@@ -273,7 +275,7 @@ class Replica(Transferable):
         async for change in paced(changes):
             outcome = RAISED
             with contextlib.suppress(*FAILURES):
-                copy.data.update(decode(change[1:]))
+                call_synchronously(copy.data.update, decode(change[1:]))
                 outcome = APPLIED
             if not change.startswith(outcome):
                 raise TransferFailed(f"an update of {self.name!r} has raised at only one of two replicas")

@@ -12,12 +12,13 @@ from typing import Any, Self, TypeVar, overload
 
 from vsync.messages import Primitive
 from vsync.node import Group, Node, Refused, View
+from vsync.node.client.user_code import synchronous
 from vsync.node.values.events import State
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import APPLICATION
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import SIGNAL, Client
-from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of, synchronous
+from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.types import Address
 
@@ -119,8 +120,8 @@ class Service(Client):
         """
 
         def add(routine: Handler) -> Handler:
-            routine = synchronous(routine) if updates else routine
-            entry = Entry(handler=routine, body=body_of(routine), seconds=seconds, quorum=quorum, updates=updates)
+            handler = synchronous(routine) if updates else routine
+            entry = Entry(handler=handler, body=body_of(routine), seconds=seconds, quorum=quorum, updates=updates)
             self._member.add_entry(name or routine.__name__, entry, requires)
             return routine
 
@@ -131,7 +132,8 @@ class Service(Client):
 
         Args:
             routine: A plain function. It may change the request's body or answer the request; it refuses the request
-                by raising an error or returning False.
+                by raising an error, or by returning a false value other than None. For an access check, use
+                ``check_senders``, which takes None for a no.
 
         Returns:
             The function unchanged, so that this can be a decorator.
@@ -154,7 +156,7 @@ class Service(Client):
         Raises:
             Refused: The function is ``async``.
         """
-        self._member.on_views.append(synchronous(routine))
+        self._member.on_views.append(synchronous(routine, may_start_work=True))
         return routine
 
     def on_signal(self, name: str, routine: Callable[[], object]) -> None:

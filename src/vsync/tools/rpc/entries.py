@@ -12,7 +12,7 @@ import asyncio
 import inspect
 import traceback
 from collections.abc import Awaitable, Callable
-from typing import Any, Final, TypeVar, get_args, get_origin, get_type_hints
+from typing import Any, Final, get_args, get_origin, get_type_hints
 
 from attrs import evolve, frozen
 
@@ -22,6 +22,7 @@ from vsync.node.client.user_code import FAILURES
 from vsync.node.host.log import Log
 from vsync.node.values.bodies import UNREADABLE, decoder_of
 from vsync.node.values.events import Excluded, Refused
+from vsync.tools.rpc.access import passes_filters
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.request import Request
 
@@ -30,8 +31,6 @@ TASKS_MAX = 10_000
 
 Handler = Callable[[Request], Any]
 """A function that takes a ``Request``. What it returns is the reply; it may be ``async``."""
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 @frozen(kw_only=True)
@@ -64,14 +63,6 @@ def body_of(handler: Handler) -> Any:
     if (get_origin(hint := type_of_first(handler)) or hint) not in (Any, Request):
         raise Refused(f"the entry takes {hint}, not a Request: annotate it as Request[...], and read request.body")
     return next(iter(get_args(hint)), Any)
-
-
-def synchronous(function: F) -> F:
-    """Return a function that must finish before the next event. Raises ``Refused`` if it is ``async``."""
-    if inspect.iscoroutinefunction(function):
-        name = getattr(function, "__name__", function)
-        raise Refused(f"{name} is async, but must finish before the next event: write a plain def")
-    return function
 
 
 def mismatch(entries: dict[str, Primitive | None], entry: str, kind: str) -> str:
@@ -165,11 +156,8 @@ class Entries:
             await asyncio.wait(tasks, timeout=1)
 
     def _filtered(self, request: Request) -> Any:
-        for each in () if request.entry.startswith(OWN) else self.filters:
-            if each(request) is False:
-                raise Refused("a filter refused the request")
-            if request.is_answered:
-                return None
+        if self.filters and not request.entry.startswith(OWN) and not passes_filters(self.filters, request):
+            return None
         return self._entries[request.entry].handler(request)
 
     def _start(self, work: Any, request: Request, seconds: float | None) -> None:

@@ -11,11 +11,11 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any, Literal, NamedTuple
 
 from vsync.node import Node
-from vsync.node.client.user_code import FAILURES
+from vsync.node.client.user_code import FAILURES, synchronous
 from vsync.node.host.log import Log
+from vsync.tools.rpc.access import lets_pass
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.caller import Caller
-from vsync.tools.rpc.entries import synchronous
 from vsync.types import Address
 
 
@@ -44,8 +44,8 @@ async def filtering(node: Node, routine: Callable[[Arrival], object]) -> AsyncIt
 
     Args:
         node: An open node.
-        routine: A plain function that takes an ``Arrival``. It drops that by returning False or raising an error. A
-            dropped reply counts as an error of its member.
+        routine: A plain function that takes an ``Arrival``. It lets that pass by returning None or a true value, and
+            drops it otherwise. A dropped reply counts as an error of its member.
 
     Raises:
         Refused: The function is ``async``.
@@ -56,7 +56,7 @@ async def filtering(node: Node, routine: Callable[[Arrival], object]) -> AsyncIt
 
     def passes(*fields: Any) -> bool:
         try:
-            return routine(Arrival(*fields)) is not False
+            return lets_pass(routine, Arrival(*fields))
         except FAILURES:
             Log(node.address).warning("a filter failed", traceback=traceback.format_exc())
             return False
