@@ -168,7 +168,7 @@ async def test_no_synchronous_callback_is_silently_left_unawaited(live: Live) ->
         for call in (service.ask("updates"), service.ask("participants"), data.update(1), data.read()):
             with pytest.raises((EntryFailed, vsync.Refused), match="nothing awaits its coroutine"):
                 await call
-        with pytest.raises(vsync.Refused, match="nothing awaits its .*Task"):
+        with pytest.raises(vsync.Refused, match=r"nothing awaits its .*Task"):
             await service.until(NO_ANSWERS["a task"])
     assert len(started) == 1
     (service := Service(node, "t")).on_view(hidden)

@@ -1,6 +1,7 @@
 """Group RPC: replies, entries, tasks and filters."""
 
 import asyncio
+import contextlib
 
 import pytest
 from msgspec.msgpack import decode
@@ -10,6 +11,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.tools import EntryFailed, Request, Service, Unanswered
+from vsync.tools.rpc.envelopes import LISTS
 from vsync.types import Address
 
 
@@ -171,6 +173,82 @@ async def test_a_process_answers_a_list_for_each_of_its_services(live: Live) -> 
         assert set((await both.ask("order", 2)).bodies) == {"stock", 0.5}
         with pytest.raises(tools.EntryFailed, match="ZeroDivision"):
             await both.ask("order", 0)
+
+
+async def stock_and_billing(live: Live, block: contextlib.AsyncExitStack, build, at=((1, 2, 3), (1, 2, 3))) -> list:
+    """The members of two services, whose processes are those of these nodes."""
+    await live.start()
+    members = [Service(live.nodes[n], name) for name, own in zip(("stock", "billing"), at, strict=True) for n in own]
+    for each in members:
+        build(each)
+        await block.enter_async_context(each)
+    await asyncio.sleep(0.1)
+    return members
+
+
+@cluster_test(worlds=("virtual",))
+async def test_an_update_of_a_whole_service_reaches_a_process_that_is_also_listed_singly(live: Live) -> None:
+    """It refuses only for the other service. One of an older release would refuse both, so nothing is sent."""
+    updated = []
+
+    def build(service: Service) -> None:
+        service.entry(lambda request: updated.append(service.name), name="add", updates=True, requires="abcast")
+
+    async with contextlib.AsyncExitStack() as block:
+        _, second, *_ = await stock_and_billing(live, block, build)
+        listed = tools.Destinations(live.nodes[1], ["stock", ("billing", second.me)])
+        with pytest.raises(EntryFailed, match="call all members"):
+            await listed.ask("add")
+        assert updated == ["stock"] * 3
+        del second._member.entries.required[LISTS]
+        with pytest.raises(vsync.Refused, match="cannot tell apart"):
+            await listed.ask("add")
+        assert len(updated) == 3
+
+
+@cluster_test(worlds=("virtual",))
+async def test_each_listed_service_has_its_own_coordinator_and_quorum(live: Live) -> None:
+    """The slower service is waited for, although the same process coordinates both."""
+
+    def build(service: Service) -> None:
+        async def order(request: Request) -> str:
+            await asyncio.sleep(service.name == "billing")
+            if request.body == service.name:
+                raise ValueError("declined")
+            return service.name
+
+        tools.coordinated(service)(order)
+        service.entry(order, name="vote", quorum=2)
+
+    async with contextlib.AsyncExitStack() as block:
+        await stock_and_billing(live, block, build)
+        both = tools.Destinations(live.nodes[2], ["billing", "stock"])
+        assert (await both.ask("order")).bodies == ["billing", "stock"]
+        assert await both.call("order") == "stock"
+        assert (await both.ask("vote", wants=tools.QUORUM)).bodies == ["billing"] * 2 + ["stock"] * 2
+        assert (await both.ask("vote", wants=3)).bodies == ["billing"] + ["stock"] * 2
+        for entry, wants in (("order", tools.ALL), ("vote", tools.QUORUM)):
+            with pytest.raises(EntryFailed, match="declined") as failure:
+                await both.ask(entry, "billing", wants=wants)
+            assert set(failure.value.replies.bodies) == {"stock"}
+        live.patch.setattr(Request, "_service", property(lambda self: "", lambda self, name: None), raising=False)
+        with pytest.raises(EntryFailed, match="does not say for which service"):  # as release 8f337303 answers
+            await both.ask("order")
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_process_that_leaves_one_listed_service_still_answers_for_the_other(live: Live) -> None:
+    """Its departure does not stand for the answer that it owes."""
+
+    def build(service: Service) -> None:
+        service.entry(lambda request: asyncio.sleep(service.name == "billing", service.name), name="who")
+
+    async with contextlib.AsyncExitStack() as block:
+        stock, _ = await stock_and_billing(live, block, build, at=((1,), (1,)))
+        asking = asyncio.create_task(tools.Destinations(live.nodes[2], ["stock", "billing"]).ask("who"))
+        await asyncio.sleep(0.3)
+        await stock.__aexit__(None, None, None)
+        assert ((await asking).bodies, (await asking).failed) == (["stock", "billing"], [])
 
 
 @cluster_test(1, worlds=("virtual",), seconds=20)

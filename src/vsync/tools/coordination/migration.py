@@ -172,6 +172,7 @@ class Migration:
                     notice = Answer(
                         request.sender, request._ask.number, "null", body, heir=heir, instead_of=request._instead_of
                     )
+                    notice = replace(notice, service=request._service)
                     request._post(((request.sender, self.service.group.address), "cbcast"), notice)
                     request.is_answered = True
 
@@ -180,8 +181,8 @@ class Migration:
         if notice.heir != member.group.me or sender != self._old:
             return
         ask, members, rank = decoder_of(tuple[Ask, tuple[Address, ...], int])(notice.body)
-        request: Request = Request(ask, notice.caller, members, member.process)
-        request.rank, request._instead_of, request._post = rank, notice.instead_of or sender, member.doubts.post
+        request = member.request_of(ask, notice.caller, members)
+        request.rank, request._instead_of = rank, notice.instead_of or sender
         if ask.entry not in self._resumed:
             request.refuse(f"the request has migrated to a member that does not resume {ask.entry!r}")
             return

@@ -266,8 +266,7 @@ class _Cohort:
         lasting.order = [each for each in lasting.order if each in member.group.view.members]
         new, lasting.members = [each for each in members if each not in lasting.members], members
         if new:
-            request: Request = Request(lasting.ask, lasting.sender, members, member.process)
-            request._post = member.doubts.post
+            request = member.request_of(lasting.ask, lasting.sender, members)
             try:
                 request.body = decoder_of(body_of(self.action))(lasting.ask.body)
                 joiners = [each for each in dict.fromkeys(self.participants(request)) if each in new]

@@ -38,7 +38,7 @@ from vsync.tools.rpc.access import check_is_member
 from vsync.tools.rpc.background import Work, in_background
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entries, Entry, Handler, body_of
-from vsync.tools.rpc.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
+from vsync.tools.rpc.envelopes import ENTRIES, LISTS, OWN, Answer, Ask, Envelope
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -92,6 +92,7 @@ class Member:
         self._departure = Departure(self)
         handlers: dict[str, Handler] = {
             ENTRIES: self._asked_for_entries,
+            LISTS: lambda request: None,
             OUTCOME: self.doubts.asked,
             STAYS: self._departure.asked,
         }
@@ -301,7 +302,11 @@ class Member:
     def _request(self, ask: Ask, sender: Address) -> Request:
         if sender == self.group.me and ask.number > self._last_own_request:
             self._last_own_request = ask.number
-        request: Request = Request(ask, sender, self.members, self.caller.process)
+        return self.request_of(ask, sender, self.members)
+
+    def request_of(self, ask: Ask, sender: Address, members: tuple[Address, ...]) -> Request:
+        """Return a request to this service that was delivered to these members."""
+        request: Request = Request(ask, sender, members, self.caller.process, self.name)
         request._post = self.doubts.post
         return request
 
@@ -318,7 +323,7 @@ class Member:
 
     def _dispatch_other(self, event: Event) -> None:
         match event:
-            case Message(Answer() as answer, sender):
+            case Message(Answer() as answer, sender) if answer.service in ("", self.name):
                 for notify in self.on_copies:
                     notify(answer, sender)
             case View():

@@ -13,6 +13,7 @@ The calling side:
   for each process keeps it in a class of its own, and gets the object from ``Caller.share``.
 - ``group_watches``: how the caller follows the members of the groups that it calls. ``Map.watch`` is in ``data``.
 - ``pending_call``: one call in flight, which follows its request to a successor if a member migrates.
+- ``list_call``: one call to a list of destinations, which is a ``pending_call`` for each service.
 - ``replies``: the decision that a call is complete (a number of replies, ``ALL`` or ``QUORUM``), and whether it returns
   or raises ``Unanswered`` or ``EntryFailed``.
 - ``batches``: consecutive updates that are awaited together. The member's half is ``members.reply_batch``.

@@ -47,6 +47,7 @@ from vsync.tools.rpc.batches import BatchCalls
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask, is_envelope, raw
 from vsync.tools.rpc.filter_chain import FilterChain
 from vsync.tools.rpc.group_watches import GroupWatch, GroupWatches, WatchedDestinations
+from vsync.tools.rpc.list_call import ListCall
 from vsync.tools.rpc.pending_call import PendingCall
 from vsync.tools.rpc.replies import CallMachine, Replies, Unanswered, Wants
 from vsync.types import Address
@@ -72,7 +73,7 @@ class Caller:
         self.listeners: dict[int, Callable[[Any], object]] = {}  # for the answers to posted requests, by number
         self.detached = DetachedTasks()
         self.tickets = count(1)  # numbers for whatever a tool has to tell apart within the process
-        self._calls: dict[int, PendingCall] = {}  # by the number of the request
+        self._calls: dict[int, PendingCall | ListCall] = {}  # by the number of the request
         self._number = _initial_number(process.system)  # that of the last request
         self._copies_to_skip = 0  # the own copies of a batch that follow its first; they need no decoding
         self._shared: dict[type, Any] = {}
@@ -131,38 +132,37 @@ class Caller:
         """
         call = PendingCall(watch, entry, CallMachine(wants, returns, among), self.filters if is_filtered else None)
         await self.process.wait_for_capacity((watch.address,))
-        return await self._wait_for_replies(self.post(watch, entry, body, kind, wants_replies=bool(wants)), call)
+        number = self.post(watch, entry, body, kind, wants_replies=bool(wants))
+        return await self._wait_for_replies(number, call) if wants else Replies()
 
     async def ask_listed(
         self, to: WatchedDestinations, entry: str, body: object, kind: Primitive, wants: Wants, returns: Any
     ) -> Replies:
         """Like ``ask``, but to a list of services and single members, in one multicast."""
-        call = PendingCall(to, entry, CallMachine(wants, returns), self.filters)
-        await self.process.wait_for_capacity(tuple(watch.address for watch in to.watches))
+        await self.process.wait_for_capacity(tuple(watch.address for watch in to.by_name.values()))
         addresses = dict.fromkeys([*to.resolve(), self.process.address])
-        ask = Ask(self._number + 1, entry, kind, bool(wants), raw(body), single=to.single or None)
+        call = ListCall(to, entry, wants, returns, self.filters)
+        ask = Ask(self._number + 1, entry, kind, bool(wants), raw(body), single=to.single)
         self.process.post((tuple(addresses), "uniform" if kind == "abcast" else kind), ask)
         self._number = ask.number
         for name in to.whole:  # the services that are addressed as a whole
             to.by_name[name].last_request = ask.number
-        return await self._wait_for_replies(ask.number, call)
+        return await self._wait_for_replies(ask.number, call) if wants else Replies()
 
     def narrow(self) -> None:
         """Let the calls stop waiting for members that were removed from their ``among``."""
         for call in self._calls.values():
             call.narrow()
 
-    async def _wait_for_replies(self, number: int, call: PendingCall) -> Replies:
-        if not call.machine.wants:
-            return call.machine.replies
+    async def _wait_for_replies(self, number: int, call: PendingCall | ListCall) -> Replies:
         self._calls[number] = call
         try:
             await call.done.wait()
         finally:
             del self._calls[number]
-        if not call.machine.is_over:
+        if not call.is_over:
             raise Excluded(self.process.ended)
-        return call.machine.result(f"{call.entry!r} of {call.to.name!r}")
+        return call.result()
 
     # -- Receiving: the process calls these -----------------------------------------------------
 

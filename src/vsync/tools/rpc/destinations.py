@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.values.events import T
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, check_wants
-from vsync.tools.rpc.envelopes import TOOLS
+from vsync.tools.rpc.envelopes import LISTS, TOOLS
 from vsync.tools.rpc.group_watches import WatchedDestinations
-from vsync.tools.rpc.replies import ALL, Replies, Wants
+from vsync.tools.rpc.replies import ALL, CallFailed, Replies, Wants
 from vsync.types import Address
 
 if TYPE_CHECKING:
@@ -26,7 +27,9 @@ class Destinations(Client):
     """A ``Client`` of several services, or of single members: ``Destinations(node, ["stock", ("billing", member)])``.
 
     A request is one atomic multicast to all of them, and each must have its entry. A process that is a member of
-    two of them answers for each. A request to a single member must not change a replicated state.
+    two of them serves and answers for each. A number of replies counts over all of them, while a quorum, or the reply
+    of a coordinator, completes the call for its own service. A request to a single member must not change a replicated
+    state.
 
     Args:
         node: An open node.
@@ -74,6 +77,24 @@ class Destinations(Client):
             raise Refused(f"the services require different multicasts for {entry!r}: {' and '.join(required)}")
         if old := [name for name in self._single.values() if TOOLS not in watches[name].entries]:
             raise Refused(f"{old[0]!r} runs an older release, whose members cannot be called singly: upgrade it")
-        caller.process.raise_if_ended()
         to = WatchedDestinations(self.name, watches, tuple(self._whole), self._single)
+        await _check_told_apart(caller, to)
+        caller.process.raise_if_ended()
         return await caller.ask_listed(to, entry, body, by or next(iter(required), "cbcast"), wants, returns)
+
+
+async def _check_told_apart(caller: Caller, to: WatchedDestinations) -> None:
+    """Raise ``Refused`` if a process would take the request to a whole service for the one to itself alone.
+
+    One of release 8f337303 does. It would refuse an update that the other members apply.
+    """
+    for name in to.whole:
+        if shared := [each for each in to.by_name[name].members if each in to.single]:
+            try:
+                await caller.ask(to.by_name[name], LISTS, None, "cbcast", ALL, among=shared)
+            except CallFailed as error:
+                for old in error.replies.errors:
+                    raise Refused(
+                        f"{old} is listed singly and as a member of {name!r}, which its release cannot tell apart: "
+                        "upgrade it, or make two calls"
+                    ) from None

@@ -18,13 +18,16 @@ from vsync.types import Address
 ENTRIES: Final = OWN + "entries"
 TOOLS: Final = OWN + "tools"
 """The entry that replies with the names of a member's states."""
+LISTS: Final = OWN + "lists"
+"""An entry that does nothing. A member that has it tells its services apart in a request to a list."""
 NOTHING: Final = Raw(encoded(None))
 
 
 class Ask(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "ask"):
     """A request. ``number`` counts the requests of its sender. If it ``takes_batches``, ``Answers`` may reply.
 
-    ``single`` has the destinations that are processes, each with the service at which it is to serve the request.
+    A request to a list has ``single``: the destinations that are processes, each with the service at which it is to
+    serve the request. That may be empty. The answers to such a request name their services.
     """
 
     number: int
@@ -48,6 +51,7 @@ class Answer(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True,
         is_last: Whether it comes from a coordinator, so that no other member will reply.
         heir: If given, this is no answer yet: that process has taken over the request in a migration.
         instead_of: The member whose request the sender has taken over, if any.
+        service: The service for which the sender answers, if the request went to a list of destinations.
     """
 
     caller: Address
@@ -58,6 +62,7 @@ class Answer(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True,
     is_last: bool = False
     heir: Address | None = None
     instead_of: Address | None = None
+    service: str = ""
 
 
 class Answers(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answers"):

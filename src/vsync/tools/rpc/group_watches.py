@@ -11,7 +11,7 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.7.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 from attrs import Factory, define
 
@@ -36,15 +36,6 @@ class GroupWatch:
     last_request: int = 0  # the number of this process's last request to the group
     ended: asyncio.Event = Factory(asyncio.Event)  # set when the group is gone, or this process has ended
 
-    @property
-    def watches(self) -> Collection[GroupWatch]:
-        """The groups that a request to this destination involves."""
-        return (self,)
-
-    def includes(self, watch: GroupWatch, member: Address) -> bool:
-        """Whether a request to this group goes to this member of a group."""
-        return watch is self
-
 
 @define
 class WatchedDestinations:
@@ -55,20 +46,9 @@ class WatchedDestinations:
     whole: tuple[str, ...]
     single: dict[Address, str]
 
-    @property
-    def watches(self) -> Collection[GroupWatch]:
-        """The groups that the request involves."""
-        return self.by_name.values()
-
-    @property
-    def members(self) -> list[Address]:
-        """Who would get the request now; a process once for each of its services."""
-        return [each for watch in self.by_name.values() for each in watch.members if self.includes(watch, each)]
-
-    def includes(self, watch: GroupWatch, member: Address) -> bool:
-        """Whether the request goes to this member of a group."""
-        is_listed = watch.name in self.whole or self.single.get(member) == watch.name
-        return is_listed and self.by_name[watch.name] is watch
+    def among(self, name: str) -> list[Address] | None:
+        """The members of a service that are listed; None if the whole of it is."""
+        return None if name in self.whole else [each for each, of in self.single.items() if of == name]
 
     def resolve(self) -> list[Address]:
         """Drop the single processes that are no members, and return the addresses to send to. Raises ``Unanswered``."""

@@ -15,23 +15,30 @@ from msgspec.structs import replace
 
 from vsync.tools.rpc.envelopes import OWN, Answer, raw
 from vsync.tools.rpc.filter_chain import FilterChain
-from vsync.tools.rpc.group_watches import GroupWatch, WatchedDestinations
-from vsync.tools.rpc.replies import CallMachine
+from vsync.tools.rpc.group_watches import GroupWatch
+from vsync.tools.rpc.replies import CallMachine, Replies
 from vsync.types import Address
 
 
 class PendingCall:
     """A call that waits for replies. ``done`` is set when its machine is over, or the process has ended."""
 
-    def __init__(
-        self, to: GroupWatch | WatchedDestinations, entry: str, machine: CallMachine, filters: FilterChain | None
-    ) -> None:
+    def __init__(self, to: GroupWatch, entry: str, machine: CallMachine, filters: FilterChain | None) -> None:
         self.to = to
         self.entry = entry
         self.machine = machine
         self.done = asyncio.Event()
         self._filters = filters
         self._heirs: dict[Address, Address] = {}  # for each member that has passed the request on, who has it now
+
+    @property
+    def is_over(self) -> bool:
+        """Whether there are enough replies, or no more can come."""
+        return self.machine.is_over
+
+    def result(self) -> Replies:
+        """Return the replies of the completed call, or raise ``EntryFailed`` or ``Unanswered``."""
+        return self.machine.result(f"{self.entry!r} of {self.to.name!r}")
 
     def delivered(self) -> None:
         """Note that the request has been delivered, and so to the present members."""
@@ -46,7 +53,7 @@ class PendingCall:
             return
         if answer.heir:
             self._heirs[member] = answer.heir
-            if not any(answer.heir in watch.members for watch in self.to.watches):
+            if answer.heir not in self.to.members:
                 self.machine.gone(member)
         else:
             self.machine.answered(member, self._filtered(self._filters, sender, answer) if self._filters else answer)
@@ -55,8 +62,8 @@ class PendingCall:
 
     def member_gone(self, watch: GroupWatch, member: Address) -> None:
         """Stop waiting for a member that has failed or left a group, and for those whose heir it was."""
-        inherited = [old for old, heir in self._heirs.items() if heir == member]
-        if self.to.includes(watch, member) or (inherited and watch in self.to.watches):
+        if watch is self.to:
+            inherited = [old for old, heir in self._heirs.items() if heir == member]
             for each in inherited if member in self._heirs else [member, *inherited]:
                 self.machine.gone(each)
             if self.machine.is_over:

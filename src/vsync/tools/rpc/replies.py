@@ -6,7 +6,6 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Iterable
 from typing import Any, Final, Generic, Literal, NamedTuple
 
@@ -85,7 +84,7 @@ class CallMachine:
         self.wants = wants
         self._among = among
         self.replies: Replies = Replies()
-        self.awaited: Counter[Address] | None = None  # how many answers of each; known once the request is delivered
+        self.awaited: dict[Address, None] | None = None  # known once the request is delivered
         self._decode = decoder_of(returns)
 
     @property
@@ -94,8 +93,8 @@ class CallMachine:
         return len(self.replies) == self.wants or (self.awaited is not None and not self.awaited)
 
     def delivered(self, members: Iterable[Address]) -> None:
-        """Record who received the request. That is known before any answer; one that is named twice gives two."""
-        self.awaited = Counter(each for each in members if self._among is None or each in self._among)
+        """Record who received the request. That is known before any answer."""
+        self.awaited = dict.fromkeys(each for each in members if self._among is None or each in self._among)
         self.replies.members = tuple(self.awaited)
 
     def answered(self, member: Address, answer: Answer) -> None:
@@ -103,7 +102,7 @@ class CallMachine:
         if not self._was_awaited(member):
             return
         if answer.is_last:
-            self.awaited = Counter()
+            self.awaited = {}
         try:
             if answer.what == "null":
                 self.replies.skipped.append(member)
@@ -130,21 +129,24 @@ class CallMachine:
         """Return the replies of the completed call, or raise ``EntryFailed`` or ``Unanswered``."""
         replies = self.replies
         replies.sort(key=lambda reply: replies.members.index(reply.sender))
-        if len(replies) == self.wants or (self.wants == ALL and not replies.errors and (replies or replies.skipped)):
-            return replies
-        for member, reason in replies.errors.items():
-            raise EntryFailed(f"{name} at {member}: {reason}", replies)
-        advice = "retry if the request is idempotent" if replies.failed else "returning None is a null reply"
-        raise Unanswered(
-            f"{name} has too few replies for wants={self.wants}: of {len(replies.members)} members, {len(replies)} "
-            f"replied, {len(replies.skipped)} skipped and {len(replies.failed)} failed ({advice})",
-            replies,
-        )
+        return checked_replies(name, replies, self.wants)
 
     def _was_awaited(self, member: Address) -> bool:
         if not self.awaited or member not in self.awaited or self.is_over:
             return False
-        self.awaited[member] -= 1
-        if not self.awaited[member]:
-            del self.awaited[member]
+        del self.awaited[member]
         return True
+
+
+def checked_replies(name: str, replies: Replies, wants: Wants) -> Replies:
+    """Return the replies of a completed call if they are what it wants, or raise ``EntryFailed`` or ``Unanswered``."""
+    if len(replies) == wants or (wants == ALL and not replies.errors and (replies or replies.skipped)):
+        return replies
+    for member, reason in replies.errors.items():
+        raise EntryFailed(f"{name} at {member}: {reason}", replies)
+    advice = "retry if the request is idempotent" if replies.failed else "returning None is a null reply"
+    raise Unanswered(
+        f"{name} has too few replies for wants={wants}: of {len(replies.members)} members, {len(replies)} "
+        f"replied, {len(replies.skipped)} skipped and {len(replies.failed)} failed ({advice})",
+        replies,
+    )

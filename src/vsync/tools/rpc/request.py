@@ -34,7 +34,9 @@ class Request(Generic[T]):
     body: T
     _instead_of: Address | None = None  # the member from which a migration has passed it on
 
-    def __init__(self, ask: Ask, sender: Address, members: tuple[Address, ...], process: Process) -> None:
+    def __init__(
+        self, ask: Ask, sender: Address, members: tuple[Address, ...], process: Process, service: str = ""
+    ) -> None:
         self.entry = ask.entry
         self.sender = sender
         self.members = members
@@ -42,6 +44,7 @@ class Request(Generic[T]):
         self.wants_replies = ask.wants_replies
         self.is_answered = self._is_deferred = self._is_last = False
         self._ask = ask
+        self._service = "" if ask.single is None else service  # for which it answers a request to a list
         self._quorum = 0
         self._copies: tuple[Address, ...] = ()  # who else gets the answer
         self._is_update = False  # whether it must succeed at all members or at none
@@ -88,8 +91,8 @@ class Request(Generic[T]):
 
     @property
     def _is_single(self) -> bool:
-        """Whether it was sent to this process, and not to its group."""
-        return self._process.address in (self._ask.single or ())
+        """Whether it was sent to this process, and not to the whole of this service."""
+        return self._ask.single is not None and self._ask.single.get(self._process.address) == self._service
 
     def _speak_for(self, group: Address) -> None:
         """Make this member's answer that of the whole group, which gets a copy."""
@@ -104,8 +107,9 @@ class Request(Generic[T]):
     def _answer(self, what: Literal["reply", "null", "error"], body: object, cc: tuple[Address, ...] = ()) -> None:
         to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
         if to and not self.is_answered:
+            number, quorum, instead_of = self._ask.number, self._quorum, self._instead_of
             answer = Answer(
-                self.sender, self._ask.number, what, raw(body), self._quorum, self._is_last, None, self._instead_of
+                self.sender, number, what, raw(body), quorum, self._is_last, None, instead_of, self._service
             )
             self._post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True
