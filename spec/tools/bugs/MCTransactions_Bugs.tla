@@ -19,6 +19,7 @@ IgnoresAge(W, i, j) == j <= i
 
 (* Those behind a withdrawn request are not looked at again.                *)
 WakesNobody(i) == waiting' = Without(waiting, i) /\ UNCHANGED held
+NoNeedlessWaitInv == \A i \in DOMAIN waiting : InTheWay(held, waiting, i) # {}
 
 (* No request is ever refused.                                              *)
 FindsNoDeadlock(H, W) == {}
