@@ -238,3 +238,24 @@ async def test_a_witness_keeps_the_promises_of_its_site(live: Live):
     await live.start(2)
     await until(lambda: first.site.views.is_outsider(third.site.who), seconds=5)
     assert third.now_ms() >= third.lease_ends_ms
+
+
+@pytest.mark.parametrize(("fail", "repair"), [("pause", "resume"), ("crash", "restart")], ids=["frozen", "restarting"])
+def test_a_spawned_process_waits_for_its_daemon_like_the_first_one(fail: str, repair: str) -> None:
+    """An error would end a program that has been running."""
+
+    async def main(node: vsync.Node) -> float:
+        await asyncio.sleep(2)
+        async with node.spawn() as other:
+            await other.ready()
+            return asyncio.get_running_loop().time() - began[0]
+
+    async def faults(cluster) -> None:
+        await asyncio.sleep(1)
+        began.append(asyncio.get_running_loop().time())
+        getattr(cluster, fail)(1, only="daemon")
+        await asyncio.sleep(12)
+        getattr(cluster, repair)(1)
+
+    began = []
+    assert simulate(main, nodes=1, daemons=True, faults=faults, seconds=20).results[1] >= 12
