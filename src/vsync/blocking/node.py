@@ -1,36 +1,35 @@
-"""The blocking node: a thread with an event loop, to which other threads hand their calls."""
+"""The blocking node: calls with a timeout, and blocks and iterators that stay open in the node's thread."""
 
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import contextlib
 import math
-import os
 import threading
 import time
 import weakref
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AbstractAsyncContextManager
 from functools import partial
-from typing import Any, Final, Generic, Self, Unpack
+from typing import Any, Generic, Self, Unpack
 
 from vsync import node as asynchronous
+from vsync.blocking.node_thread import Call, NodeThread, Work, awaited
+from vsync.blocking.threads import FORKED, Flag, Outcome, this_process, wait_for_any
 from vsync.errors import InputError
 from vsync.node.host.environment import SettingsArguments, settings_of
 from vsync.node.values.events import Excluded, Refused, T
-from vsync.node.values.settings import Settings
+from vsync.tools import LockLost
 
 Read = Callable[[], Awaitable[T]]
 Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]
-_NODES: Final[weakref.WeakSet[Node]] = weakref.WeakSet()
 
 
 class Node:
     """A process of the cluster that any thread may use. It is also a context manager, which closes it.
 
     Use it with a daemon. An embedded node works too, but only in one process, and it is excluded if other threads keep
-    the interpreter busy for long.
+    the interpreter busy for long. A node that is garbage-collected closes itself.
 
     Args:
         timeout: How many seconds a call may take before it raises ``TimeoutError``; None for no limit.
@@ -43,11 +42,9 @@ class Node:
     def __init__(self, *, timeout: float | None = 30, **settings: Unpack[SettingsArguments]) -> None:
         self._settings = settings_of(settings)
         self._timeout = _finite(timeout)
-        self._thread: _NodeThread | None = None
-        self._inherited: list[_NodeThread | None] = []  # never freed, since their tasks would clean up for the parent
-        self._lock = threading.Lock()
-        self._leaders: set[tuple[str, threading.Thread]] = set()  # each with its election
-        _NODES.add(self)
+        self._threads: dict[object, NodeThread] = {}  # by process; a forked child has its parent's entry, too
+        self._leaders: set[tuple[str, object, object]] = set()  # each with its election and process
+        weakref.finalize(self, _stop, self._threads).atexit = False
 
     def __enter__(self) -> Self:
         return self
@@ -83,73 +80,79 @@ class Node:
 
     def close(self) -> None:
         """End the calls in progress, wait until earlier multicasts have arrived, and disconnect until the next call."""
-        with self._lock:
-            thread, self._thread = self._thread, None
-        if thread:
-            thread.stop(self._timeout)
+        if (thread := _stop(self._threads)) and not thread.is_current:
+            thread.join(self._timeout)
 
-    def _submit(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> concurrent.futures.Future[T]:
-        with self._lock:
-            if threading.current_thread() is self._thread:
-                raise Refused("a blocking call would stop the node's own thread: await the node that you were given")
-            if self._thread is None:
-                self._thread = _NodeThread(self._settings)
-            return self._thread.submit(work)
+    def _submit(self, work: Work[T]) -> Call[T]:
+        process = this_process()
+        if (thread := self._threads.get(process)) is None:
+            new = NodeThread(self._settings)
+            if (thread := self._threads.setdefault(process, new)) is new:  # else another thread was faster
+                new.ended.wakers[partial(_forget, self._threads, new)] = None
+                new.start()
+        if thread.is_current:
+            raise Refused("a blocking call would stop the node's own thread: await the node that you were given")
+        return thread.submit(work)
 
-    def _result(self, future: concurrent.futures.Future[T]) -> T:
+    def _result(self, call: Call[T]) -> T:
         try:
-            if not concurrent.futures.wait([future], self._timeout).done:
+            if not wait_for_any([call], self._timeout):
                 raise TimeoutError(f"no answer within {self._timeout} s, so the outcome is unknown: see `vsync status`")
-            return future.result()
+            return call.result()
         finally:
-            future.cancel()
+            call.cancel()
 
     @contextlib.contextmanager
     def _holding(
         self,
         block: Callable[[asynchronous.Node], AbstractAsyncContextManager[T]],
         timeout: float | None,
-        *stops: concurrent.futures.Future[Any],
-    ) -> Iterator[tuple[T, threading.Event]]:
-        """Keep an ``async with`` block open during this one. The event is set if that is interrupted.
+        *stops: Outcome[Any],
+    ) -> Iterator[tuple[T, Flag]]:
+        """Keep an ``async with`` block open during this one. The event is set if that is interrupted, or forked.
 
         The node's thread decides whether the timeout comes before the grant, so no grant is lost to it. If one of the
         ``stops`` is done before, its error is raised.
         """
-        begun, entered, finished = (concurrent.futures.Future[Any]() for _ in range(3))
-        lost, timeout = threading.Event(), _finite(timeout)
+        is_in_time, entered, finished = Outcome[bool](), Outcome[T](), Outcome[None]()
+        lost, timeout = Flag(), _finite(timeout)
         deadline = None if timeout is None else time.monotonic() + timeout
-        finished.set_running_or_notify_cancel()  # so that an interruption cannot cancel it
 
         async def hold(node: asynchronous.Node) -> None:
-            if begun.set_running_or_notify_cancel():
+            is_in_time.set(True)
+            if is_in_time.result():
                 async with asyncio.timeout_at(deadline) as limit, block(node) as value:
                     limit.reschedule(None)
-                    entered.set_result(value)
+                    entered.set(value)
                     try:
-                        await asyncio.wrap_future(finished)
+                        await awaited(finished)
                     except asyncio.CancelledError:
                         lost.set()
                         raise
 
         holding = self._submit(hold)
         try:
-            done = concurrent.futures.wait([entered, holding, *stops], timeout, concurrent.futures.FIRST_COMPLETED).done
-            for stop in done.intersection(stops):
-                stop.result()
-            if done or not begun.cancel():
-                concurrent.futures.wait([entered, holding], None, concurrent.futures.FIRST_COMPLETED)
-            if holding.done() and not isinstance(holding.exception(), TimeoutError):
+            if not wait_for_any([entered, holding, *stops], timeout):
+                is_in_time.set(False)
+            for stop in stops:
+                if stop.is_done:
+                    stop.result()
+            if not is_in_time.is_done or is_in_time.result():
+                wait_for_any([entered, holding], None)
+            if holding.is_done and not isinstance(holding.error, TimeoutError):
                 holding.result()
-            if not entered.done():
+            if not entered.is_done:
                 raise TimeoutError(f"nothing was granted within {timeout} s")
             try:
                 yield entered.result(), lost
             except Exception:
-                finished.set_exception(Refused("the block of the thread has raised"))
-                concurrent.futures.wait([holding], self._timeout)  # so that the thread's next call comes after that
+                if not holding.is_inherited:
+                    finished.fail(Refused("the block of the thread has raised"))
+                    wait_for_any([holding], self._timeout)  # so that the thread's next call comes after that
                 raise
-            finished.set_result(None)
+            if holding.is_inherited:
+                raise LockLost(FORKED)
+            finished.set(None)
             self._result(holding)
         finally:
             holding.cancel()
@@ -158,10 +161,6 @@ class Node:
         """Iterate over the results of the function that ``begin`` returns."""
         return _Following(self, begin, timeout)
 
-    def _forget_parent(self) -> None:
-        self._inherited.append(self._thread)
-        self._thread, self._lock, self._leaders = None, threading.Lock(), set()
-
 
 class _Following(Generic[T]):
     """A blocking iterator. After ``TimeoutError`` it can be read again, and has lost nothing."""
@@ -169,7 +168,7 @@ class _Following(Generic[T]):
     def __init__(self, node: Node, begin: Begin[T], timeout: float | None) -> None:
         self._node, self._begin, self._timeout = node, begin, _finite(timeout)
         self._begun: dict[asynchronous.Node, Read[T]] = {}  # a read must not keep this object alive
-        self._reading: concurrent.futures.Future[T] | None = None
+        self._reading: Call[T] | None = None
         self._lock = threading.Lock()
 
     def __iter__(self) -> Self:
@@ -180,7 +179,7 @@ class _Following(Generic[T]):
         while True:
             with self._lock:
                 reading = self._reading = self._reading or self._node._submit(partial(_read, self._begun, self._begin))
-            if not concurrent.futures.wait([reading], _finite(deadline - time.monotonic())).done:
+            if not wait_for_any([reading], deadline - time.monotonic()):
                 raise TimeoutError(f"nothing has changed within {self._timeout} s")
             with self._lock:
                 if self._reading is reading:  # else another thread has taken it
@@ -200,75 +199,8 @@ async def _read(
     if not begun:
         begun[node] = await begin(node)
     if node not in begun:
-        raise Excluded("the node was closed since the last read: begin again")
+        raise Excluded("the node was closed, or the process forked, since the last read: begin again")
     return await begun[node]()
-
-
-class _NodeThread(threading.Thread):
-    """The event loop of a blocking node. The node is opened by the first call that succeeds in that."""
-
-    def __init__(self, settings: Settings) -> None:
-        super().__init__(name="vsync node", daemon=True)
-        self._settings = settings
-        self._loop = asyncio.new_event_loop()
-        self._opening: asyncio.Task[asynchronous.Node] | None = None
-        self._calls: dict[asyncio.Task[Any], str] = {}  # each with the reason why it is being ended
-        self._is_stopping = asyncio.Event()
-        self.start()
-
-    def run(self) -> None:
-        with asyncio.Runner(loop_factory=lambda: self._loop):
-            serving = self._loop.create_task(self._serve())
-            while not serving.done():
-                try:
-                    self._loop.run_until_complete(serving)
-                except SystemExit:
-                    self._end_calls(
-                        "code in the node's thread has called sys.exit(); call stop() of the service instead"
-                    )
-
-    def submit(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> concurrent.futures.Future[T]:
-        """Start a call, from another thread."""
-        return asyncio.run_coroutine_threadsafe(self._call(work), self._loop)
-
-    def stop(self, timeout: float | None) -> None:
-        """Close the node, from another thread."""
-        self._loop.call_soon_threadsafe(self._is_stopping.set)
-        self.join(timeout)
-
-    async def _call(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> T:
-        task = asyncio.current_task()
-        assert task is not None
-        self._calls[task] = ""
-        try:
-            if self._opening is None or (self._opening.done() and self._opening.exception()):
-                self._opening = asyncio.create_task(asynchronous.Node(self._settings).__aenter__())
-            return await work(await asyncio.shield(self._opening))
-        except asyncio.CancelledError:
-            if reason := self._calls[task]:
-                raise Excluded(reason) from None
-            raise
-        finally:
-            del self._calls[task]
-            if (node := self._opened()) and node._process:
-                node._process.flush_soon()
-
-    def _end_calls(self, reason: str) -> None:
-        for task in self._calls:
-            self._calls[task] = reason
-            task.cancel()
-
-    def _opened(self) -> asynchronous.Node | None:
-        opening = self._opening
-        return opening.result() if opening and opening.done() and not opening.exception() else None
-
-    async def _serve(self) -> None:
-        await self._is_stopping.wait()
-        await asyncio.sleep(0)  # calls that were submitted before have begun by now
-        self._end_calls("the node was closed during the call, so its outcome is unknown")
-        await asyncio.gather(*self._calls, return_exceptions=True)
-        if node := self._opened():
-            await node.__aexit__(None)
 
 
 def _finite(timeout: float | None) -> float | None:
@@ -277,10 +209,14 @@ def _finite(timeout: float | None) -> float | None:
     return None if timeout is None or timeout >= threading.TIMEOUT_MAX else timeout
 
 
-def _after_fork() -> None:
-    for node in _NODES:
-        node._forget_parent()
+def _stop(threads: dict[object, NodeThread]) -> NodeThread | None:
+    """Begin to close the node of this process, and return its thread."""
+    if thread := threads.pop(this_process(), None):
+        thread.stop()
+    return thread
 
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
+def _forget(threads: dict[object, NodeThread], ended: NodeThread) -> None:
+    """After a thread has ended by itself, as when it could not start, let the next call try again."""
+    if threads.get(this_process()) is ended:
+        threads.pop(this_process(), None)

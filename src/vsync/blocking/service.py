@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
-import threading
 from collections.abc import AsyncIterator, Callable, Sequence
-from concurrent.futures import Future, InvalidStateError
 from typing import Any, Self
 
 from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.calls import Client, Guard, Handle
 from vsync.blocking.node import Node
+from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
@@ -27,7 +25,7 @@ class _StoppedEarly(Excluded):
 
 
 class Service(Client):
-    """A member of a service, like ``vsync.tools.Service``. It keeps a replica of each map, counter and queue on it.
+    """A member of a service, like ``vsync.tools.Service``. It keeps a replica of each blocking tool on it.
 
     Make those first. ``with service`` then joins, and serves in the background until the block ends. After an exclusion
     it joins again by itself, and the calls of its tools wait meanwhile. In a forked child, it is only a client.
@@ -51,7 +49,7 @@ class Service(Client):
         self._setups: list[Setup] = []
         self._member: _Member | None = None
         self._block = contextlib.ExitStack()
-        self._is_over, self._stopped = threading.Event(), Future[None]()
+        self._is_over, self._stopped = Flag(), Outcome[None]()
 
     def add(self, setup: Callable[[tools.Service], T]) -> Callable[[tools.Service], T]:
         """Add any entries or tools, as in ``service.add(tools.Recovery)``.
@@ -79,7 +77,7 @@ class Service(Client):
         try:
             _, self._is_over = self._block.enter_context(holding)
         except BaseException as error:
-            self._member, self._stopped = None, Future()
+            self._member, self._stopped = None, Outcome()
             if isinstance(error, TimeoutError):
                 raise TimeoutError(f"cannot join {self._name!r} within {self._timeout} s: see `vsync status`") from None
             raise
@@ -87,21 +85,24 @@ class Service(Client):
 
     def __exit__(self, *error: Any) -> None:
         if self._member and not self._member.is_inherited:
-            self._member, self._stopped = None, Future()
+            self._member, self._stopped = None, Outcome()
             self._is_over.set()
             self._block.__exit__(*error)
 
     def serve(self) -> None:
-        """Wait until ``stop`` is called or an error ends the member. Outside a ``with`` block, join and leave, too."""
+        """Wait until ``stop`` is called or an error ends the member. Outside a ``with`` block, join and leave, too.
+
+        Raises:
+            Excluded: This is a forked child of the member, which would wait without serving.
+        """
         with contextlib.suppress(_StoppedEarly), contextlib.nullcontext() if self._member else self:
-            if not self._stopped.done():
-                self._is_over.wait()
+            if self._member and self._member.is_inherited:
+                raise Excluded(f"a forked child is no member of {self._name!r}: fork before `with service`")
+            wait_for_any([self._stopped, self._is_over.outcome], None)
 
     def stop(self) -> None:
         """Let ``serve`` return, also while it waits to join. Any thread or signal handler may call this."""
-        with contextlib.suppress(InvalidStateError):
-            self._stopped.set_exception(_StoppedEarly(f"stop() was called before the join of {self._name!r}"))
-        self._is_over.set()
+        self._stopped.fail(_StoppedEarly(f"stop() was called before the join of {self._name!r}"))
 
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         index, as_client = len(self._setups), super()._handle(make)
@@ -120,7 +121,7 @@ class _Member:
 
     def __init__(self, name: str, credentials: str, setups: Sequence[Setup]) -> None:
         self._name, self._credentials, self._setups = name, credentials, setups
-        self._pid = os.getpid()
+        self._process = this_process()
         self._tools: list[Any] = []
         self._ended = ""
         self._is_decided = asyncio.Event()  # set while it is a member, and once it has ended
@@ -128,7 +129,7 @@ class _Member:
     @property
     def is_inherited(self) -> bool:
         """Whether it runs in a process from which this one was forked."""
-        return self._pid != os.getpid()
+        return self._process != this_process()
 
     async def joined(self) -> list[Any]:
         """Wait until it is a member, and return the result of each setup."""

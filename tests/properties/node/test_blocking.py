@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import gc
 import math
 import os
 import re
@@ -55,6 +56,7 @@ def serving(socket: str, address: str = ""):
             tools.Replicated(service, "n", Counter, updates="abcast")
             service.entry(lambda request: request.body, name="echo")
             tools.Map(service, "m", int), tools.Counter(service, "c"), tools.Queue(service, "q", str)
+            tools.Semaphores(service)
             async with service:
                 started.set()
                 await asyncio.to_thread(stop.wait)
@@ -422,3 +424,123 @@ def test_a_wrong_setup_is_reported_and_leaves_the_node_usable(socket: str) -> No
             with pytest.raises(vsync.VsyncError, match=message), service:
                 pass
         assert blocking.Client(node, "s").call("echo", 1) == 1
+
+
+def test_threads_hold_locks(socket: str) -> None:
+    """They exclude each other, a wait that times out leaves the queue, and a thread does not wait for itself."""
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(4) as threads:
+        locks, tokens = blocking.Semaphores(blocking.Client(node, "s")), []
+
+        def enter(timeout: float = 30) -> None:
+            with locks.hold("door", timeout=timeout) as (token, _):
+                tokens.append(token)
+                node.status()
+                tokens.append(token)
+
+        with locks.hold("door"):
+            assert isinstance(threads.submit(enter, 0.05).exception(), TimeoutError)
+            with pytest.raises(tools.Deadlock):
+                enter()
+        list(threads.map(enter, [30] * 12))
+        assert tokens == sorted([*set(tokens)] * 2)
+        with pytest.raises(tools.LockLost), locks.hold("door") as (token, lost):  # noqa: PT012
+            assert not lost.is_set()
+            assert locks.revoke("door", token)
+            assert lost.wait(30)
+        service = blocking.Service(node, "b")
+        own = blocking.Semaphores(service)
+        with service, own.hold("door", permits=2) as (first, _), own.hold("door", permits=2) as (second, _):
+            assert first < second
+
+
+def test_a_forked_child_is_told_that_it_holds_nothing(socket: str) -> None:
+    """It does not wait for its parent's thread, and takes nothing away from the parent."""
+    program = f"""if True:
+        import contextlib, os, pytest, vsync
+        from vsync import blocking, tools
+        client = blocking.Client(node := blocking.Node(socket={socket!r}, timeout=None), "s")
+        election, queue = blocking.Election(node, "e"), blocking.Queue(client, "q")
+        queue.put("job")
+        with pytest.raises(TimeoutError):
+            next(changes := blocking.Map(client, "m").watch(timeout=0.05))
+        blocks = [election.lead(), queue.take(), blocking.Semaphores(client).hold("door")]
+        with blocking.Service(node, "b") as service:
+            events = [block.__enter__()[1] for block in blocks]
+            if not os.fork():
+                assert all(lost.is_set() and lost.wait() for lost in events)
+                with pytest.raises(TimeoutError), election.lead(timeout=0.05):
+                    pass
+                for block in blocks:
+                    with pytest.raises(tools.LockLost, match="fork"):
+                        block.__exit__(None, None, None)
+                for call in (changes.__next__, service.serve):
+                    with pytest.raises(vsync.Excluded, match="fork"):
+                        call()
+                raise SystemExit
+            assert os.wait()[1] == 0 and queue.counts()[:2] == (0, 1)
+            assert not any(lost.is_set() for lost in events)
+            for block in blocks:
+                block.__exit__(None, None, None)
+    """
+    with serving(socket):
+        subprocess.run([sys.executable, "-c", program], timeout=60, check=True)
+
+
+def test_a_call_blocks_only_its_greenlet(socket: str) -> None:
+    """No event loop seems to run in the application, each greenlet is a holder, and closed nodes leave nothing."""
+    program = f"""if True:
+        from vsync import blocking  # before the patches, as under gunicorn --preload
+        from gevent import monkey
+        monkey.patch_all()
+        import asyncio, os, time, gevent
+        client = blocking.Client(node := blocking.Node(socket={socket!r}), "s")
+        counter, locks, inside = blocking.Counter(client, "c"), blocking.Semaphores(client), []
+
+        def visit():
+            with locks.hold("door") as (_, lost):
+                inside.append(1)
+                assert not lost.wait(0.001) and inside.pop() and not inside
+            return counter.add()
+
+        visits = gevent.joinall([gevent.spawn(visit) for _ in range(30)], raise_error=True)
+        assert sorted(each.value for each in visits) == list(range(1, 31))
+        asyncio.run(asyncio.sleep(0))
+        before, deadline = len(os.listdir("/dev/fd")), time.monotonic() + 30
+        for _ in range(5):
+            node.close(), node.status()
+        while len(os.listdir("/dev/fd")) > before:
+            assert time.monotonic() < deadline
+            time.sleep(0.01)
+    """
+    with serving(socket):
+        done = subprocess.run([sys.executable, "-c", program], timeout=60, capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_a_node_that_is_dropped_closes_itself(socket: str) -> None:
+    """But not while a handle or a block still uses it."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        node.status()
+        before = set(threading.enumerate())
+        with blocking.Election(blocking.Node(socket=socket), "e").lead() as (_, lost):
+            gc.collect()
+            assert not lost.wait(0.05)
+        blocking.Client(blocking.Node(socket=socket), "s").call("echo", 1)
+        gc.collect()
+        for thread in set(threading.enumerate()) - before:
+            thread.join(30)
+            assert not thread.is_alive()
+        node.run(lambda node: until(lambda: len(node.status()["processes"]) == 2, 30))
+
+
+def test_the_next_call_starts_a_thread_that_could_not_start(socket: str, monkeypatch) -> None:
+    """The first one gets the error."""
+
+    def no_descriptors() -> None:
+        raise OSError("too many open files")
+
+    with serving(socket), blocking.Node(socket=socket) as node:
+        with monkeypatch.context() as patch, pytest.raises(OSError, match="too many"):  # noqa: PT012
+            patch.setattr(asyncio, "new_event_loop", no_descriptors)
+            node.status()
+        assert node.status()["ready"]
