@@ -240,7 +240,7 @@ async def test_a_witness_keeps_the_promises_of_its_site(live: Live):
     assert third.now_ms() >= third.lease_ends_ms
 
 
-@pytest.mark.parametrize(("fail", "repair"), [("pause", "resume"), ("crash", "restart")], ids=["frozen", "restarting"])
+@pytest.mark.parametrize(("fail", "repair"), [("pause", "resume"), ("crash", "start")], ids=["frozen", "restarting"])
 def test_a_spawned_process_waits_for_its_daemon_like_the_first_one(fail: str, repair: str) -> None:
     """An error would end a program that has been running."""
 

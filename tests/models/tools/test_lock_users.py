@@ -10,6 +10,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.node.host.log import Log
+from vsync.tools.data.upgrades import CONFIRM
 from vsync.tools.locking import stores
 from vsync.tools.locking.sessions import ATTACH
 
@@ -126,27 +127,23 @@ async def test_a_holder_that_awaits_a_child_task_is_in_no_deadlock(live: Live) -
 
 @cluster_test(worlds=ONE_WORLD)
 async def test_a_cancelled_request_of_a_transaction_is_withdrawn(live: Live) -> None:
-    """From that moment it completes no deadlock, and blocks nobody; also if a member has joined while it waited."""
-
-    def build(service: tools.Client) -> tools.Store:
-        return tools.Store(service, "x", int)
-
-    (a, _), client = await services(live, build, 2)
-    for one, other in ((a.tool, build(client)), (build(client), a.tool)):
-        async with contextlib.AsyncExitStack() as outer, one.transaction() as first:
-            second = await outer.enter_async_context(other.transaction())
-            await first.put("a", 1)
-            await second.get("b")
-            with pytest.raises(TimeoutError):
-                async with asyncio.timeout(1):
-                    await first.put("b", 1)
-            behind = await is_waiting(second.get("a"))
-            outer.push_async_callback(asyncio.wait_for, behind, 1)
-    async with a.tool.transaction() as first, build(client).transaction() as second:
+    """It completes no deadlock with the next request of its process, and blocks nobody; also after a join."""
+    (a, _), client = await services(live, two_stores, 2)
+    for x, y in (a.tool, two_stores(client)):
+        async with y.transaction() as second:
+            async with x.transaction() as first:
+                await first.put("a", 1)
+                await second.on(x).get("b")
+                with pytest.raises(TimeoutError):
+                    async with asyncio.timeout(1):
+                        await first.put("b", 1)
+                behind = await is_waiting(second.on(x).get("a"))
+            assert await behind == 1
+    async with a.tool[0].transaction() as first, x.transaction() as second:
         await first.get("b")
         writing = await is_waiting(second.put("b", 2))
         reading = await is_waiting(tools.Store(await client_at(live.nodes[2]), "x").snapshot())
-        joiner = serving(live.nodes[3], build)
+        joiner = serving(live.nodes[3], two_stores)
         await until(lambda: joiner.is_open)
         writing.cancel()
         assert await asyncio.wait_for(reading, 1) == {"a": 1}
@@ -154,9 +151,9 @@ async def test_a_cancelled_request_of_a_transaction_is_withdrawn(live: Live) -> 
 
 @cluster_test(worlds=ONE_WORLD)
 async def test_no_member_withdraws_a_request_unless_all_can(live: Live) -> None:
-    """One member lacks the entry, as one of 8f337303 does. All keep the same queue."""
+    """One member lacks the entries, as one of 8f337303 does. All keep the same queue."""
     (a, b), _ = await services(live, lambda service: tools.Store(service, "x", int), 2)
-    del b._member.entries.required[stores.WITHDRAW]
+    del b._member.entries.required[stores.WITHDRAW], b._member.entries.required[CONFIRM]
     async with a.tool.transaction() as first, b.tool.transaction() as second:
         await second.put("k", 1)
         (await is_waiting(first.get("k"))).cancel()

@@ -18,6 +18,7 @@ from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.data.boards import Table, check_change, replicated_table
 from vsync.tools.data.replicated import Replicated
+from vsync.tools.data.upgrades import UpgradedMembers
 from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
 from vsync.tools.locking.sessions import Attachments
@@ -45,12 +46,11 @@ class LockRequest(Struct, array_like=True):
 
 
 class Withdrawal(Struct, array_like=True):
-    """The body of ``WITHDRAW``: a request of the sender, and the members that are known to have this entry."""
+    """The body of ``WITHDRAW``: a request of the sender."""
 
     home: str
     path: Path
     number: int
-    able: tuple[Address, ...]
 
 
 class _SavedLocks(Struct):
@@ -95,6 +95,7 @@ class Stores:
     def __init__(self, member: Member) -> None:
         self._member = member
         self._locks = LocksMachine()
+        self._upgraded = member.share(UpgradedMembers)
         self._tables: dict[str, Replicated[Table]] = {}
         self._attachments = attachments = member.share(Attachments)
         attachments.add_entry(LOCK, self._lock)
@@ -143,9 +144,9 @@ class Stores:
     def _withdraw(self, request: Request[Withdrawal]) -> bool:
         """Reply whether it takes effect; see ``withdrawals``."""
         x, request.rank = request.body, 0  # a successor that has no rank yet keeps the locks, too
-        if are_all_able := set(self._member.group.view.members) <= set(x.able):
+        if takes_effect := self._upgraded.are_all():
             self._tell(self._locks.withdraw(request.sender, x.path, x.number, home=x.home))
-        return are_all_able
+        return takes_effect
 
     def _read(self, request: Request[tuple[str, str, bool, str | None]]) -> tuple[dict[str, bytes], bool]:
         """Reply with the value of a key, or a page of those with a prefix; and with whether more follow."""

@@ -32,6 +32,7 @@ from vsync.tools.locking.stores import (
     READ,
     LockRequest,
     Stores,
+    Withdrawal,
     end_entry,
     lock_entry,
     with_prefix,
@@ -260,7 +261,7 @@ async def _outcome(work: _Work, number: int) -> int | None:
         with session.watching_end(tell):
             return await outcome
     except asyncio.CancelledError:
-        withdrawals.withdraw(work.family.home, work.path, number)
+        withdrawals.withdraw(Withdrawal(work.family.home, work.path, number))
         raise
     finally:
         del work.waiting[outcome], session.caller.listeners[number]
