@@ -1,16 +1,21 @@
 """`vsync dev tools`: its workloads pass, find the planted bugs of the tools, and take steps that TLC allows."""
 
+import asyncio
+import contextlib
 import json
 import re
 from functools import partial
 
 import pytest
 
+from vsync import tools
 from vsync.cli import main
 from vsync.jobs.runner import first_failure
 from vsync.locate import spec_file
+from vsync.testing import simulate
 from vsync_dev.tools.campaign import SIMULATED, forbidden, run_workload
 from vsync_dev.tools.mutants import MUTANTS
+from vsync_dev.tools.steps import recorded
 
 
 def test_the_command_reports_counts_and_refuses_unknown_workloads(capsys) -> None:
@@ -40,12 +45,28 @@ def test_a_campaign_finds_each_planted_bug(name: str) -> None:
         assert first_failure(run_workload, runs, lambda run: mutant.killer in run.failure)
 
 
+async def withdraws_a_request(node) -> None:
+    """A reader waits behind a writer that gives up. No workload does that."""
+    store = tools.Store(service := tools.Service(node, "s"), "store")
+
+    async def use(writes: bool, seconds: float) -> None:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(seconds), store.transaction() as transaction:
+                await transaction.get("k", for_update=writes)
+                await asyncio.sleep(seconds + 1)
+
+    async with service:
+        await asyncio.gather(use(False, 2), use(True, 1), use(False, 2))
+
+
 @pytest.mark.java
 @pytest.mark.slow
 def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones(monkeypatch) -> None:
     """Each action of TraceTools is taken, and each of five bugs takes a step that TLC rejects."""
     record = partial(run_workload, record_steps=True)
-    actions, right = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text())), set[str]()
+    actions = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text()))
+    with recorded() as right:
+        simulate(withdraws_a_request, nodes=1)
     for seed in range(200):
         right.update(*(record((name, seed)).steps for name in ("cohorts", "semaphores", "bank", "migration")))
         if (taken := {json.loads(step)["action"] for step in right}) == actions and seed >= 3:
