@@ -4,7 +4,7 @@ Git does not store these parts, so a change of a help text or a state count chan
 `<!-- generated: NAME ARGUMENTS -->`, and below it a quoted line that tells a reader of the bare Markdown how to get the
 part. Begin with `filling`, which replaces both lines, and whose table `PARTS` names the function behind each marker.
 
-The site (`docs/tooling/hooks.py`) and the tests of the pages call `filled`, which fails if it cannot make a part.
+The module `site` builds the site. It and the tests of the pages call `filled`, which fails if it cannot make a part.
 `python -m vsync_dev.manual PAGE` prints one page, also in an installation: there `filled_as_installed` writes a note in
 place of a part that needs the tests or a missing package. `vsync examples` calls that too, and skips the slow parts.
 The parts are in several modules, each imported on demand, because the small installation has no z3 and must still get

@@ -11,7 +11,7 @@ from vsync_dev.manual.markdown import table
 def contents() -> str:
     """All pages, by the sections of the site's navigation."""
     sections: dict[str, list[str]] = {}
-    navigation = (docs_directory() / "tooling" / "mkdocs.yml").read_text(encoding="utf-8").partition("\nnav:\n")[2]
+    navigation = (docs_directory() / "tooling" / "site.yml").read_text(encoding="utf-8").partition("\nnav:\n")[2]
     for section, page in re.findall(r"^ +- (?:(\w+): ?)?(\S+\.md)?$", navigation, re.MULTILINE):
         if section:
             links = sections[section] = []

@@ -64,22 +64,31 @@ def test_the_command_of_the_notes_prints_a_page_in_full() -> None:
     assert (done.returncode, "is not a page of the manual" in done.stderr) == (2, True)
 
 
+def test_each_page_is_in_the_navigation() -> None:
+    """The generator builds a page that is missing there without a warning."""
+    navigation = (DOCS / "tooling/site.yml").read_text(encoding="utf-8").partition("\nnav:\n")[2]
+    pages = {path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md")}
+    assert set(re.findall(r"\S+\.md", navigation)) == pages
+
+
 @pytest.mark.slow
 def test_the_site_builds(tmp_path: Path) -> None:
     """It has all pages and the API, can be searched for the field's terms, and loads nothing from other hosts."""
-    command = [sys.executable, "-m", "mkdocs", "build", "--strict", "-f", DOCS / "tooling/mkdocs.yml", "-d", tmp_path]
-    done = subprocess.run(command, capture_output=True, encoding="utf-8", check=False)
-    assert done.returncode == 0, done.stderr
+    command = [sys.executable, "-m", "vsync_dev.manual.site", "--folder", tmp_path]
+    done = subprocess.run(command, cwd=DOCS.parent, capture_output=True, encoding="utf-8", check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    site = tmp_path / "site"
+    assert "recovery.html#5-force-a-recovery" in (site / "operations/lost-logs.html").read_text(encoding="utf-8")
 
-    api = (tmp_path / "reference/api/nodes.html").read_text(encoding="utf-8")
+    api = (site / "reference/api/nodes.html").read_text(encoding="utf-8")
     assert [name for name in (*vsync.__all__, "Node.join", "Group.abcast") if f'id="vsync.{name}"' not in api] == []
 
-    assert "<td><code>address</code></td>" in (tmp_path / "reference/settings.html").read_text(encoding="utf-8")
+    assert "<td><code>address</code></td>" in (site / "reference/settings.html").read_text(encoding="utf-8")
 
-    index = json.loads((tmp_path / "search/search_index.json").read_text(encoding="utf-8"))
-    text = " ".join(entry["text"] for entry in index["docs"]).lower()
+    index = json.loads((site / "search.json").read_text(encoding="utf-8"))
+    text = " ".join(entry["text"] for entry in index["items"]).lower()
     terms = ("latency", "throughput", "backpressure", "split brain", "linearizable", "fencing", "timeout", "batch")
     assert [term for term in terms if term not in text] == []
 
     external = re.compile(r'<(?:script|link|img)[^>]+(?:src|href)="(?:https?:)?//')
-    assert [path.name for path in tmp_path.rglob("*.html") if external.search(path.read_text(encoding="utf-8"))] == []
+    assert [path.name for path in site.rglob("*.html") if external.search(path.read_text(encoding="utf-8"))] == []

@@ -1,14 +1,12 @@
+# The configuration of Zensical. `python -m vsync_dev.manual.site` copies it beside the pages that it prepares.
 site_name: vsync
 site_description: Virtual synchrony in Python and TLA+
-docs_dir: ..
-site_dir: ../../build/site
+docs_dir: pages
+site_dir: site
 use_directory_urls: false
-exclude_docs: |
-  /tooling/*
-  !/tooling/style.css
 
 theme:
-  name: material
+  variant: classic
   font: false
   icon:
     logo: material/lan
@@ -31,14 +29,16 @@ theme:
 extra:
   generator: false
 extra_css: [tooling/style.css]
-hooks: [hooks.py]
 
 plugins:
   - search
+  - redirects:
+      redirect_maps:  # the former addresses of pages
+        operations/lost-logs.md: operations/recovery.md#5-force-a-recovery
+        operations/lost-quorum.md: operations/recovery.md#4-force-a-quorum
   - mkdocstrings:
       handlers:
         python:
-          paths: [../../src]
           options:
             docstring_options: {warn_unknown_params: false, warn_missing_types: false}  # it cannot see attrs fields
             docstring_section_style: list
@@ -63,26 +63,20 @@ markdown_extensions:
   - pymdownx.superfences
 
 validation:
-  omitted_files: warn
-  absolute_links: warn
-  unrecognized_links: warn
-  anchors: warn
-
-not_in_nav: |
-  /operations/lost-logs.md
-  /operations/lost-quorum.md
+  invalid_links: true
+  invalid_link_anchors: true
 
 nav:
   - Start:
       - index.md
       - start/install.md
+      - start/model-checking.md
+      - start/conform.md
+      - start/check-a-log.md
+      - start/replay.md
+      - start/teaching.md
       - start/replicated-service.md
       - start/fault-testing.md
-      - start/check-a-log.md
-      - start/conform.md
-      - start/replay.md
-      - start/model-checking.md
-      - start/teaching.md
   - Concepts:
       - concepts/model.md
       - concepts/guarantees.md

@@ -1,0 +1,89 @@
+"""Builds the manual into a site: ``python -m vsync_dev.manual.site``.
+
+The pages in ``docs/`` are plain Markdown, which can be read in a checkout. This module writes a copy of them that has
+the generated parts, the directives for the API reference, and a page for each linked source file. Zensical renders it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import inspect
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from importlib import import_module
+from pathlib import Path
+from typing import Final
+
+from vsync.public import has_public_constructor, public_members
+from vsync_dev.checkout import checkout_tests
+from vsync_dev.manual.filling import filled
+
+SOURCE_LINK: Final = re.compile(r"\]\((?!\w+:)([^)#\s]+(?:\.(?:tla|py|go|json|toml|yml|sh|story)|/README\.md))\)")
+API_ROW: Final = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
+
+
+def write_project(docs: Path, folder: Path) -> Path:
+    """Write the pages and the configuration for Zensical into a folder, and return the configuration."""
+    pages = folder / "pages"
+    shutil.rmtree(pages, ignore_errors=True)
+    shutil.copytree(docs, pages, ignore=shutil.ignore_patterns("site.yml"))
+    for page in sorted(docs.rglob("*.md")):
+        text = _with_source_pages(filled(page.read_text(encoding="utf-8")), page, docs, pages)
+        (pages / page.relative_to(docs)).write_text(_with_api(text), encoding="utf-8")
+    return shutil.copyfile(docs / "tooling" / "site.yml", folder / "mkdocs.yml")
+
+
+def _with_source_pages(text: str, page: Path, docs: Path, pages: Path) -> str:
+    """Write a page for each source file to which the text links, and point the links there."""
+
+    def relinked(link: re.Match[str]) -> str:
+        source = (page.parent / link[1]).resolve()
+        name = source.relative_to(docs.parent).as_posix()
+        code = f"`````{source.suffix[1:]}\n{source.read_text(encoding='utf-8')}`````"
+        (copy := pages / "source" / f"{name}.md").parent.mkdir(parents=True, exist_ok=True)
+        copy.write_text(f"---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---\n# {name}\n\n{code}\n", "utf-8")
+        return f"]({Path(os.path.relpath(copy, pages / page.parent.relative_to(docs))).as_posix()})"
+
+    return SOURCE_LINK.sub(relinked, text)
+
+
+def _with_api(text: str) -> str:
+    """Document each name in a table of the API below that table, and link its row there."""
+    if "<!-- generated: api " not in text:
+        return text
+    directives = [_directive(module, name) for module, name in API_ROW.findall(text)]
+    return "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", text), *directives])
+
+
+def _directive(module: str, name: str) -> str:
+    """Return the instruction for mkdocstrings to document one name, with only its public members."""
+    value, options = getattr(import_module(module), name), {}
+    if inspect.isclass(value):
+        members = [member for member in public_members(value) if member != "exit_code"]
+        options = {
+            "filters": [f"^({'|'.join(members)})$"],
+            "inherited_members": True,
+            "show_attribute_values": False,
+            "show_if_no_docstring": False,  # such attributes are described in the docstring of their class
+            "merge_init_into_class": has_public_constructor(value),
+        }
+    return f"::: {module}.{name}\n    options: {json.dumps(options)}"
+
+
+def main() -> int:
+    """Build the site, and return the exit code."""
+    parser = argparse.ArgumentParser(prog="python -m vsync_dev.manual.site", description="Build the manual's site.")
+    parser.add_argument("--folder", type=Path, default=Path("build"), help="where to write pages/ and site/")
+    folder, docs = parser.parse_args().folder, checkout_tests().resolve().parent / "docs"
+    if not (docs / "tooling" / "site.yml").is_file():
+        parser.error("the site is built from a checkout of vsync: run this at the root of one")
+    configuration = write_project(docs, folder)
+    return subprocess.call([sys.executable, "-m", "zensical", "build", "--strict", "--clean", "-f", configuration])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
