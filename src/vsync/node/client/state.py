@@ -93,6 +93,8 @@ def transferable(state: State, name: str) -> Transferable:
         return own
     if not all(callable(getattr(state, method, None)) for method in ("save", "load")):
         raise Refused(f"a {type(state).__name__} cannot be a state: give it the methods save() and load(data)")
+    if isinstance(state, type) and inspect.isfunction(inspect.getattr_static(state, "save")):
+        raise Refused(f"the state of {name!r} is the class {state.__name__}: pass an instance, {state.__name__}()")
     return Transferable(state, name)
 
 

@@ -161,4 +161,4 @@ def state_lost(name: str) -> str:
 
 def no_group(name: str) -> str:
     """Return the message for a call that names a group which does not exist."""
-    return f"there is no group {name!r}: a process has to join it first"
+    return f"there is no group {name!r}: check the name, or start a member first"

@@ -78,6 +78,11 @@ class Replica(Transferable):
     """The application's ``data``, which ``new`` makes. Saved whole, it is the array of its chunks."""
 
     def __init__(self, member: Member, name: str, new: Callable[[], Any]) -> None:
+        if not callable(new):
+            kind = type(new).__name__
+            raise Refused(
+                f"the data of {name!r} is an instance of {kind}: pass the class, or a function that makes one"
+            )
         super().__init__(self, name)
         self.has_chunks = True
         self.name = name
