@@ -63,7 +63,7 @@ Next ==
         \/ \E offer \in offers[n] : Pledge(n, offer) \/ Join(n, offer)
         \/ \E ballot \in ballots : Accept(n, ballot) \/ Commit(n, ballot)
         \/ \E each \in decided : Install(n, each.view, each.marks) \/ Testify(n, each.view)
-        \/ \E m \in Node : Learn(n, Announced(m)) \/ Forget(n, disk[m])
+        \/ \E m \in Node : Learn(n, Announced(m)) \/ Confirm(n, disk[m]) \/ Forget(n, disk[m])
         \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Guard(n)
         \/ Restart(n) \/ Cease(n) \/ LoseDisk(n)
         \/ \E Q \in SUBSET Node : Force(n, Q)
@@ -116,7 +116,7 @@ RememberedInv == \A n \in Acting : EraOf(n) \in raised => disk[n].marks \cap {"r
 (* Available. Guarded nodes that have kept their disks may restart the      *)
 (* cluster, without doubts, if they are a majority of the voters, however   *)
 (* far the view has shrunk. If they know of a change of the list that none  *)
-(* of them has installed, they need a majority of both lists.               *)
+(* of them has installed or confirmed, they need a majority of both lists.  *)
 AvailableInv ==
     \A Q \in SUBSET {n \in Node : disk[n].guarded /\ disk[n].counts} \ {{}} :
         \E list \in {Newest({disk[n].list : n \in Q})}, last \in {Newest({disk[n].lastList : n \in Q})} :

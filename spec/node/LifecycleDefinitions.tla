@@ -82,7 +82,7 @@ EmptyDisk ==
      view     |-> NoView,      \* the last view that they know
      accepted |-> {},          \* the proposal that they have accepted there, if any
      position |-> 0,           \* the number of the last view that it has installed there
-     lastList |-> FirstList,   \* the list of the last view that it has installed anywhere
+     lastList |-> FirstList,   \* the last list that it has installed anywhere, or confirmed
      counts   |-> FALSE,       \* it has forgotten no vote that matters
      sealed   |-> FALSE,       \* it has pledged itself since, so its votes no longer testify
      guarded  |-> FALSE,       \* all sites of one of its views were bound

@@ -30,6 +30,20 @@ MayKeepVotes(n, e) ==
 
 Learn(n, e) == MayKeepVotes(n, e) /\ Adopt(n, disk[n], e)
 
+(* A list that n has only heard of does not yet let it restart without a    *)
+(* majority of the previous one, which may need a node that is removed and  *)
+(* gone. It does once n has the watermarks of a node e that has installed   *)
+(* the list, or confirmed it in turn. A node of another system may also     *)
+(* know of a generation that n does not.                                    *)
+MayConfirm(d, e) == e.system = d.system /\ e.lastList = d.list
+
+Confirmed(d, e) == [d EXCEPT !.lastList = d.list, !.marks = @ \cup e.marks]
+
+Confirm(n, e) ==
+    /\ MayConfirm(disk[n], e) /\ Precedes(disk[n].lastList, disk[n].list)
+    /\ disk' = [disk EXCEPT ![n] = Confirmed(@, e)]
+    /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
+
 Forgotten(d) == [WithoutVotes(d) EXCEPT !.counts = FALSE, !.promised = 0, !.proposed = {}]
 
 (* n has ended its site, and drops what it has voted for in an earlier era. *)

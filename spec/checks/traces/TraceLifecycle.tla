@@ -79,6 +79,8 @@ TraceInit ==
 (****************************************************************************)
 IsKnown(list) == list = FirstListHere \/ \E view \in Views : view.list = list
 
+WasInstalled(list, system) == \E view \in Views : view.list = list /\ view.system.generation <= system.generation
+
 (* A node starts with the disk that it had, or with a new one, on which a   *)
 (* restore or its contacts may have put watermarks and a list. A removed    *)
 (* node need not have stored the list without it.                           *)
@@ -123,6 +125,7 @@ Step(e, n, d) ==
     CASE e.action = "Lifecycle!Start"   -> StartHere(e, n, d)
       [] e.action = "Lifecycle!Learn"   -> IsKnown(d.list) /\ Learn(n, d)
       [] e.action = "Lifecycle!Forget"  -> IsKnown(d.list) /\ Forget(n, d)
+      [] e.action = "Lifecycle!Confirm" -> WasInstalled(d.list, d.system) /\ Confirm(n, d)
       [] e.action = "Lifecycle!Invite"  -> \E R \in Heard(e.heard) : Invite(n, n :> disk[n] @@ R, e.system[2])
       [] e.action = "Lifecycle!Pledge"  -> \E offer \in OffersTaken(e) : Pledge(n, offer)
       [] e.action = "Lifecycle!Found"   -> Found(n)

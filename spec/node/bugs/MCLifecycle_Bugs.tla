@@ -52,6 +52,8 @@ AdmitsEmptyDisks(n, d) == ~ IsBound(n) \/ IsActive(n) \/ Promised(d) <= SystemOf
 AdmitsPledged(n, d) == ~ IsBound(n) \/ IsActive(n) \/ d.counts
 TrustsHeardList(R) == Newest({d.list : d \in Range(R)})
 SkipsLists(R, list) == {list, LastList(R)} \cup LaterLists(R, list)
+ConfirmsWithoutWatermarks(d, e) == [d EXCEPT !.lastList = d.list]
+ConfirmsAcrossSystems(d, e) == e.lastList = d.list
 KeepsTimer(n) == leases
 
 (****************************************************************************)

@@ -79,6 +79,7 @@ BoundedNext ==
     \/ Free /\ \E each \in decided, n \in Node : Install(n, each.view, each.marks)
     \/ Free /\ \E view \in Views, n \in Node : Testify(n, view)
     \/ Free /\ \E n, m \in Node : Learn(n, disk[m]) \/ Forget(n, disk[m])
+    \/ Free /\ \E n, m \in Node : Confirm(n, disk[m])
     \/ Free /\ \E n \in Node : Cease(n)
     \/ Uses("restarts", MaxRestarts, LAMBDA n : ~ Seeks(n) /\ Restart(n))
     \/ Uses("losses", MaxLosses, LAMBDA n : MayLose(n) /\ LoseDisk(n))

@@ -53,6 +53,7 @@ TwoSystems == <<Stops(n2), Invites(n2, {n2, n3}), Proposes(n3, {n3}), Stops(n2),
 Removed    == <<Relists(n1, {n2, n3}), Relists(n1, {n2}), Stops(n2), Stops(n3), Invites(n2, {n2, n3}), Relists(n3, {n3})>>
 Absent     == <<Invites(n2, {n2, n3}), Does(n1, "forces"), Stops(n2), Relists(n1, {n1, n2})>>
 Relayed    == <<Invites(n2, {n2, n3}), Grants(n2, n4), Proposes(n2, {n2, n3, n4}), Stops(n2), Does(n1, "forces")>>
+HandedOver == <<Invites(n2, {n2, n3}), Relists(n2, {n1}), Stops(n1), Invites(n1, {n1})>>
 Outgrown   == <<Stops(n3), Does(n1, "leases"), Relists(n1, {n3}), Invites(n3, {n3})>>
 
 (* The promotions that Next allows in the last view with this list.         *)
@@ -65,4 +66,7 @@ LearnAnnounced(n, e) == \E m \in Node : disk[m] = e /\ MayKeepVotes(n, Announced
 
 (* The operator hands the cluster over to one node.                         *)
 Successors(list) == {Changed(list, {n}, {}, {}) : n \in Members(list)}
+
+(* The same, but the others stay as learners.                               *)
+Demotions(list) == {Changed(list, {n}, Members(list) \ {n}, {}) : n \in Members(list)}
 =============================================================================

@@ -117,11 +117,38 @@ def test_the_addresses_of_a_name_are_the_first_list_only_of_a_node_that_knows_no
 
 def test_a_removed_node_stops_and_does_so_again_when_the_cluster_confirms_it():
     machine, without = started(1, disk()), listing(2, "-vv")
-    assert kinds(machine.list_learned(CLUSTER, without)) == "Store StopNode"
+    assert kinds(machine.list_learned(CLUSTER, without)) == f"{SEEKS_AGAIN} StopNode"
     machine = started(1, machine.stored)
     assert [kinds(machine.list_learned(CLUSTER, each)) for each in (LONGER, without)] == ["", "StopNode"]
     machine = started(1, machine.stored)
     assert [hears(machine, hello(2, nodes=without, view=view)) for view in (0, 1)] == ["", "StopNode"]
+
+
+def test_a_removed_node_passes_the_list_on_until_the_cluster_runs_without_it():
+    machine, without = started(1, disk()), listing(2, "-vv")
+    assert (hears(machine, hello(2, nodes=without)), machine.phase) == (SEEKS_AGAIN, Phase.UNLISTED)
+    assert machine.hello().nodes == without
+    assert hears(pledged(), hello(2, nodes=without)) == "Store StopNode"
+
+
+def test_a_node_confirms_a_list_that_another_of_its_system_has_installed():
+    machine, installed = started(1, disk()), hello(2, nodes=LONGER, confirmed_in=SYSTEM)
+    assert [hears(machine, replace(installed, confirmed_in=each)) for each in ("", "3-next")] == [LEARNS, ""]
+    assert (machine.stored.last_list, machine.hello().confirmed_in) == (None, "")
+    assert [hears(machine, installed) for _ in range(2)] == ["Store Announce", ""]
+    assert (machine.stored.last_list, machine.hello().confirmed_in) == (LONGER, SYSTEM)
+    assert not hears(started(1, disk(nodes=listing(2, "vv"))), installed)
+    assert not hears(running(), installed)
+    assert not started().is_confirmed_by(hello(2, nodes=LONGER))
+    assert not started(1, disk()).is_confirmed_by(replace(installed, nodes=listing(ERA + 1, "vvl")))
+
+
+def test_a_node_that_loses_its_place_by_a_confirmed_list_stops_last_or_forgets_the_system():
+    without, again = listing(1, "-vv"), with_node(listing(1, "-vvv"), 4, address=address(1), added=1)
+    stops = hears(started(1, disk()), member(2, nodes=without, confirmed_in=SYSTEM))
+    assert stops == f"{SEEKS_AGAIN} Store Announce StopNode"
+    hears(machine := started(1, disk()), member(2, nodes=again, confirmed_in=SYSTEM))
+    assert (machine.stored.nodes, machine.stored.last_list) == (again, None)
 
 
 @pytest.mark.parametrize("listed", [listing(1, "-vv"), with_node(listing(1, "-vvv"), 4, address=address(1))])

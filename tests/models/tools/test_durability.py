@@ -1,8 +1,10 @@
 """The promise of durability, on whole nodes: no acknowledged update is lost, a majority serves, and one node leads."""
 
 import contextlib
+import fnmatch
 
 import pytest
+from msgspec.structs import replace
 
 from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
@@ -58,10 +60,9 @@ def test_a_log_beside_a_damaged_one_is_not_trusted_to_have_its_last_write() -> N
     assert not state._lost
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault of Lifecycle!Lists: the cluster waits")
 @pytest.mark.parametrize("nodes", [3, 4])
 def test_a_majority_restarts_after_a_removal_that_it_has_accepted_but_not_installed(nodes: int) -> None:
-    """The removed node no longer helps to make a majority of the previous list."""
+    """Once they have heard that it was committed, they need no majority of the previous list."""
     with DurabilitySearch() as state:
         state.reseed(nodes=nodes)
         if nodes == 3:
@@ -74,6 +75,52 @@ def test_a_majority_restarts_after_a_removal_that_it_has_accepted_but_not_instal
             state.fail_all(then=0.02)
             state.crash([2, 3], then=0)
     assert len(state._voters) < nodes
+
+
+def test_a_quorum_may_be_forced_after_the_majority_has_continued_without_that_node() -> None:
+    """The logs of the two sides then contradict each other, which is no fault of vsync."""
+    with DurabilitySearch() as state:
+        state.partition([3])
+        state.crash([1, 2])
+        state.force_quorum(3)
+        assert state._voters == [3]
+
+
+@pytest.mark.parametrize("damaged", ["*.log.*-*", "*-*"])
+def test_a_log_that_is_truncated_with_its_progress_file_does_not_restart_the_service(damaged: str) -> None:
+    """Node 2 has the other copy of the last updates. Node 1 remembers its doubt across a further restart."""
+
+    async def truncate(cluster) -> None:
+        files = cluster.backup(1)
+        cluster.crash(1, 2)
+        for name in fnmatch.filter(files, damaged):
+            files[name] = files[name][: len(files[name]) * 9 // 10]
+        await cluster.restore(1, files)
+
+    with DurabilitySearch() as state:
+        state.crash([3])
+        for _ in range(6):
+            state.write()
+        state._step(truncate, 0)
+        state._lost.add(1)
+        state.start([1, 3], then=8)
+        state.restart([1], then=8)
+        assert not state._serving()
+        state.start([2])
+        assert state._serving() == [1, 2, 3]
+
+
+def test_a_node_stores_the_watermarks_of_the_node_that_confirms_a_list() -> None:
+    """That may be a removed node, from which it otherwise takes none."""
+    with DurabilitySearch() as state:
+        state.fail_all(missing=[1, 2], then=0.3)
+        supervisor = state.cluster.sites[3].supervisor
+        hello, listed = supervisor.peers.hello, supervisor.roster.listed
+        shorter, system = replace(listed, version=1, nodes=listed.nodes[1:]), supervisor.machine.stored.system
+        removed = replace(hello, number=1, nodes=shorter, confirmed_in=system, watermarks={"a": 7})
+        state._stepped.step(lambda cluster: supervisor.learn_from(removed))
+        stored = supervisor.machine.stored
+    assert (stored.last_list, stored.watermarks["a"]) == (shorter, 7)
 
 
 def test_the_promise_holds_while_the_list_of_nodes_changes() -> None:

@@ -82,6 +82,11 @@ def all_restart_with_another_list(state: Scripted) -> None:
     state.fail_all(then=3)
 
 
+def a_removal_is_interrupted(state: Scripted) -> None:
+    state.remove_node(1, interrupted=True, then=0)
+    state.fail_all(then=1)
+
+
 @pytest.mark.slow
 def test_tlc_accepts_simulated_nodes_and_rejects_broken_ones() -> None:
     """The correct runs take every action. Each planted bug is reported at the step that has it."""
@@ -92,7 +97,7 @@ def test_tlc_accepts_simulated_nodes_and_rejects_broken_ones() -> None:
         (StoredState, "pledged", lambda *given: replace(pledged(*given), promised=0), lambda _: None),
     ]
     scenarios = a_majority_restarts, quorum_is_forced, a_new_disk_meets_a_lone_site, all_restart_with_another_list
-    runs = [*map(steps_of, scenarios)]
+    runs = [*map(steps_of, (*scenarios, a_removal_is_interrupted))]
     assert {line["action"] for run in runs for line in run} == {a for a in ACTIONS if a.startswith("Lifecycle!")}
     for owner, name, broken, scenario in bugs:
         with pytest.MonkeyPatch.context() as patch:
@@ -101,9 +106,9 @@ def test_tlc_accepts_simulated_nodes_and_rejects_broken_ones() -> None:
     runs.append([line for line in runs[0] if line["action"] != "Lifecycle!Accept"])
     results = check_protocol_with_tlc(runs)
     rejected = [result.line and run[result.line - 2]["action"] for run, result in zip(runs, results, strict=True)]
-    assert rejected == [None] * 4 + [f"Lifecycle!{name}" for name in ("Grant", "Invite", "Invite", "Install")]
-    assert [result.unchecked for result in results[:4]] == [0] * 4
-    assert results[6].reason.endswith("other values in: promised")
+    assert rejected == [None] * 5 + [f"Lifecycle!{name}" for name in ("Grant", "Invite", "Invite", "Install")]
+    assert [result.unchecked for result in results[:5]] == [0] * 5
+    assert results[7].reason.endswith("other values in: promised")
 
 
 def test_a_malformed_step_is_refused_with_its_line() -> None:

@@ -190,6 +190,9 @@ AbleInv ==
             /\ Seeks(n) /\ HasVote(n, next) /\ next.id > view.id => ENABLED (Testify(n, next) /\ disk'[n].view = next)
         /\ \A m \in Node : \E e \in {disk[m]} :
             LearningIsDue(n, Announced(m)) => ENABLED ((Learn(n, e) \/ Forget(n, e)) /\ disk'[n].list = e.list)
+        /\ \A e \in Range(disk) :
+            e.system = disk[n].system /\ e.lastList = disk[n].list /\ Rank(disk[n].lastList) < Rank(e.lastList) =>
+                ENABLED (Confirm(n, e) /\ disk'[n].lastList = e.lastList)
         /\ Runs(n) /\ AllLogged(view) => ENABLED (Guard(n) /\ disk'[n].guarded)
         /\ ENABLED (Restart(n) /\ Seeks(n)')
 =============================================================================

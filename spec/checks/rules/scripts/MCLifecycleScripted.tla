@@ -7,10 +7,15 @@ EXTENDS Lifecycle, Scripted
 
 WithFourth == List(0, 1, FirstVoters, {}, {4})
 
+(* The lists of the era in which 1 has forced a quorum alone.               *)
+Forced(version, voters, learners) == List(1, version, voters, learners, {})
+
 Do(x) ==
     CASE x[1] = "Found" -> Found(x[2])
       [] x[1] = "Restart" -> Restart(x[2])
       [] x[1] = "LoseDisk" -> LoseDisk(x[2])
+      [] x[1] = "Bind" -> Bind(x[2])
+      [] x[1] = "Raise" -> Raise(disk[x[2]].view)
       [] x[1] = "Force" -> Force(x[2], x[3])
       [] x[1] = "Forget" -> Forget(x[2], disk[x[3]])
       [] x[1] = "Testify" -> Testify(x[2], disk[x[3]].view)
@@ -32,8 +37,16 @@ AllStart ==
 RestartWithoutFirst ==
     <<<<"Restart", 2>>, <<"Restart", 3>>, <<"Invite", 2, {2, 3}>>, <<"Pledge", 3>>>> \o Starts(2)
     \o Starts(3)
+Agrees(n, m, Q, list) ==
+    <<<<"Propose", n, Q, list>>, <<"Accept", m>>, <<"Commit", n>>>>
 Decides(n, Q, list) ==
-    <<<<"Propose", n, Q, list>>, <<"Accept", 2>>, <<"Commit", n>>>>
+    Agrees(n, 2, Q, list)
+Alone(Q, list) ==
+    <<<<"Propose", 1, Q, list>>, <<"Commit", 1>>>>
+Admits(m) ==
+    <<<<"Grant", 1, m>>, <<"Join", m>>>>
+Promotes ==
+    Alone(FirstVoters, Forced(1, {1}, {2, 3})) \o Alone(FirstVoters, Forced(2, FirstVoters, {}))
 
 (* 2 installs the first view again, and so forgets that 1 may be alone.     *)
 FoundsTwice ==
@@ -63,12 +76,58 @@ AdoptsOlderList ==
     <<"Restart", 1>>, <<"Restart", 2>>, <<"Restart", 3>>, <<"Learn", 1, 3>>, <<"Learn", 2, 3>>>>
     \o AllStart
 
+(* 2 accepts in a view, and forgets that when it installs the view.         *)
+AcceptsBeforeInstalling ==
+    AllStart \o Decides(1, {1, 3}, FirstList) \o <<<<"Restart", 2>>, <<"Install", 3, 2>>>> \o Admits(2)
+    \o Agrees(1, 3, FirstVoters, FirstList) \o Decides(1, {1}, FirstList) \o <<<<"Install", 2, 3>>>>
+    \o RestartWithoutFirst
+
+(* 2 and 3 become voters of a later era without dropping their records, and *)
+(* restart the cluster without its watermark.                               *)
+AdmittedWithOldVotes ==
+    AllStart \o <<<<"Force", 1, {1}>>, <<"Bind", 1>>, <<"Raise", 1>>, <<"Restart", 2>>, <<"Restart", 3>>>>
+    \o Admits(2) \o Admits(3) \o Promotes
+    \o <<<<"Restart", 2>>, <<"Restart", 3>>, <<"Learn", 2, 1>>, <<"Learn", 3, 1>>>> \o RestartWithoutFirst
+
+(* 1 returns to a view of the earlier era, and so forgets that 2 may be     *)
+(* alone.                                                                   *)
+Repeats(id) == Agrees(2, 3, FirstVoters, FirstList) \o <<<<"Install", 3, id>>>>
+ReturnsToEarlierEra ==
+    AllStart \o Repeats(2) \o Repeats(3) \o Repeats(4) \o Agrees(2, 3, {1, 2}, FirstList)
+    \o <<<<"Force", 1, {1}>>, <<"Restart", 2>>, <<"Restart", 3>>, <<"Forget", 2, 1>>, <<"Forget", 3, 1>>>>
+    \o Admits(2) \o Admits(3) \o Promotes \o <<<<"Install", 2, 4>>, <<"Install", 3, 4>>>>
+    \o Agrees(2, 1, {2}, Forced(2, FirstVoters, {}))
+    \o <<<<"Install", 1, 5>>, <<"Restart", 1>>, <<"Restart", 3>>, <<"Invite", 1, {1, 3}>>, <<"Pledge", 3>>>>
+    \o Starts(1) \o Starts(3)
+
+(* The record of 3, from the earlier era, hides that 2 may be alone.        *)
+InvitesEarlierEra ==
+    AllStart \o RestartWithoutFirst \o <<<<"Force", 1, {1}>>>> \o Alone({1}, Forced(2, {1}, {2, 3, 4}))
+    \o <<<<"Restart", 2>>, <<"Forget", 2, 1>>, <<"Forget", 4, 1>>>> \o Admits(2) \o Admits(4)
+    \o Alone({1, 2, 4}, Forced(2, {1}, {2, 3, 4})) \o Alone({1, 2, 4}, Forced(3, {1, 2, 4}, {3}))
+    \o <<<<"Install", 2, 5>>, <<"Install", 4, 5>>>> \o Agrees(2, 1, {2}, Forced(3, {1, 2, 4}, {3}))
+    \o <<<<"Restart", 1>>, <<"Restart", 3>>, <<"Restart", 4>>, <<"Invite", 1, {1, 3, 4}>>, <<"Pledge", 3>>,
+         <<"Pledge", 4>>>> \o Starts(1) \o Starts(4)
+
+(* 4 has no site, and neither has 2, from which it hears of a later era. It *)
+(* keeps the generation that it has reached in the earlier one.             *)
+LearnsWithoutSite ==
+    AllStart \o Decides(1, FirstVoters, WithFourth) \o <<<<"Install", 2, 2>>, <<"Install", 3, 2>>, <<"Learn", 4, 1>>>>
+    \o RestartWithoutFirst \o <<<<"Grant", 2, 4>>, <<"Join", 4>>>> \o Agrees(2, 3, Node, WithFourth)
+    \o <<<<"Install", 4, 2>>, <<"Force", 1, {1}>>, <<"Restart", 2>>, <<"Forget", 2, 1>>, <<"Restart", 4>>,
+         <<"Learn", 4, 2>>>>
+
 Scripts ==
     [FoundsTwice |-> FoundsTwice,
      VotesForLostSite |-> VotesForLostSite,
      JoinsEarlierEra |-> JoinsEarlierEra,
      TestifiesWithoutList |-> TestifiesWithoutList,
-     AdoptsOlderList |-> AdoptsOlderList]
+     AdoptsOlderList |-> AdoptsOlderList,
+     AcceptsBeforeInstalling |-> AcceptsBeforeInstalling,
+     AdmittedWithOldVotes |-> AdmittedWithOldVotes,
+     ReturnsToEarlierEra |-> ReturnsToEarlierEra,
+     InvitesEarlierEra |-> InvitesEarlierEra,
+     LearnsWithoutSite |-> LearnsWithoutSite]
 
 ScriptedSpec ==
     /\ Init /\ ChooseScript(Scripts)

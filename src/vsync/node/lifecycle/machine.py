@@ -137,34 +137,29 @@ class LifecycleMachine(LifecycleState):
         return self._store(replace(self.stored, watermarks=watermarks, logs=logs))
 
     def hello_received(self, hello: Hello) -> list[Effect]:
-        """Take the list in an announcement. A site with a view believes only a node that is ahead of it."""
-        roster, system, view = self.roster, self.discovery.system, self.view
+        """Take the list in an announcement. If the node ``is_confirmed_by`` that, its watermarks are stored already."""
         if not (listed := hello.nodes):
             return []
-        if hello.cluster == roster.cluster and listed.era > roster.listed.era:
-            return self.list_learned(hello.cluster, listed, system=hello.system)
-        if view and hello.system != system and self._has_outgrown(hello, listed):
-            return self.refused(
-                f"has bootstrapped a second cluster, while the first runs at {hello.address}. Keep its data "
-                "directory, and start it with an empty one and the setting join"
-            )
-        is_ahead = view is None or (hello.view > view.id if hello.system == system else is_superseded(system, [hello]))
-        is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
-        return self.list_learned(hello.cluster, listed, runs=bool(hello.view)) if is_ahead and is_news else []
+        is_confirmed, effects = self.is_confirmed_by(hello), self._hear_of(listed, hello)
+        if is_confirmed and self.stored.system and self.stored.nodes == listed:
+            effects += self._confirm()
+        return sorted(effects, key=lambda effect: isinstance(effect, StopNode))
 
     def list_learned(self, cluster: str, listed: NodeList, *, system: str = "", runs: bool = True) -> list[Effect]:
         """Take the list of another node, which is in this ``system``, if it is later.
 
-        Only a node that ``runs`` confirms a removal: a restart of the cluster may still drop it, and need this node.
+        A seeking node that is removed stops only on the word of one that ``runs``. Until then, the others may need
+        to hear of the list from it, or a restart of the cluster may drop the removal.
         """
         roster = self.roster
         if not roster.may_adopt(cluster, listed) or (cluster != roster.cluster and self.discovery.system):
-            is_confirmed = runs and roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
-            return self.refused(WAS_REMOVED) if is_confirmed else []
+            is_final = runs and roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
+            return self.refused(WAS_REMOVED) if is_final else []
         if self.is_stopping and listed.era > roster.listed.era:
             return []  # its next start finds out whether it was evicted
         effects = self._leave_era(listed, system) if listed.era > roster.listed.era else []
-        return effects + self._learn(cluster, listed, self.discovery.new and listed == roster.listed)
+        effects += self._learn(cluster, listed, self.discovery.new and listed == roster.listed)
+        return effects + self.refused(WAS_REMOVED) if runs and roster.is_removed else effects
 
     def first_list_found(self, cluster: str, listed: NodeList) -> list[Effect]:
         """Take the addresses of a host name as the first list, unless the node knows a cluster."""
@@ -204,6 +199,11 @@ class LifecycleMachine(LifecycleState):
         """Take a later list, or that of another cluster. Leases of the previous list may still last."""
         self.idle_since_ms = self.seen.now_ms
         return self._adopt(cluster, listed, new=new)
+
+    @action("Lifecycle!Confirm")
+    def _confirm(self) -> list[Effect]:
+        """Count the stored list as installed, so that a restart needs no majority of the earlier ones."""
+        return [*self._store(replace(self.stored, last_list=self.stored.nodes)), Announce()]
 
     @action("Lifecycle!Invite")
     def _invite(self, others: Heard) -> list[Effect]:
@@ -292,6 +292,20 @@ class LifecycleMachine(LifecycleState):
 
     # -- Choosing actions -----------------------------------------------------------------------
 
+    def _hear_of(self, listed: NodeList, hello: Hello) -> list[Effect]:
+        """A site with a view believes only a node that is ahead of it."""
+        roster, system, view = self.roster, self.discovery.system, self.view
+        if hello.cluster == roster.cluster and listed.era > roster.listed.era:
+            return self.list_learned(hello.cluster, listed, system=hello.system)
+        if view and hello.system != system and self._has_outgrown(hello, listed):
+            return self.refused(
+                f"has bootstrapped a second cluster, while the first runs at {hello.address}. Keep its data "
+                "directory, and start it with an empty one and the setting join"
+            )
+        is_ahead = view is None or (hello.view > view.id if hello.system == system else is_superseded(system, [hello]))
+        is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
+        return self.list_learned(hello.cluster, listed, runs=bool(hello.view)) if is_ahead and is_news else []
+
     def _seek(self, heard: Heard) -> list[Effect]:
         if granter := self.discovery.granter(heard):
             return self._join(granter)
@@ -348,7 +362,7 @@ class LifecycleMachine(LifecycleState):
         if self.discovery.site and (is_another or not roster.me):
             return self.refused(WAS_REMOVED)  # the file keeps the number of the site, whose last votes are to come
         effects = self._store_roster()
-        if roster.is_removed:
+        if roster.is_removed and self.discovery.system:
             return effects + self.refused(WAS_REMOVED)
         if not self.is_stopping and (is_another or (self.phase is Phase.UNLISTED) == bool(roster.me)):
             effects += self._attempt_again(new=new)

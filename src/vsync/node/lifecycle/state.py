@@ -14,7 +14,7 @@ from vsync.node.lifecycle import majority_restart
 from vsync.node.lifecycle.discovery import DiscoveryMachine, Heard
 from vsync.node.lifecycle.interface import Observation, Phase
 from vsync.node.lifecycle.majority_restart import generation_of
-from vsync.node.lifecycle.roster import Roster, numbers_of
+from vsync.node.lifecycle.roster import UNKNOWN, Roster, numbers_of
 from vsync.node.lifecycle.stored import StoredState
 from vsync.node.values.frames import Hello, Remembered
 from vsync.node.values.settings import Settings, normalized
@@ -105,6 +105,12 @@ class LifecycleState:
             if (hello.nodes.era if hello.nodes else 0) >= era or (system and hello.system == system)
         }
 
+    def is_confirmed_by(self, hello: Hello) -> bool:
+        """Whether that node confirms a list that this one has yet to install.  Spec: Lifecycle!MayConfirm."""
+        stored, listed = self.stored, hello.nodes or UNKNOWN
+        is_news = listed.version > (stored.last_list or UNKNOWN).version and listed.era == self.roster.listed.era
+        return is_news and bool(stored.system) and hello.confirmed_in == stored.system
+
     @property
     def patience_seconds(self) -> float:
         """How long the node looks for a quorum of the running system."""
@@ -180,6 +186,7 @@ class LifecycleState:
             lease_ms=self.settings.lease_ms,
             view=self.view.id if self.view else 0,
             nodes=roster.listed if roster.listed.version or roster.last_restore else None,
+            confirmed_in=self.stored.system if self.stored.last_list == roster.listed else "",
             remembered=self.ended_sites() or majority_restart.dismissal(hello, self.seen.heard.values()),
         )
 

@@ -32,7 +32,7 @@ class StoredState(msgspec.Struct, frozen=True):
         sealed: It has pledged itself to another system, so its votes no longer testify.
         nodes: With ``added`` and ``founders``, the ``Roster``.
         position: The number of its last view in the system. Unlike the votes, it survives an exclusion.
-        last_list: The list of that view, if it has one.
+        last_list: The list of that view, if it has one, or a later one that another node has confirmed.
         guarded: All sites of that view need half of the listed voters for a lease.
         promised: The latest generation to which it has pledged itself since that view.
         proposed: The lists that it has accepted or pledged itself to since that view.

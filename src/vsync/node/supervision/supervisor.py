@@ -255,6 +255,8 @@ class SiteSupervisor:
     def learn_from(self, hello: Hello) -> None:
         """Take the list of nodes from another node's announcement."""
         if hello.nodes:
+            if self.machine.is_confirmed_by(hello):
+                self._adopt_watermarks({hello.number: hello})
             self.handle(lambda: self.machine.hello_received(hello))
             if hello.cluster == self.roster.cluster and hello.number not in self.roster.addresses:
                 self._removed[hello.number] = hello

@@ -98,7 +98,8 @@ class Hello(_Frame, frozen=True, kw_only=True):
 
     A node is ``strict`` if it needs half of the listed voters once the cluster has a logged service. Until it is a
     site, it announces what it has ``stored``, and the generation that it has ``promised``. A proposal of a system has
-    ``doubts`` if too few of its nodes have their disks to vouch for the watermarks.
+    ``doubts`` if too few of its nodes have their disks to vouch for the watermarks. If it has installed or confirmed
+    the list ``nodes``, then ``confirmed_in`` names the last system in which it has been a site.
     """
 
     versions: tuple[int, int]
@@ -131,6 +132,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     stored: Record | None = None
     promised: int = 0
     doubts: bool = False
+    confirmed_in: str = ""
 
     def as_json(self) -> dict[str, Any]:
         """Return whose announcement this is, for a recorded step."""

@@ -32,7 +32,9 @@ from vsync.modelcheck.validation.recorded.writing import (
 _Numbered = tuple[int, Line]
 _MISTAKES: Final = (KeyError, TypeError, ValueError, AttributeError)
 _SEEKING: Final[Line] = {"name": "", "phase": "seeking", "system": "", "incarnation": 0, "list": None, "doubts": False}
-_ACTIONS: Final = "Start Learn Forget Invite Pledge Found Grant Join Accept Install Bind Guard Force Cease Restart"
+_ACTIONS: Final = (
+    "Start Learn Confirm Forget Invite Pledge Found Grant Join Accept Install Bind Guard Force Cease Restart"
+)
 
 
 def _steps(trace: Sequence[Line]) -> list[Steps]:
