@@ -18,7 +18,6 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from vsync.errors import InputError
 from vsync.node.node import Node
-from vsync.node.values.eras import EPOCH_SECONDS
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.failures import kinds, without_warnings
@@ -385,7 +384,6 @@ class NodesMachine(RuleBasedStateMachine):
     def _create_cluster(self, nodes: int, daemons: bool) -> None:
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)
         self.cluster = self._stepped.cluster
-        self.cluster._wires.epoch = EPOCH_SECONDS * 1_000_000  # eras ignore an earlier clock
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
         __tracebackhide__ = True

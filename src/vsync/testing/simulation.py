@@ -137,6 +137,9 @@ class Simulation:
     def checked(self) -> Simulated:
         """End the loop and return the outcome, or raise ``GuaranteeViolated``."""
         check_results = tuple(map(check_file, self.traces()))
+        if self.cluster._overruled and any(each.violations for each in check_results):
+            self._traces = self._traces_by_side()
+            check_results = tuple(map(check_file, self._traces))
         if violations := [violation for check_result in check_results for violation in check_result.violations]:
             raise GuaranteeViolated(violations)
         traces = tuple(map(Path.read_bytes, self.traces()))
@@ -153,6 +156,14 @@ class Simulation:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def _traces_by_side(self) -> list[Path]:
+        """Join the logs that each forced quorum has overruled separately, since their nodes may have continued."""
+        for number, logs in enumerate(self.cluster._overruled):
+            (side := self._folder / f"overruled-{number}").mkdir()
+            for log in filter(Path.exists, logs):
+                log.rename(side / log.name)
+        return joined_by_run(sorted([*self._folder.glob("*.jsonl"), *self._folder.glob("overruled-*/*.jsonl")]))
 
     async def _comparing_results(self, work: Callable[[], Awaitable[T]]) -> T:
         """Fail the run if replicas give different results. The application cannot catch that error."""

@@ -21,6 +21,7 @@ from typing import Any, Final, cast
 
 from vsync.node.net.keys import PEER_KEY, Keys
 from vsync.node.net.network import DIAL_SECONDS, PROBE_SECONDS, Connection, HandshakeFailed, Network
+from vsync.node.values.eras import EPOCH_SECONDS
 from vsync.testing.virtual_loop import PROCESS, VirtualLoop
 
 RETRY_SECONDS: Final = 0.05
@@ -30,8 +31,8 @@ BUFFER_BYTES: Final = 1 << 19
 SEGMENT_BYTES: Final = 1 << 13
 """Connections that share a limited bandwidth take turns, with this many bytes each."""
 KEEPALIVE_PROBES: Final = 3
-EPOCH: Final = 10**15
-"""The wall clock at the start of a simulation: so one that is set back stays positive."""
+EPOCH: Final = EPOCH_SECONDS * 1_000_000
+"""The wall clock at the start of a simulation. Eras would take an earlier one for wrong."""
 
 
 class Signal(Enum):
@@ -57,7 +58,6 @@ class Wires:
         self.cut: set[tuple[str, str]] = set()
         self.rejected: set[tuple[str, str]] = set()
         self.bandwidth: dict[str, float] = {}
-        self.epoch = EPOCH
         self.skew: dict[str, float] = {}
         self.names: dict[str, list[str]] = {}
         self.keys: dict[str, Sequence[str]] = {"": ()}
@@ -139,7 +139,7 @@ class Plug(Network):
 
     def microseconds(self) -> int:
         seconds = asyncio.get_running_loop().time() + self.wires.skew.get(self.host, 0)
-        return self.wires.epoch + int(seconds * 1e9)  # finer, for steps take no time here
+        return EPOCH + int(seconds * 1e9)  # finer, for steps take no time here
 
     def name(self) -> str:
         return self.wires.chance.randbytes(16).hex()

@@ -159,6 +159,26 @@ def test_a_forced_quorum_reaches_the_tokens_of_a_service_without_a_log() -> None
         assert granted[1] > before + 3_000_000
 
 
+def test_no_revision_repeats_after_two_restores_of_one_backup() -> None:
+    maps, revisions = {}, []
+
+    async def main(node) -> None:
+        table = tools.Map(service := tools.Service(node, "store"), "table", int)
+        tools.Recovery(service)
+        async with service:
+            maps[node.number] = table
+            await service.serve()
+
+    with SteppedCluster(main, nodes=1, directories=True) as stepped:
+        stepped.wait(3)
+        stepped.step(lambda cluster: cluster.back_up_cluster(1))
+        for _ in range(2):
+            stepped.step(lambda cluster: cluster.restore_cluster())
+            stepped.wait(5)
+            revisions.append(stepped.step(lambda cluster: cluster.run_at(1, maps[1].put("key", 1))))
+    assert revisions[0] < revisions[1]
+
+
 def test_a_later_era_is_greater_whichever_past_it_starts_from() -> None:
     """An operator starts over every ten seconds. With a clock that is a day behind, an era still exceeds its past."""
     eras = [7]
