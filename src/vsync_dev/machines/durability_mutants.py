@@ -19,6 +19,7 @@ from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery
 from vsync.tools.durability.holders import Holders
 from vsync.tools.logs import restart
+from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
 
 MUTANTS: dict[str, Mutant] = {}
@@ -56,6 +57,7 @@ def configuration_is_not_logged(plant: Planting) -> None:
 def files_are_not_checked(plant: Planting) -> None:
     """SQLite rolls a damaged write-ahead log back, and nobody notices."""
     plant.setattr(integrity, "check_files", lambda path, schema: None)
+    plant.setattr(LogFile, "may_be_short", False)
 
 
 @_mutant("Damage is not noticed", LOST)
@@ -68,6 +70,7 @@ def shorter_log_wins(plant: Planting) -> None:
 
     plant.setattr(restart, "by_the_watermark", decide_blindly)
     plant.setattr(recovery, "was_set_aside", lambda path: False)  # known damage would make it wait, too
+    plant.setattr(LogFile, "may_be_short", False)
 
 
 @_mutant("A majority runs, and waits", WAITS)

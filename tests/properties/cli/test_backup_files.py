@@ -172,10 +172,17 @@ def test_a_source_is_only_read(is_read_only, is_of_older_release) -> None:
 
 def test_a_log_that_is_a_link_is_restored_with_its_write_ahead_log() -> None:
     """SQLite keeps that beside the file itself."""
-    for suffix in ("", "-wal"):
+    for suffix in ("", "-wal", "-progress"):
         Path(f"old/numbers.log.sqlite{suffix}").rename(f"elsewhere{suffix}")
     Path("old/numbers.log.sqlite").symlink_to("../elsewhere")
     assert restore("old", "new") == {"numbers": 1}
+
+
+def test_a_log_that_may_lack_its_end_is_restored_only_if_a_loss_is_accepted() -> None:
+    Path("old/numbers.log.sqlite-progress").write_bytes(b"")
+    with pytest.raises(vsync.Refused, match=r"numbers\.log\.sqlite may lack its end"):
+        asyncio.run(tools.restore("old", "new"))
+    assert asyncio.run(tools.restore("old", "new", accept_loss=True)).services == {"numbers": 1}
 
 
 @pytest.mark.parametrize("name", ["old", "old/memory.sqlite", "old/numbers.log.sqlite-wal"])

@@ -117,6 +117,21 @@ def test_a_broken_commit_before_the_last_is_noticed_without_the_progress_file(pa
         assert is_noticed(path, files | {"log-wal": flipped(wal, place)}, whole)
 
 
+@pytest.mark.parametrize("record", [None, b"", b"vsync progress 1\n" + bytes(44)])
+def test_a_log_without_its_progress_file_may_be_short_until_it_is_replaced(record, path) -> None:
+    put_back(path, append(path, 1, 2) | {"log-progress": record})
+    for _ in range(2):
+        with contextlib.closing(LogFile(path)) as file:
+            assert file.may_be_short
+            file.append(file.mark(), [])
+    with contextlib.closing(LogFile(path)) as file:
+        file.replace(Batch(MARK, {}))
+    write_log(copy := path.with_name("copy"), read(path))
+    for each in (path, copy):
+        with contextlib.closing(LogFile(each)) as file:
+            assert not file.may_be_short
+
+
 def test_the_damaged_files_stay_as_they_are(path, tmp_path) -> None:
     append(path, 1)
     wal = (files := append(path, 2, 3))["log-wal"]

@@ -1,6 +1,7 @@
 """Stable storage: a SQLite file that one process owns, that records its format, and that survives a power loss.
 
-The disk is not trusted. A file opens with all that was committed, or raises ``DamagedError`` (see ``integrity``).
+The disk is not trusted. A file opens with all that was committed, or raises ``DamagedError`` (see ``integrity``), or
+says that it ``may_be_short``, because the record by which it could tell is gone (see ``progress``).
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
 from vsync.node.storage import integrity, progress
 from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
-from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress
+from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress, recorded_progress
 
 DAMAGED: Final = 'keep the file, and see "Repair a disk" in docs/operations/recovery.md'
 RESTORING: Final = ".restoring"
@@ -70,14 +71,19 @@ class Database:
                 integrity.check_files(path, self._schema)
                 self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
                 opened.callback(self._connection.close)
-                self._prepare(self._connection)
+                had_progress = self._prepare(self._connection)
             except integrity.OtherFormatError as found:
                 raise StorageError(
                     f"{path} has the format {found}, but this release reads {(format, version)}: upgrade vsync"
                 ) from None
             create_like(beside := companion(path, PROGRESS_SUFFIX), path)
             self._progress_file = opened.enter_context(beside.open("r+b", buffering=0))
-            self._record(progress_of(self._connection, appended))
+            self._progress, recorded = progress_of(self._connection, appended), recorded_progress(path)
+            self.may_be_short = not (recorded and recorded.identity == self._progress.identity)
+            if not self.may_be_short:
+                record_progress(self._progress_file, self._progress)
+            elif not had_progress:
+                self.take_as_complete()
             self._opened = opened.pop_all()
 
     @contextlib.contextmanager
@@ -105,14 +111,23 @@ class Database:
             self._connection.execute(statement, values)
             self._record(Progress(*self._progress[:3], last_row))
 
+    def take_as_complete(self) -> None:
+        """Begin a new record of the progress, if the file ``may_be_short``. Until then, it stays so when reopened."""
+        if self.may_be_short:
+            with _failures(self.path):
+                record_progress(self._progress_file, self._progress)
+                os.fsync(self._progress_file.fileno())
+                sync_directory(companion(self.path, PROGRESS_SUFFIX).parent)
+            self.may_be_short = False
+
     def close(self) -> None:
         """Release the file. Errors are ignored, since everything is committed."""
         if os.getpid() == self._owner:
             with contextlib.suppress(sqlite3.Error, OSError):
                 self._opened.close()
 
-    def _prepare(self, sql: sqlite3.Connection) -> None:
-        """Make the tables that a new file lacks, or one of an older release."""
+    def _prepare(self, sql: sqlite3.Connection) -> bool:
+        """Make the tables that a new file lacks, or one of an older release. Return False for either."""
         for pragma in PRAGMAS:
             sql.execute(f"PRAGMA {pragma}")
         with sql:
@@ -127,10 +142,11 @@ class Database:
                 sql.execute(progress.FIRST_ROW)
         if tables and not progress_of(sql, "").transactions:  # its identity must survive the write-ahead log
             sql.executescript("PRAGMA wal_checkpoint(TRUNCATE)")
+        return "progress" in tables
 
     def _record(self, reached: Progress) -> None:
-        if reached != self._progress:
-            self._progress = reached
+        before, self._progress = self._progress, reached
+        if reached != before and not self.may_be_short:
             record_progress(self._progress_file, reached)
 
     def _check_owner(self) -> None:

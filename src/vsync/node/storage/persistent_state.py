@@ -22,6 +22,7 @@ from vsync.node.lifecycle.interface import Effect
 from vsync.node.lifecycle.machine import ForeignState, LifecycleMachine
 from vsync.node.lifecycle.stored import StoredState
 from vsync.node.storage.database import DAMAGED, DamagedError, Database, StorageError, set_aside, was_set_aside
+from vsync.node.storage.progress import PROGRESS_SUFFIX
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.wire.codec import trimmed
 
@@ -51,15 +52,16 @@ class PersistentState:
         if not settings.directory:
             return self._machine.started(None)
         path = Path(settings.directory) / FILE
+        is_alone = {*settings.cluster, *settings.join} <= {settings.address}
         try:
-            self._load(path)
+            self._load(path, is_alone)
         except DamagedError as error:
-            if {*settings.cluster, *settings.join} <= {settings.address}:
+            if is_alone:
                 raise
             self.close()
             event = "the node's persistent state is damaged, and is repaired from the other nodes"
             Log(settings.address).warning(event, kept_as=set_aside(path), reason=error)
-            self._load(path)
+            self._load(path, is_alone)
         try:
             return self._machine.started(self._written, was_damaged=was_set_aside(path))
         except ForeignState as problem:
@@ -83,9 +85,13 @@ class PersistentState:
         self._machine.watermarks_raised(watermarks, logs)
         self.write()
 
-    def _load(self, path: Path) -> None:
-        self._database = _open(path)
-        self._written = _read(self._database)
+    def _load(self, path: Path, is_alone: bool) -> None:
+        """Votes that may be lost matter only to other nodes."""
+        self._database = database = _open(path)
+        self._written = _read(database)
+        if database.may_be_short and self._written.system and not is_alone:
+            raise DamagedError(f"{path}{PROGRESS_SUFFIX} is missing or damaged, so {path.name} may lack its last votes")
+        database.take_as_complete()
 
 
 def watermarks_in(directory: Path) -> dict[str, int]:

@@ -1,9 +1,9 @@
 """How far a database has come, and the file ``FILE-progress`` that repeats it, so that lost commits are noticed.
 
 A database that has lost the end of its write-ahead log is a valid, earlier database. Only a record outside it can tell.
-That record is written after each commit, and is never synced. So it is a lower bound: exact after a kill or a clean
-stop, and possibly behind after a power loss, or after an older release has used the database. One that is torn, missing
-or of another database says nothing.
+That record is written after each commit, and is synced only the first time. So it is a lower bound: exact after a kill
+or a clean stop, and possibly behind after a power loss, or after an older release has used the database. If it is
+damaged, missing or of another database, then nothing shows that the database is complete.
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ class StatusReporter:
             causes += _awaited_states(lacking, members, supervisor.roster)
         if absent := [repr(name) for name in self._missing_services() if name not in lacking]:
             remedy = "start the application, without waiting for the node to be ready, or correct the setting services"
-            causes.append(f"a member of {', '.join(absent)} at this node: {remedy}")
+            causes.append(f"a member of {', '.join(absent)} at this node: {remedy}. If it has left, its log says why")
         for name in starts_in(supervisor.watermarks.values):
             group = supervisor.driver.site.group_named(TOO_FEW + name) if supervisor.driver else None
             if group and any(each.site == supervisor.roster.number for each in group.view.members):
@@ -118,6 +118,7 @@ def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address
         force = f"run `vsync force-recovery {roster.settings.address} {shlex.quote(name)}`"
         if absent := [address for number, address in roster.addresses.items() if number not in present]:
             cause = f"no member runs at {', '.join(absent)}; start those that have a log, or if it is lost, {force}"
+            cause += ". If the service runs at only some nodes, name them in nodes= of Recovery"
         else:
             cause = "a member waits at every node; if this lasts, the latest log is elsewhere"
             cause += f": if a removed node has it, add that again; if it is lost or outdated, {force}"

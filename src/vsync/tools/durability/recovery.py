@@ -178,6 +178,10 @@ class Recovery:
                 event = "the log is damaged, and is repaired from the other members"
                 self.service._member.log.warning(event, group=self.service.name, kept_as=kept, reason=error)
                 file, mark = await opened.enter_async_context(LogFile.opened(self.path)), Mark()
+            if file.may_be_short and mark.starts:
+                event = "the log may lack its end, because its progress file is missing or damaged"
+                self.service._member.log.warning(event, group=self.service.name, log=self.path)
+                mark = replace(mark, may_be_short=True)
             yield file, mark if mark.starts else Mark(replaces_damaged=was_set_aside(self.path))
 
     async def _watch_disk(self, file: LogFile) -> None:

@@ -49,6 +49,7 @@ class _Source:
         self.watermarks: dict[str, int] = {}
         self.clock = 0
         self.incomplete: list[Path] = []  # the files that lack their write-ahead logs
+        self.unverified: list[Path] = []  # the logs that lack the records of their progress
 
     def services(self, scratch: Path) -> Generator[tuple[str, Batch]]:
         """Yield each service with its content. The files of a directory are read from copies in ``scratch``."""
@@ -70,6 +71,7 @@ class _Source:
             for name, path in logs.items():
                 with scratch_copy(path, scratch) as copy, contextlib.closing(LogFile(copy)) as file:
                     content = file.read()
+                    self.unverified += [path] * file.may_be_short
                 if content.mark.starts:
                     yield name, content
 
@@ -177,6 +179,11 @@ def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
         raise Refused(
             f"nothing was restored, because the content of {incomplete[0]} is in {incomplete[0].name}-wal, which is "
             "missing. Copy the whole directory. If that file is lost, pass --accept-loss (in Python, accept_loss=True)"
+        )
+    if unverified := [path for source in sources for path in source.unverified]:
+        raise Refused(
+            f"nothing was restored, because {unverified[0]} may lack its end: {unverified[0].name}-progress is missing "
+            "or damaged. Copy the whole directory, or leave it out, or pass --accept-loss (in Python, accept_loss=True)"
         )
     watermarks = _greatest(source.watermarks for source in sources if source.is_directory)
     for name in logged_services(watermarks):

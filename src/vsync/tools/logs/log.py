@@ -96,6 +96,11 @@ class LogFile:
             finally:
                 await thread.finish(lambda: files[0].close() if files else None)
 
+    @property
+    def may_be_short(self) -> bool:
+        """Whether nothing shows that the file has its last commits. That ends when the log is replaced."""
+        return self._database.may_be_short
+
     def close(self) -> None:
         """Release the file."""
         self._database.close()
@@ -161,6 +166,7 @@ class LogFile:
             sql.execute("DROP TABLE records" if is_small else "ALTER TABLE records RENAME TO retired")
             sql.execute("ALTER TABLE staged RENAME TO records")
         self._records, self._has_retired = before + len(records), not is_small
+        self._database.take_as_complete()
 
     def _delete_some(self) -> None:
         with self._database.transaction() as sql:

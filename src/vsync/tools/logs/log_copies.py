@@ -14,6 +14,7 @@ from urllib.parse import quote, unquote
 from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import COMPANIONS, DamagedError
 from vsync.node.storage.file_locks import companion
+from vsync.node.storage.progress import PROGRESS_SUFFIX
 from vsync.tools.logs.log import Batch, LogFile
 
 SUFFIX: Final = ".log.sqlite"
@@ -42,3 +43,4 @@ def write_log(path: Path, content: Batch) -> None:
                 LogFile(path).close()
         for suffix in COMPANIONS:
             companion(path, suffix).unlink(missing_ok=True)
+        companion(partial, PROGRESS_SUFFIX).rename(companion(path, PROGRESS_SUFFIX))

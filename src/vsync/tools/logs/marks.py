@@ -16,7 +16,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     One of the ``restarts`` has ``sufficed`` if the watermark showed it to have all acknowledged updates.
 
     The ``holders`` are the nodes that have had a member in this ``era`` (``vsync.node.values.eras``); an older release
-    stores neither. An empty log that ``replaces_damaged`` one does not show that the service is new.
+    stores neither. An empty log that ``replaces_damaged`` one does not show that the service is new. A log that
+    ``may_be_short`` has lost the record of its progress, so it does not show that it has every update of its view.
     """
 
     starts: int = 0
@@ -30,6 +31,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     era: int = 0
     holders: tuple[str, ...] = ()
     replaces_damaged: bool = False
+    may_be_short: bool = False
 
     @property
     def is_restored(self) -> bool:

@@ -23,6 +23,7 @@ from vsync.tools.logs.marks import Mark
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
 BEHIND: Final = "the group has gone farther than any of these logs"
+SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sqlite-progress is missing or damaged"
 
 
 class Known(NamedTuple):
@@ -62,6 +63,8 @@ def by_the_watermark(
     first, missing = last_to_fail(marks, nodes)
     if position(best := marks[first]) < known.view:
         return Verdict(missing=missing, doubt=BEHIND)
+    if all(mark.may_be_short or position(mark) < known.view for mark in marks.values()):
+        return Verdict(missing=missing, doubt=SHORT)
     is_awaited = waits and any(node in running or not best.nodes for node in missing)
     return Verdict(missing=missing) if is_awaited else Verdict(first)
 
@@ -72,7 +75,7 @@ def by_the_logs(marks: Mapping[str, Mark], known: Known, nodes: Sequence[str], h
     Each acknowledged update is at half of the ``holders``. Without any, it may be at just one member of the last view.
     """
     first, missing = last_to_fail(marks, nodes)
-    best, intact = marks[first], [node for node, mark in marks.items() if mark.starts]
+    best, intact = marks[first], [node for node, mark in marks.items() if mark.starts and not mark.may_be_short]
     if missing or position(best) < known.view:
         return Verdict(missing=missing, doubt="" if missing else BEHIND)
     undamaged = [node for node, mark in marks.items() if not mark.replaces_damaged]
