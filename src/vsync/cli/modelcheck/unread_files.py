@@ -21,4 +21,4 @@ def unread(directory: Path | None, known: Sequence[Model], read: Collection[Path
             check = command("vsync", "models", model.name, "--spec-directory", str(directory))
             yield f"{path} is edited, but none of the selected models reads it: run, for example, {check}"
         else:
-            yield f"{path} is edited, but no model reads it: restore it, or select the models by name"
+            yield f"{path} is edited, but was not read: restore it, or check models by name with vsync models"
