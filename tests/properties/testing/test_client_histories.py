@@ -1,12 +1,18 @@
 """The checkers of client histories: good and bad histories in pairs, and random ones against brute force."""
 
 import asyncio
+import dataclasses
+import datetime
+import enum
 import itertools
 import json
+import pickle
 import subprocess
 import sys
 from functools import partial
 
+import attrs
+import msgspec
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -28,6 +34,8 @@ from vsync.testing import (
     check_serializable,
     simulate,
 )
+from vsync.testing.histories.contradiction import smallest_contradiction
+from vsync.testing.histories.models import MODELS
 
 UNKNOWN, FAILED = object(), object()
 
@@ -286,12 +294,20 @@ def call(action, argument=None, result=None, process=None):
 
 SMALL = st.integers(0, 2)
 VALUES = st.none() | SMALL
+LETTERS = st.sampled_from("ab")
 CALLS = {
     REGISTER: call("read", None, VALUES)
     | call("write", SMALL)
     | call("swap", SMALL, VALUES)
     | call("cas", st.tuples(VALUES, SMALL), st.booleans()),
     COUNTER: call("read", None, st.integers(0, 4)) | call("add", st.integers(-1, 2), st.integers(0, 4)),
+    KEY_VALUE: call("get", None, st.none() | st.text("ab", max_size=3))
+    | call("put", LETTERS)
+    | call("append", LETTERS)
+    | call("delete")
+    | call("setdefault", LETTERS, LETTERS),
+    MODELS["queue"]: call("enqueue", SMALL) | call("dequeue", None, VALUES),
+    MODELS["lock"]: call("acquire") | call("release"),
 }
 THOROUGH = settings(max_examples=300, deadline=None)
 
@@ -300,19 +316,31 @@ THOROUGH = settings(max_examples=300, deadline=None)
 @THOROUGH
 @given(st.sampled_from(list(CALLS)).flatmap(lambda model: st.tuples(st.just(model), random_histories(CALLS[model]))))
 def test_linearizability_agrees_with_brute_force(case):
-    """The search finds an order exactly if one of all permutations is legal."""
+    """The search finds an order exactly if one of all permutations is legal. A contradiction needs all its parts."""
     model, history = case
 
-    def is_legal(order):
-        state = model.initial
-        for operation in order:
-            state, result = model.step(state, operation.action, operation.argument)
-            if operation.outcome == "ok" and result != operation.result:
-                return False
-        return True
+    def has_order(required):
+        """The others may be left out, and return anything."""
+        others = [each for each in history if each.outcome != "failed" and each not in required]
 
-    expected = any(map(is_legal, serial_orders(history, real_time=True)))
-    assert check_linearizable(history, model).status == ("holds" if expected else "violated")
+        def continues(state, left, before):
+            if not any(each in required for each in left):
+                return True
+            for each in left:
+                after, result = model.step(state, each.action, each.argument)
+                is_legal = (each not in required or result == each.result) and not any(map(each.precedes, before))
+                if is_legal and continues(after, [one for one in left if one is not each], [*before, each]):
+                    return True
+            return False
+
+        return continues(model.initial, [*required, *others], [])
+
+    verdict = check_linearizable(history, model)
+    assert verdict.status == ("holds" if has_order([each for each in history if each.outcome == "ok"]) else "violated")
+    if not verdict:
+        smallest = smallest_contradiction(history, model, verdict, 10**6)
+        assert not has_order(smallest)
+        assert all(has_order([one for one in smallest if one is not each]) for each in smallest)
 
 
 @pytest.mark.slow
@@ -403,6 +431,75 @@ def test_order_agrees_with_its_definition(random, total):
 
 
 # Recording
+
+
+@dataclasses.dataclass(frozen=True)
+class Deposit:
+    amount: object
+
+
+class Withdrawal(msgspec.Struct, rename={"how_much": "amount"}):
+    how_much: object
+
+
+@attrs.frozen
+class Secret:
+    _code: int
+
+
+class Color(enum.Enum):
+    RED = "eA=="
+    ONE = 1
+
+
+DIFFERENT = [
+    *(Secret(1), Secret(2)),
+    *(None, 1, 1.0, True, Color.ONE, float("nan"), float("inf"), b"x", "eA==", Color.RED, [], {}, set(), [1], {1}),
+    *({1: 2}, {"1": 2}, {"amount": 1}, Deposit(1), Withdrawal(1), Withdrawal([1]), Withdrawal({1}), {Deposit(1)}),
+    *(Deposit(Deposit(1)), Deposit({"amount": 1}), datetime.date(2026, 1, 2), "2026-01-02", {"bytes": "eA=="}),
+]
+
+
+def test_different_values_stay_different(tmp_path):
+    """A read returns the write of its own value and of no other: in memory, from a file, pickled and recorded again."""
+    history = History(tmp_path / "history.jsonl")
+    for key, (one, other) in enumerate(itertools.product(DIFFERENT, repeat=2)):
+        history.record("a", "write", one, key=key)
+        history.record("a", "read", key=key, result=other)
+    history.close()
+    loaded, again = History.load(tmp_path / "history.jsonl"), History()
+    for each in pickle.loads(pickle.dumps(loaded)):
+        again.record("a", each.action, each.argument, key=each.key, result=each.result)
+    for operations in map(list, (history, loaded, again)):
+        holds = [bool(register(operations[at : at + 2])) for at in range(0, len(operations), 2)]
+        assert holds == [one is other for one, other in itertools.product(DIFFERENT, repeat=2)]
+
+
+def test_a_model_may_see_only_json():
+    """It reads a dataclass as a dict, and answers with a dict for a dataclass, and with a list for a set."""
+
+    def step(total, action, argument):
+        return (total := total + argument["amount"]), [{"amount": total}, [total, 0]]
+
+    assert check_linearizable(in_turn(("a", "add", Deposit(8), (Deposit(8), {0, 8}))), Model(0, step))
+    assert not check_linearizable(in_turn(("a", "add", Deposit(8), (Deposit(7), {0, 8}))), Model(0, step))
+    assert not check_linearizable(in_turn(("a", "add", Deposit(8), (Deposit(8), {1, 8}))), Model(0, step))
+    echo = Model(None, lambda state, action, argument: (state, {"1": "eA=="}))
+    assert check_linearizable(in_turn(("a", "read", None, {1: b"x"})), echo)
+    assert not check_linearizable(in_turn(("a", "read", None, {1: b"x", "1": b"x"})), echo)
+    with pytest.raises(TypeError, match="unsupported"):
+        History().invoke("a", "write", object())
+
+
+def test_any_hashable_value_is_a_key(tmp_path):
+    """Each is an object of its own, also in a file."""
+    history, keys = History(tmp_path / "history.jsonl"), (1, True, "1", (1, "a"), b"1", Deposit(1), Color.RED)
+    for key in keys * 2:
+        history.record("a", "add", 1, key=key, result=1 + len(history) // len(keys))
+    history.close()
+    assert counter(history)
+    assert counter(History.load(tmp_path / "history.jsonl"))
+    assert [each.key for each in history][2:7] == [*keys[2:]]
 
 
 def test_a_block_records_the_outcome_in_the_time_of_the_loop():

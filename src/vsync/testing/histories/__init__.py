@@ -4,16 +4,18 @@ The checkers know nothing of the protocols. They see only a ``History``, so they
 the protocols, and in the application itself. ``docs/guides/histories.md`` is the manual.
 
 Begin with ``history``, which records each operation twice, before it starts and after it ends, in memory or in a file.
+``values`` copies and compares their arguments and results.
 A checker takes these operations and returns a ``Verdict`` (``verdict``): the property holds, is violated by a few
 operations that it names, or is undecided.
 
 - ``linearizability`` searches for an order of the operations that respects real time, and that a sequential model
-  accepts. ``models`` has those of a register, a counter, a key-value store, a queue and a lock.
+  accepts. ``models`` has those of a register, a counter, a key-value store, a queue and a lock, and
+  ``projections`` shortens their search. ``contradiction`` reduces a violation to the operations that it needs.
 - ``serializability`` checks transactions that read and write keys.
 - ``exclusion`` checks locks and semaphores: mutual exclusion, and increasing fencing tokens.
 - ``durability`` checks that nothing disappears that was acknowledged or read.
 - ``order`` checks the causal or total order of messages, as applications see it.
-- ``jepsen`` reads the operations of Jepsen's histories and logs.
+- ``jepsen`` reads the operations of Jepsen's histories and logs, and ``edn`` their values.
 - ``graph`` finds cycles in what must come before what, for the checkers that need it.
 
 An operation has three possible outcomes, not two. Suppose that a client writes 1 and times out, the write takes effect

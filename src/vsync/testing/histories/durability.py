@@ -6,7 +6,8 @@ from collections import Counter
 from collections.abc import Hashable, Iterable
 from typing import Final
 
-from vsync.testing.histories.history import Operation, hashable, shorten
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.values import hashable, shorten
 from vsync.testing.histories.verdict import Verdict, by_key, violated
 
 NAME: Final = "durability"

@@ -18,16 +18,17 @@ from pathlib import Path
 from typing import Any, Final, Literal, Self
 
 import msgspec
-from attrs import define, field, frozen
+from attrs import define, field
+from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.node import Refused
+from vsync.testing.histories.values import as_json, from_types, hashable, is_json, recorded, shorten, with_types
 from vsync.traces.decoding import unreadable
 from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
 
 FORMAT: Final = "vsync-history"
 VERSION: Final = 1
-_TEXT_MAX: Final = 100
 
 _RECORDING: Final = threading.RLock()
 """Held while a record gets its position and is written. A fork waits for it, so that no child finds it taken."""
@@ -48,8 +49,8 @@ class Operation:
         process: The client.
         action: What it asked for, such as ``"write"``.
         key: The object that it acts on, if any.
-        argument: The argument, as a JSON value.
-        result: The result, as a JSON value.
+        argument: A copy of the argument.
+        result: A copy of the result.
         outcome: ``"ok"`` if it took effect, ``"failed"`` if it certainly did not, and otherwise ``"unknown"``: then it
             may take effect at any time after its start, or never.
         invoked: The position of its start in the history.
@@ -60,7 +61,7 @@ class Operation:
 
     process: str
     action: str
-    key: str | int | None
+    key: Any
     argument: Any
     result: Any = None
     outcome: Outcome = "unknown"
@@ -69,6 +70,7 @@ class Operation:
     start: float
     end: float = math.inf
     _history: History = field(repr=False)
+    _id: tuple[int, int] = field(default=(0, 0), init=False, repr=False)  # in the file; a fork does not change it
 
     def ok(self, result: Any = None) -> None:
         """Record that the operation took effect.
@@ -107,9 +109,11 @@ class Operation:
         target = "" if self.key is None else f"{self.key}."
         call = f"{self.process}: {target}{self.action}({'' if self.argument is None else shorten(self.argument)})"
         if self.outcome == "unknown":
-            return f"{call} has an unknown outcome [from {self.start:.3f} s]"
-        ending = f"-> {shorten(self.result)}" if self.outcome == "ok" else "failed"
-        return f"{call} {ending} [{self.start:.3f} s to {self.end:.3f} s]"
+            ending, times = "has an unknown outcome", f"from {self.start:.3f} s"
+        else:
+            ending = f"-> {shorten(self.result)}" if self.outcome == "ok" else "failed"
+            times = f"{self.start:.3f} s to {self.end:.3f} s"
+        return f"{call} {ending}" if math.isnan(self.start) else f"{call} {ending} [{times}]"  # a log has no times
 
 
 class _Header(msgspec.Struct, tag_field="event", tag="open"):
@@ -117,20 +121,22 @@ class _Header(msgspec.Struct, tag_field="event", tag="open"):
     version: int
 
 
-class _Invoke(msgspec.Struct, tag_field="event", tag="invoke"):
+class _Invoke(msgspec.Struct, tag_field="event", tag="invoke", omit_defaults=True):
     id: tuple[int, int]
     time: float
     process: str
     action: str
-    key: str | int | None
+    key: Any
     argument: Any
+    typed: dict[Literal["key", "argument"], Any] = {}
 
 
-class _Complete(msgspec.Struct, tag_field="event", tag="complete"):
+class _Complete(msgspec.Struct, tag_field="event", tag="complete", omit_defaults=True):
     id: tuple[int, int]
     time: float
     outcome: Literal["ok", "failed"]
     result: Any
+    typed: dict[Literal["result"], Any] = {}
 
 
 _DECODER: Final = msgspec.json.Decoder(_Header | _Invoke | _Complete)
@@ -139,8 +145,9 @@ _DECODER: Final = msgspec.json.Decoder(_Header | _Invoke | _Complete)
 class History:
     """The operations of all clients. Iterating yields them in the order of their starts.
 
-    Arguments and results are stored as JSON values: a tuple comes back as a list, and any other value that JSON would
-    change is refused. Threads may share a history, and so may forked processes if it has a file.
+    Arguments and results are copied, and compared by type and content. A tuple counts as a list. A set, a dataclass, an
+    enum and the like come back in the form that they have in JSON, with the name of their type. Threads may share a
+    history, and so may forked processes if it has a file.
 
     Args:
         path: A JSON Lines file to which each record is also appended at once, so that it survives a kill. Several
@@ -155,6 +162,7 @@ class History:
         self._writer = 0
         self._pid = os.getpid()
         self._cut_lines: list[int] = []
+        self._line_numbers: list[int] = []
         if not is_new:
             self._announce()
 
@@ -163,7 +171,11 @@ class History:
         """The numbers of the lines that ``load`` skipped, because they were cut short."""
         return tuple(self._cut_lines)
 
-    def invoke(self, process: object, action: str, argument: Any = None, *, key: str | int | None = None) -> Operation:
+    def line_of(self, operation: Operation) -> int:
+        """Return the number of the line at which an operation starts, in the file that ``load`` has read."""
+        return self._line_numbers[operation.invoked]
+
+    def invoke(self, process: object, action: str, argument: Any = None, *, key: Hashable = None) -> Operation:
         """Record the start of an operation. Call this before the system learns of the operation.
 
         Args:
@@ -176,18 +188,16 @@ class History:
             The operation, with an unknown outcome.
 
         Raises:
-            TypeError: The argument is not a JSON value, or the key is neither text nor an integer.
+            TypeError: The argument cannot be written as JSON.
         """
-        if isinstance(key, bool) or not isinstance(key, str | int | None):
-            raise TypeError(f"{shorten(key)} cannot be a key: use text or an integer")
         with _RECORDING:
             self._follow_fork()
-            record = _Invoke((self._writer, self._position), _now(), str(process), action, key, _as_json(argument))
+            record = _Invoke((self._writer, self._position), _now(), str(process), action, key, recorded(argument))
             self._write(record)
             return self._begin(record)
 
     def record(
-        self, process: object, action: str, argument: Any = None, *, key: str | int | None = None, result: Any = None
+        self, process: object, action: str, argument: Any = None, *, key: Hashable = None, result: Any = None
     ) -> Operation:
         """Record an operation that takes no time and succeeds, such as a delivery.
 
@@ -236,8 +246,8 @@ class History:
         history, pending, has_header = cls(), {}, False
         for number, line in enumerate(_lines_of(path), 1):
             try:
-                record = _DECODER.decode(line)
-            except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+                record = _decoded(line)
+            except (msgspec.DecodeError, ValueError, TypeError, RecursionError) as error:
                 if not line:
                     continue
                 if has_header and line.startswith(b"{") and "truncated" in str(error):
@@ -255,8 +265,10 @@ class History:
                 if record.id in pending:
                     raise InputError(f"{path}, line {number} starts an operation twice: the file is damaged")
                 pending[record.id] = history._begin(record)
+                history._line_numbers.append(number)
             elif record.id in pending:
                 history._end(pending.pop(record.id), record)
+                history._line_numbers.append(number)
             else:
                 raise InputError(f"{path}, line {number} ends an operation that is not running: the file is damaged")
         if not has_header:
@@ -288,12 +300,13 @@ class History:
         operation = Operation(
             process=record.process,
             action=record.action,
-            key=record.key,
+            key=_as_key(record.key),
             argument=record.argument,
             invoked=self._position,
             start=record.time,
             history=self,
         )
+        operation._id = record.id
         self._operations.append(operation)
         self._position += 1
         return operation
@@ -302,7 +315,7 @@ class History:
         with _RECORDING:
             if operation.outcome != "unknown":
                 raise RuntimeError(f"the operation has already ended ({operation}): call ok() or fail() only once")
-            record = _Complete((self._writer, operation.invoked), _now(), outcome, _as_json(result))
+            record = _Complete(operation._id, _now(), outcome, recorded(result))
             self._write(record)
             self._end(operation, record)
 
@@ -314,7 +327,7 @@ class History:
     def _write(self, record: msgspec.Struct) -> None:
         # The line break comes first, so that a record which was cut short does not spoil that of the next process.
         if self._file:
-            line = b"\n" + msgspec.json.encode(record)
+            line = b"\n" + _encoded(record)
             if len(line) > LINE_BYTES_MAX:
                 raise ValueError(f"a record of a history may have {LINE_BYTES_MAX} bytes: record a digest of the value")
             if self._file.write(line) != len(line):
@@ -330,42 +343,6 @@ def _lines_of(path: str | Path) -> Iterator[bytes]:
             raise InputError(f"{path}: cannot read the history: {problem}") from problem
 
 
-@frozen(repr=False)
-class _Typed:
-    """A bool or a float that does not equal any integer."""
-
-    kind: type
-    value: float
-
-    def __repr__(self) -> str:
-        return repr(self.value)
-
-
-def same(one: Any, other: Any) -> bool:
-    """Whether two JSON values have the same types and content: True, 1 and 1.0 all differ."""
-    return one is other or (one == other and hashable(one) == hashable(other))
-
-
-def hashable(value: Any) -> Hashable:
-    """A JSON value in a form that can be a member of a set, and that keeps its types apart."""
-    if isinstance(value, str):
-        return value
-    if isinstance(value, (bool, float)):
-        return _Typed(type(value), value)
-    if isinstance(value, (list, tuple)):
-        return tuple(map(hashable, value))
-    if isinstance(value, dict):
-        return frozenset((key, hashable(item)) for key, item in value.items())
-    plain: Hashable = value
-    return plain
-
-
-def shorten(value: Any) -> str:
-    """The ``repr`` of a value, without its middle if it is long."""
-    text = repr(value)
-    return text if len(text) <= _TEXT_MAX else f"{text[: _TEXT_MAX // 2]} ... {text[-_TEXT_MAX // 2 :]}"
-
-
 def _create(path: Path) -> bool:
     """Create the file with its first line, unless it exists. Of several processes, exactly one does."""
     with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
@@ -378,13 +355,27 @@ def _create(path: Path) -> bool:
     return True
 
 
-def _as_json(value: Any) -> Any:
-    if value is None or type(value) in (int, str):
-        return value
-    stored = msgspec.json.decode(msgspec.json.encode(value))
-    if hashable(stored) != hashable(value):
-        raise TypeError(f"JSON would change {shorten(value)} to {shorten(stored)}: convert it before you record it")
-    return stored
+def _encoded(record: msgspec.Struct) -> bytes:
+    """Return a record as JSON. The values that JSON would change are repeated in ``typed``."""
+    if isinstance(record, _Invoke | _Complete):
+        fields = ("key", "argument") if isinstance(record, _Invoke) else ("result",)
+        given = {name: getattr(record, name) for name in fields}
+        given |= {"key": recorded(given["key"])} if "key" in given else {}
+        typed = {name: with_types(value) for name, value in given.items() if not is_json(value)}
+        record = replace(record, **{name: as_json(value) for name, value in given.items()}, typed=typed)
+    return msgspec.json.encode(record)
+
+
+def _decoded(line: bytes) -> _Header | _Invoke | _Complete:
+    record: _Header | _Invoke | _Complete = _DECODER.decode(line)
+    if isinstance(record, _Header) or not record.typed:
+        return record
+    return replace(record, **{name: from_types(form) for name, form in record.typed.items()})
+
+
+def _as_key(key: Any) -> Hashable:
+    """Return a key such that True, 1 and 1.0 are three objects."""
+    return key if isinstance(key, str | int) and not isinstance(key, bool) else hashable(key)
 
 
 def _now() -> float:

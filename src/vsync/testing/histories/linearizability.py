@@ -19,16 +19,19 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from vsync.testing.histories.history import Operation, hashable, same, shorten
-from vsync.testing.histories.models import Model
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.models import MODELS, Model
+from vsync.testing.histories.projections import projected
+from vsync.testing.histories.values import describes, hashable, same, shorten
 from vsync.testing.histories.verdict import Verdict, by_key, violated
 
 NAME: Final = "linearizability"
+BUDGET: Final = 1_000_000
 _BLAME_STEPS: Final = 2_000
 """The budget for finding out whether one wrong result accounts for a violation."""
 
 
-def check_linearizable(history: Iterable[Operation], model: Model, *, budget: int = 1_000_000) -> Verdict:
+def check_linearizable(history: Iterable[Operation], model: Model, *, budget: int = BUDGET) -> Verdict:
     """Check that the operations of each key have an order that respects real time and that the model accepts.
 
     Failed operations are left out. One with an unknown outcome may take effect at any time after its start, or never.
@@ -45,7 +48,8 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
     undecided = by_key(history)
-    for steps in (budget // 100, budget // 10, budget):  # a hard key must not delay an easy violation in another
+    # A hard key must not delay an easy violation in another.
+    for steps in (budget // 1000, budget // 100, budget // 10, budget):
         for key, operations in list(undecided.items()):
             search = _Search(operations, model)
             found = search.run(steps if len(undecided) > 1 else budget)
@@ -77,9 +81,11 @@ class _Prefix(NamedTuple):
 
 class _Search:
     def __init__(self, operations: list[Operation], model: Model) -> None:
-        self._model = model
+        self._exact = model
         self._known = sorted((each for each in operations if each.outcome == "ok"), key=lambda each: each.completed)
         self._unknown = [each for each in operations if each.outcome == "unknown"]
+        self._model = projected(model, operations, self._known)
+        self._fits = same if any(model.step is each.step for each in MODELS.values()) else describes
         self._running = _running_at_each_end(self._known)
         self._visited: dict[tuple[int, int, Hashable], list[int]] = {}
         self._longest = _Prefix(0, 0, 0, model.initial, None, None)
@@ -116,18 +122,30 @@ class _Search:
         """Name the operation with the wrong result, and the operations that set the state which it met."""
         first = self._known[self._longest.first]
         stuck, prefix = self._wrong_result() or (first, self._longest)
+        self._model = self._exact
+        prefix = self._repeated(prefix)
         previous = prefix.last or stuck
         expected = self._step(prefix.state, stuck)[1]
         changes = []  # the latest first
         while prefix.last and prefix.before:
             if not same(prefix.state, prefix.before.state):
-                changes.append((prefix.last, same(self._step(prefix.state, stuck)[1], stuck.result)))
+                changes.append((prefix.last, self._fits(self._step(prefix.state, stuck)[1], stuck.result)))
             prefix = prefix.before
         shown = [operation for operation, _ in changes[:1]]
         if (fitting := next((index for index, (_, fits) in enumerate(changes) if fits), None)) is not None:
             shown += [changes[fitting][0], changes[fitting - 1][0]]  # it would fit between these two
         reason = f"no order explains {stuck}; after the longest order, the model returns {shorten(expected)}"
         return attrs.evolve(violated(NAME, reason, [*shown, previous, first, stuck]), unexplained=stuck)
+
+    def _repeated(self, prefix: _Prefix) -> _Prefix:
+        """Return a prefix with the states that the search has merged."""
+        order = []
+        while prefix.last and prefix.before:
+            order.append(prefix.last)
+            prefix = prefix.before
+        for operation in reversed(order):
+            prefix = prefix._replace(state=self._step(prefix.state, operation)[0], last=operation, before=prefix)
+        return prefix
 
     def _wrong_result(self) -> tuple[Operation, _Prefix] | None:
         """Return an operation whose result alone keeps the longest order from continuing, and the order before it.
@@ -153,7 +171,7 @@ class _Search:
             if prefix.later & bit:
                 continue
             state, result = self._step(prefix.state, operation)
-            if same(result, operation.result) or operation is self._excused:
+            if self._fits(result, operation.result) or operation is self._excused:
                 later = prefix.later | bit
                 done = (~later & later + 1).bit_length() - 1  # the number of ones at its low end
                 longer = _Prefix(prefix.first + done, later >> done, prefix.unknown, state, operation, prefix)

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from attrs import frozen
 
-from vsync.testing.histories.history import same
+from vsync.testing.histories.values import same
 
 
 @frozen
@@ -17,7 +17,8 @@ class Model:
     Args:
         initial: The initial state: a hashable value, or lists and dicts of such values.
         step: ``step(state, action, argument)`` returns the new state and the result, without changing ``state``. The
-            result is compared with the recorded one, which is a JSON value.
+            result is compared with the recorded one. It may have a dict in place of a dataclass, a list in place of a
+            set, and so on.
     """
 
     initial: Any

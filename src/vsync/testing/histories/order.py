@@ -7,7 +7,8 @@ from itertools import pairwise
 from typing import Final
 
 from vsync.testing.histories.graph import Precedence
-from vsync.testing.histories.history import Operation, hashable, shorten
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.values import hashable, shorten
 from vsync.testing.histories.verdict import Verdict, violated
 
 NAME: Final = "delivery order"

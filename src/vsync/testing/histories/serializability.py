@@ -13,7 +13,8 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from vsync.testing.histories.graph import Precedence
-from vsync.testing.histories.history import Operation, hashable, shorten
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.values import hashable, shorten
 from vsync.testing.histories.verdict import Verdict, violated
 
 NAME: Final = "serializability"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from typing import Literal
 
 from attrs import frozen
@@ -63,9 +63,9 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
     return Verdict(property=name, status="violated", reason=reason, operations=tuple(ordered))
 
 
-def by_key(history: Iterable[Operation], *actions: str) -> dict[str | int | None, list[Operation]]:
+def by_key(history: Iterable[Operation], *actions: str) -> dict[Hashable, list[Operation]]:
     """The operations of each key in the order of their starts; only those with these actions, if any are given."""
-    parts: dict[str | int | None, list[Operation]] = {}
+    parts: dict[Hashable, list[Operation]] = {}
     for operation in sorted(history, key=lambda operation: operation.invoked):
         if not actions or operation.action in actions:
             parts.setdefault(operation.key, []).append(operation)

@@ -1,0 +1,149 @@
+"""Reduces a violation of linearizability to a contradiction from which no operation can be left out.
+
+Deleting an operation from a history proves nothing: without its write, every read is wrong. So an operation that is
+left out becomes *optional*: it may take effect while it runs, or not at all, and may return anything. That only allows
+more orders. Operations *contradict* each other if they have no order even when all others are optional.
+
+The test sweeps through the history with the set of all possible configurations (Lowe 2017, just-in-time
+linearization). The reduction adds one necessary operation at a time, and finds each by bisection (Junker 2004).
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import deque
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Any, NamedTuple
+
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.models import MODELS, Model
+from vsync.testing.histories.projections import projected
+from vsync.testing.histories.values import hashable, same
+from vsync.testing.histories.verdict import Verdict, by_key
+
+
+def smallest_contradiction(
+    history: Iterable[Operation], model: Model, verdict: Verdict, budget: int
+) -> list[Operation] | None:
+    """Return operations that contradict each other, and do not without any one of them; None if out of budget.
+
+    ``model`` is a built-in one, and ``verdict`` the violation that ``check_linearizable`` has found with it.
+    """
+    stuck = verdict.unexplained
+    assert stuck
+    operations = [each for each in by_key(history)[stuck.key] if each.outcome != "failed"]
+    candidates = [each for each in operations if each.outcome == "ok"]
+    candidates.sort(key=lambda each: (each not in verdict.operations, abs(each.completed - stuck.completed)))
+    test, needed = _Test(operations, model, budget), list[Operation]()
+    try:
+        while not test.contradict(needed):
+            most = 1
+            while most < len(candidates) and not test.contradict(needed + candidates[:most]):
+                most *= 2
+            sizes = range(most // 2 + 1, min(most, len(candidates)))
+            size = sizes.start + bisect_left(sizes, True, key=lambda n: test.contradict(needed + candidates[:n]))
+            needed.append(candidates[size - 1])
+            del candidates[size - 1 :]
+    except _OutOfBudget:
+        return None
+    return sorted(needed, key=lambda each: each.invoked)
+
+
+class _OutOfBudget(Exception):
+    pass
+
+
+class _Configuration(NamedTuple):
+    """A state, and the running operations that have led to it, as bits."""
+
+    state: Any
+    required: int
+    optional: int
+
+
+class _Test:
+    def __init__(self, operations: Sequence[Operation], model: Model, budget: int) -> None:
+        self._operations, self._model, self._budget = operations, model, budget
+
+    def contradict(self, required: Sequence[Operation]) -> bool:
+        """Whether these operations have no order, whatever the others did."""
+        if not required:
+            return False
+        end = max(each.completed for each in required)
+        used = [each for each in self._useful(required) if each.invoked < end]
+        model, must = projected(self._model, used, required), {*required}
+        events = [(each.invoked, each) for each in used] + [(each.completed, each) for each in used]
+        running: dict[Operation, int] = {}
+        possible, fresh = [_Configuration(model.initial, 0, 0)], list[Operation]()
+        for position, operation in sorted((each for each in events if each[0] <= end), key=lambda each: each[0]):
+            if position == operation.invoked:
+                taken = sum(running.values())
+                running[operation] = ~taken & taken + 1  # the lowest free bit
+                fresh.append(operation)
+                continue
+            if fresh:
+                possible, fresh = self._extended(possible, fresh, running, must, model), []
+            bit = running.pop(operation)
+            self._budget -= len(possible) // 2
+            possible = [
+                _Configuration(each.state, each.required & ~bit, each.optional & ~bit)
+                for each in possible
+                if each.required & bit or operation not in must
+            ]
+            if not possible:
+                return True
+        return False
+
+    def _useful(self, required: Sequence[Operation]) -> list[Operation]:
+        """Leave out the optional operations that no order needs: reads, and elements that nobody dequeues."""
+        must, results = {*required}, {hashable(each.result) for each in required if each.action == "dequeue"}
+        is_queue = self._model.step is MODELS["queue"].step
+        return [
+            each
+            for each in self._operations
+            if each in must
+            or not (
+                each.action in ("read", "get")
+                or (is_queue and each.action == "enqueue" and hashable(each.argument) not in results)
+            )
+        ]
+
+    def _extended(
+        self,
+        possible: list[_Configuration],
+        fresh: list[Operation],
+        running: dict[Operation, int],
+        must: set[Operation],
+        model: Model,
+    ) -> list[_Configuration]:
+        """Add all that the running operations can lead to. The given ones are complete but for the ``fresh`` ones."""
+        known: dict[tuple[Hashable, int], list[_Configuration]] = {}
+
+        def is_new(one: _Configuration) -> bool:
+            """It is not, if another has come as far with only some of its optional operations."""
+            alike = known.setdefault((hashable(one.state), one.required), [])
+            self._budget -= len(alike) // 16
+            if any(other.optional & ~one.optional == 0 for other in alike):
+                return False
+            alike[:] = [*(other for other in alike if one.optional & ~other.optional), one]
+            return True
+
+        queue = deque[tuple[_Configuration, Iterable[Operation]]]((one, fresh) for one in possible if is_new(one))
+        while queue:
+            one, operations = queue.popleft()
+            for operation in operations:
+                if (bit := running[operation]) & (one.required | one.optional):
+                    continue
+                self._budget -= 1
+                if self._budget < 0:
+                    raise _OutOfBudget
+                state, result = model.step(one.state, operation.action, operation.argument)
+                if operation in must:
+                    is_step = same(result, operation.result)
+                    longer = _Configuration(state, one.required | bit, one.optional)
+                else:
+                    is_step = state is not one.state
+                    longer = _Configuration(state, one.required, one.optional | bit)
+                if is_step and is_new(longer):
+                    queue.append((longer, running))
+        return [one for alike in known.values() for one in alike]
