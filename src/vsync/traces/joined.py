@@ -28,11 +28,12 @@ class Joined:
     """How a trace was made of several files.
 
     `first_lines` says for each file where it begins in the trace. `truncated` are the files whose last line is
-    incomplete, as after a crash of the writer: that line is left out.
+    incomplete, as after a crash of the writer: that line is left out. `is_rotated` says whether any file is a part.
     """
 
     first_lines: dict[str, int]
     truncated: tuple[str, ...]
+    is_rotated: bool = False
 
 
 def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = False) -> Joined:
@@ -89,7 +90,7 @@ def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = Fal
         trace.write(encoded(header_fields(_common(headers))))
         body.seek(1)
         shutil.copyfileobj(body, trace)
-    return Joined(first_lines=first_lines, truncated=tuple(truncated))
+    return Joined(first_lines=first_lines, truncated=tuple(truncated), is_rotated=any(map(is_rotated, headers)))
 
 
 @contextlib.contextmanager

@@ -20,14 +20,16 @@ RESTATED: Final = "restated"
 """The field that marks a restated line."""
 
 
-class _Part(msgspec.Struct, frozen=True):
+class Part(msgspec.Struct, frozen=True):
+    """The name of a log, and the number of one of its parts."""
+
     log: str
     part: int
 
 
 def is_rotated(header: Header) -> bool:
     """Says whether this is the header of a part."""
-    return _part_of(header) is not None
+    return part_of(header) is not None
 
 
 def in_order(files: Sequence[tuple[str, Path]]) -> list[tuple[str, Path]]:
@@ -38,7 +40,7 @@ def in_order(files: Sequence[tuple[str, Path]]) -> list[tuple[str, Path]]:
             return 1
         try:
             with open_trace(file[1]) as reader:
-                part = _part_of(reader.header)
+                part = part_of(reader.header)
         except InputError:  # the error comes again when the file is read
             return 1
         return part.part if part else 1
@@ -57,7 +59,7 @@ class Continuity:
     def begin(self, header: Header) -> None:
         """Takes the header of the next file. Raises InputError if it is a part that comes again, or too late."""
         self._continues = self._begins = False
-        if part := _part_of(header):
+        if part := part_of(header):
             previous = self._parts.get(part.log, 0)
             if part.part <= previous:
                 raise InputError(
@@ -79,8 +81,9 @@ class Continuity:
         return not (restated and self._begins)
 
 
-def _part_of(header: Header) -> _Part | None:
+def part_of(header: Header) -> Part | None:
+    """Returns which part has this header, if it is that of a part."""
     try:
-        return msgspec.convert(header.configuration.get(ROTATED), _Part)
+        return msgspec.convert(header.configuration.get(ROTATED), Part)
     except msgspec.ValidationError:
         return None

@@ -98,9 +98,16 @@ async def bursts(kind: str, node: Node) -> None:
             took.append(round(time.monotonic() - struct.unpack_from("d", event.body)[0], 7))
         return took
 
+    async def processor_seconds() -> float:
+        return time.process_time()
+
     loop, commands = asyncio.get_running_loop(), asyncio.Queue[str]()
     end_with_the_parent(lambda line: loop.call_soon_threadsafe(commands.put_nowait, line))
-    measures: dict[str, Callable[..., Awaitable[object]]] = {"flood": flood, "latency": latency}
+    measures: dict[str, Callable[..., Awaitable[object]]] = {
+        "flood": flood,
+        "latency": latency,
+        "processor": processor_seconds,
+    }
     async with node.join("g", messages=bytes) as group:
         await _wait_for_all(group, node)
         multicast = _multicast(group, kind)

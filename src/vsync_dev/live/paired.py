@@ -63,7 +63,7 @@ async def measure_pairs(
         clusters = []
         for port, system in enumerate((this, other), start=this.port):
             cluster, _ = await running.enter_async_context(evolve(system, port=port).running(seconds, "bursts", kind))
-            await _answers(cluster)
+            await answers_of(cluster)
             await _flood(cluster, 3, sizes[0], burst_seconds)  # warms it up
             clusters.append(cluster)
         for size in sizes:
@@ -81,24 +81,26 @@ async def _burst(cluster: LocalCluster, senders: int, size: int, seconds: float)
     """Measure the throughput with so many senders; with none, the latency."""
     if senders:
         return {"one_sends" if senders == 1 else "all_send": await _flood(cluster, senders, size, seconds)}
-    p50, p99 = percentiles(await _ask(cluster, "latency", size, BURST_MESSAGES))
+    p50, p99 = percentiles(await ask(cluster, "latency", size, BURST_MESSAGES))
     return {"p50_seconds": p50, "p99_seconds": p99}
 
 
 async def _flood(cluster: LocalCluster, senders: int, size: int, seconds: float) -> float:
     """Messages per second, from the first multicast until the slowest member has read the last one."""
-    answers = await _ask(cluster, "flood", size, senders, seconds)
+    answers = await ask(cluster, "flood", size, senders, seconds)
     began = min(began for _, began, _ in answers)
     return min(float(read / (ended - began)) for read, _, ended in answers)
 
 
-async def _ask(cluster: LocalCluster, *command: object) -> list[Any]:
+async def ask(cluster: LocalCluster, *command: object) -> list[Any]:
+    """Give each member a command of `bursts`, and return their answers."""
     await asyncio.sleep(0.02)  # the acknowledgements of the previous burst must not count against this one
     for process in cluster.processes.values():
         assert process.stdin is not None
         process.stdin.write(json.dumps(command).encode() + b"\n")
-    return await _answers(cluster)
+    return await answers_of(cluster)
 
 
-async def _answers(cluster: LocalCluster) -> list[Any]:
+async def answers_of(cluster: LocalCluster) -> list[Any]:
+    """Return the next value that each member prints."""
     return [json.loads((await cluster.line())[1]) for _ in cluster.addresses]

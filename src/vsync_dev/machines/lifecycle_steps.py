@@ -20,10 +20,12 @@ from typing import Any, ClassVar, Final
 from unittest.mock import patch
 
 import hypothesis
+from msgspec.structs import replace
 
 from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
-from vsync.node.site.recorder import NODE_STEPS, SiteRecorder
+from vsync.node.site.recorder import NODE_STEPS
+from vsync.node.site.recording import SiteRecorder
 from vsync.testing.cluster import joined_by_run
 from vsync.traces.format import open_trace
 from vsync_dev.machines.durability import DurabilitySearch
@@ -43,10 +45,10 @@ class RecordedSearch(DurabilitySearch):
 
 
 def without_site_steps() -> AbstractContextManager[object]:
-    """Give the recorders of sites no clock, so that they leave out the steps that would take most of the time."""
+    """Let the recorders of sites leave out the steps that would take most of the time."""
 
-    def recorder(settings: Any, system: str, site: Any, log: Any, _clock: Any, first: Any) -> SiteRecorder:
-        return SiteRecorder(settings, system, site, log, None, first)
+    def recorder(settings: Any, *others: Any) -> SiteRecorder:
+        return SiteRecorder(replace(settings, steps=False), *others)
 
     return patch("vsync.node.supervision.supervisor.SiteRecorder", recorder)
 

@@ -8,6 +8,7 @@ from functools import wraps
 import pytest
 
 from support.lifecycle import ALL, SYSTEM, hello, member, settings_of, site, view, votes
+from vsync.actions import ActionTaken
 from vsync.messages import Commitment, Interrogation, ViewProposal
 from vsync.node.host.log import Log
 from vsync.node.host.metrics import Histogram
@@ -44,8 +45,13 @@ class Host:
 
     send_datagram = reconsider = review = store_votes = withholds_acknowledgements = ignore
 
-    def record_step(self, step):
-        self.steps.append(step.name)
+    def attach_leases(self, machine):
+        def request_received(request, method=machine.request_received):
+            effects = method(request)
+            self.steps += [each.name for each in effects if isinstance(each, ActionTaken)]
+            return effects
+
+        machine.request_received = request_received
 
     def write(self):
         self.written = len(self.steps)

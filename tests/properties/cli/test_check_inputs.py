@@ -3,12 +3,13 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from support.command_line import HEADER, CommandLine, written
 from vsync.testing import History
+from vsync.testing.histories.jepsen import read_jepsen
+from vsync.testing.histories.values import same
 
 
 def install(process: str, members: str) -> str:
@@ -48,10 +49,30 @@ def test_a_folder_is_checked_together(vsync: CommandLine, tmp_path: Path, member
     written(tmp_path / "a.jsonl", HEADER, install("a", "ab"))
     written(tmp_path / "b.jsonl", HEADER, install("b", members))
     assert vsync("check", tmp_path) == code
+    for name in "ab":
+        (tmp_path / name).mkdir()
+        (tmp_path / f"{name}.jsonl").rename(tmp_path / name / "trace.jsonl")
+    assert vsync("check", tmp_path) == code
+
+
+def test_rotated_logs_are_checked_together(vsync: CommandLine, tmp_path: Path) -> None:
+    """That they may lack their beginning does not excuse a missing node."""
+
+    def part(process: str, number: int, *lines: str) -> None:
+        rotated = {"run": "r", "incomplete": True, "configuration": {"rotated": {"log": process, "part": number}}}
+        written(tmp_path / f"{process}.part{number}.jsonl", json.dumps(json.loads(HEADER) | rotated) + "\n", *lines)
+
+    part("a", 1, install("a", "ab"))
+    assert vsync("check", tmp_path) == 2
+    part("a", 2, install("a", "a").replace("1", "2"))
+    assert vsync("check", tmp_path) == 2
+    assert vsync("check", tmp_path, "--allow", "missing-logs") == 0
+    part("b", 1, install("b", "abc"))
+    assert vsync("check", tmp_path) == 1
 
 
 @pytest.mark.parametrize(
-    "form", ["{{:process 0 :type :{} :f :{} :value {}}}\n", "INFO jepsen.util - 0\t:{}\t:{}\t{}\n"]
+    "form", ["{{:process 0 :type :{} :f :{} :value {}}}\n", "INFO jepsen.util - 0\t:{}\t:{}\t{}\n", "0 :{} :{} {}\n"]
 )
 @pytest.mark.parametrize(
     ("model", "entries", "code"),
@@ -94,8 +115,54 @@ def test_threads_share_a_history(vsync: CommandLine, tmp_path: Path) -> None:
     assert vsync("check", "--model", "counter", path, "--allow", "cut-off") == 0
 
 
-@pytest.mark.parametrize("value", [b"x", {1}, [float("nan")], {1: 2}])
-def test_a_history_changes_no_value(value: Any) -> None:
-    """A value that JSON would change is refused."""
-    with pytest.raises(TypeError, match="JSON would change"):
-        History().invoke("a", "write", value)
+WRITE = "{:process 0 :type :invoke :f :write :value %s}\n{:process 0 :type :ok :f :write :value %s}\n"
+READ = "{:process 1 :type :invoke :f :read}\n{:process 1 :type :ok :f :read :value %s}\n"
+EDN_VALUES = ("1", "1.0", "1M", "true", '"a"', ":a", '":a"', "a", "\\a", "[1]", "#{1}", "{1 1}", "{true 1}", "#x 1")
+
+
+def test_edn_values_differ_by_type(tmp_path: Path) -> None:
+    """Each equals itself and no other, while the order in sets and maps does not matter."""
+    text = "".join(READ % each for each in (*EDN_VALUES, "#{1 2 true}", "{:a 1 :b 2}", '"😀"'))
+    again = text.replace("1 2 true", "true 2 1").replace(":a 1 :b 2", ":b 2, #_0 :a 1").replace("😀", r"\ud83d\ude00")
+    ones, others = (read_jepsen(written(tmp_path / "history.edn", each)) for each in (text, again))
+    assert [[same(a.result, b.result) for a in ones] for b in others] == [[a is b for a in ones] for b in ones]
+
+
+@pytest.mark.parametrize(
+    ("text", "problem"),
+    [
+        (READ % "1 :value 2", "line 2: a map has :value twice"),
+        (READ % "{[1] 1 [1] 2}", "line 2: a map has [1] twice"),
+        (READ % "#{1 1}", "line 2: a set has 1 twice"),
+        (READ % "[007]", "line 2: '007]}' is not a number"),
+        (READ % "~", "line 2: '~}"),
+        (READ % ("[" * 500), "nested more than 100 deep"),
+        (READ % ("#_" * 500), "nested more than 100 deep"),
+        ((READ % 1)[:-2], "line 2: a bracket is not closed"),
+        (READ.replace(" :value %s", ""), "line 2: the entry has no :value"),
+        (READ % 1 + "5", "line 3: each entry must be a map"),
+        (READ % 1 + "{:process 2 :type :invoke :f :put :value 1}", "a register has no action 'put'"),
+        ("0 :invoke :read nil\n0 :ok :read 1 234\n", "line 2: an operation must have"),
+        ("0 :invoke :read nil\njepsen.util - 0 okay\n", "line 2: an operation must have"),
+        ("hello\n", "no line such as"),
+        (HEADER, "this is a trace"),
+    ],
+)
+def test_a_bad_history_is_undecided(vsync: CommandLine, tmp_path: Path, text: str, problem: str) -> None:
+    """The error names the line, and nothing is dropped or guessed."""
+    assert vsync("check", "--model", "register", "--json", written(tmp_path / "history.edn", text)) == 2
+    assert problem in vsync.json["files"][0]["reason"]
+
+
+def test_the_contradiction_is_shown_with_its_lines(vsync: CommandLine, tmp_path: Path) -> None:
+    """In a folder, with an exception that only Jepsen understands; without budget, it is not called minimal."""
+    nemesis = "#jepsen.history.Op{:process :nemesis :type :info :f :kill :error #error {:at #object[x 0x1f]}}\n"
+    written(tmp_path / "history.edn", "; a comment\n", nemesis, *(WRITE % (n, n) for n in range(3)), READ % 1)
+    assert vsync("check", "--model", "register", "--json", tmp_path) == 1
+    (result,) = vsync.json["files"]
+    assert (result["minimal"], result["operations"]) == (
+        True,
+        ["line 7: 0: write(2) -> None", "line 9: 1: read() -> 1"],
+    )
+    assert vsync("check", "--model", "register", "--json", "--budget", "5", tmp_path) == 1
+    assert not vsync.json["files"][0]["minimal"]

@@ -1,6 +1,7 @@
 """The recordings of nodes are repeated exactly, and `vsync replay` exits with 0 only if all of them is there."""
 
 import asyncio
+import gzip
 import io
 import json
 import os
@@ -9,12 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from support.command_line import HEADER
 from vsync.errors import InputError
-from vsync.node.site.recording_format import FIRST_LINE, framed, read
+from vsync.node.site.recording_format import FIRST_LINE, FRAME_BYTES_MAX, framed, read
 from vsync.node.site.replay import ClusterReplay
 from vsync.node.storage.append_file import _append
 from vsync.protocols.flush import FlushMachine
 from vsync.testing import simulate
+from vsync.traces.format import open_trace
 
 
 async def main(node) -> None:
@@ -25,6 +28,7 @@ async def main(node) -> None:
 
 
 async def crash_and_restart(cluster) -> None:
+    cluster.skew_clock(1, 3600)
     await cluster.ready()
     await asyncio.sleep(0.6)
     cluster.crash(3)
@@ -55,14 +59,7 @@ def rewrite(path: Path, change) -> None:
 
 
 def test_the_replay_has_the_events_of_the_run_in_causal_order(vsync, recorded, logs, tmp_path) -> None:
-    """Also if the clock of one host was an hour ahead."""
-
-    def an_hour_later(entries):
-        for entry in entries:
-            entry.microseconds += 3_600_000_000
-        return entries
-
-    rewrite(logs / "site-1.1.recording", an_hour_later)
+    """Although the clock of one host was an hour ahead."""
     trace = tmp_path / "run.jsonl"
     assert vsync("replay", logs, "-o", trace) == 0
     assert "4 sites" in vsync.out
@@ -74,11 +71,37 @@ def test_the_replay_has_the_events_of_the_run_in_causal_order(vsync, recorded, l
     assert vsync("check", trace) == 0
 
 
+@pytest.mark.slow
+def test_the_setting_steps_writes_what_a_replay_derives(vsync, tmp_path) -> None:
+    """With leases, and a view that the stored votes of two crashed nodes decide."""
+
+    async def two_crash(cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(0.3)
+        cluster.crash(2, 3)
+        cluster.start(2, 3)
+
+    logs, derived = tmp_path / "logs", tmp_path / "run.jsonl"
+    run = simulate(main, seed=1, faults=two_crash, seconds=2.5, directories=True, steps=True, record=logs)
+    assert vsync("replay", logs, "--actions", "-o", derived) == 0
+    ours, theirs = (
+        sorted(
+            json.dumps(line, sort_keys=True)
+            for line in map(json.loads, filter(None, text.splitlines()[1:]))
+            if "clock" in line
+        )
+        for text in (derived.read_bytes(), run.traces[0])
+    )
+    assert ours == theirs
+    assert all(name in "".join(ours) for name in ("SiteViews!Testify", "Lease!Grant", "Flush!", '"deliver"'))
+
+
 def test_a_recording_is_private_and_says_why(logs) -> None:
     """It has the bodies of messages."""
     path = logs / "site-1.1.recording"
     assert "message bodies" in json.loads(path.read_bytes().split(b"\n")[0])["contains"]
     assert os.name == "nt" or path.stat().st_mode & 0o777 == 0o600
+    assert len([*logs.glob("*.steps")]) == 4
 
 
 def test_stepping_stopping_and_drawing(vsync, logs, tmp_path) -> None:
@@ -96,23 +119,25 @@ def test_changed_code_departs_in_the_flush(vsync, logs, monkeypatch) -> None:
     """The planted bug installs a view without waiting for Ready."""
     monkeypatch.setattr(FlushMachine, "has_readies", FlushMachine.has_flushes)
     assert vsync("replay", logs, "--actions") == 1
-    assert "1.1.1 installs view 4" in vsync.out
+    assert "installs view 4" in vsync.out
 
 
 @pytest.mark.parametrize(
     ("lose", "cause"),
     [
-        (Path.unlink, "has no recording"),
+        (Path.unlink, "no log of site 2.1"),
         (lambda path: path.write_bytes(path.read_bytes()[:-2]), "is cut off in"),
         (lambda path: rewrite(path, lambda entries: entries[:50]), "received more"),
     ],
 )
 def test_incomplete_input_is_undecided(vsync, logs, lose, cause) -> None:
-    """Unless the user allows it, or asks for one other node."""
+    """Unless the user allows it, or asks for one other node. The derived trace does not pass for complete."""
     lose(logs / "site-2.1.recording")
     assert vsync("replay", logs) == 2
     assert cause in " ".join(vsync.out.split())
-    assert vsync("replay", logs, "--allow", "missing-logs" if lose is Path.unlink else "cut-off") == 0
+    trace, allowed = logs / "run.jsonl", "missing-logs" if lose is Path.unlink else "cut-off"
+    assert vsync("replay", logs, "--allow", allowed, "-o", trace) == 0
+    assert vsync("check", trace) == 2
     assert vsync("replay", logs / "site-1.1.recording") == 0
 
 
@@ -134,21 +159,40 @@ def test_no_damage_goes_unnoticed(logs) -> None:
         path.write_bytes(damaged)
         with pytest.raises(InputError):
             list(read(path)[1])
+    path.write_bytes(data + (FRAME_BYTES_MAX + 1).to_bytes(4) + bytes(4))
+    with pytest.raises(InputError, match="the limit is"):
+        list(read(path)[1])
     with pytest.raises(InputError, match="same site"):
         ClusterReplay([logs / "site-2.1.recording"] * 2)
 
 
-def test_a_full_disk_leaves_an_incomplete_line() -> None:
-    """Even if the disk filled up exactly between two lines."""
+def test_a_compressed_recording_is_read(vsync, logs) -> None:
+    """A damaged one leaves no half of a trace."""
+    path, trace = logs / "site-2.1.recording", logs / "run.jsonl"
+    (packed := logs / "site-2.1.recording.gz").write_bytes(gzip.compress(path.read_bytes()))
+    path.unlink()
+    assert vsync("replay", logs) == 0
+    packed.write_bytes(packed.read_bytes()[:-100])
+    assert vsync("replay", logs, "-o", trace) == 2
+    assert not trace.exists()
 
-    class Full(io.BytesIO):
+
+@pytest.mark.parametrize("room", range(16))
+def test_a_full_disk_keeps_the_whole_lines_and_shows(tmp_path, room) -> None:
+    """Wherever it fills up, also exactly between two lines."""
+
+    class Small(io.FileIO):
         def write(self, data):
-            raise OSError
+            if not (left := len(HEADER) + room - self.tell()):
+                raise OSError("full")
+            return super().write(data[:left])
 
-    (file := Full(b'{"a":1}\n')).seek(0, os.SEEK_END)
-    with pytest.raises(OSError, match=r"^$"):
-        _append(file, b'{"b":2}\n')
-    assert file.getvalue() == b'{"a":1'
+    with Small(path := tmp_path / "trace.jsonl", "w") as file:
+        _append(file, [HEADER.encode()])
+        with pytest.raises(OSError, match="full"):
+            _append(file, [b'{"a":1}\n', b'{"b":2}\n'])
+    with open_trace(path) as reader:
+        assert ([line for _, line in reader.objects()], reader.truncated) == ([{"a": 1}][: room // 8], True)
 
 
 @pytest.mark.java

@@ -103,6 +103,10 @@ def test_what_spuser_prints(vsync) -> None:
         Path("b.log").write_text(view(5, "ab", "b") + view(7, "ab", "b") + "".join(map(said, order)))
         assert vsync("import", "spread", ".", "-o", "t.jsonl") == 0
         assert [each.guarantee for each in check_file("t.jsonl").violations] == broken
+    for lost in said(3).replace("AGREED", "UNRELIABLE"), said(3).partition("(2")[0]:
+        Path("b.log").write_text(view(5, "ab", "b") + lost)
+        assert vsync("import", "spread", ".", "-o", "t.jsonl", "--json") == 2
+        assert "1 line, from b.log:10 on" in vsync.json["unused"]["skipped-lines"]
     assert vsync("import", "corosync", ".", "-o", "none.jsonl") == 2
     assert not Path("none.jsonl").exists()
 

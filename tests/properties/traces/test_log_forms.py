@@ -159,8 +159,9 @@ GAPS = [
 def test_what_a_collector_has_lost_is_a_gap(vsync, files):
     """The command says where."""
     assert [event.get("message") or event["label"] for event in imported(files)["a"]] == ["a:1", "gap", "a:3"]
-    assert vsync("import", "jgroups", ".", "-o", "t.jsonl") == 0
-    assert "Lines are missing or cut off at a.log" in vsync.out
+    assert vsync("import", "jgroups", ".", "-o", "t.jsonl") == 2
+    assert vsync("import", "jgroups", ".", "-o", "t.jsonl", "--allow", "gaps") == 0
+    assert "lines are missing or cut off at a.log" in vsync.out
 
 
 def test_a_duplicate_that_syslog_has_folded_is_still_one(vsync):

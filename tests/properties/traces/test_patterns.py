@@ -88,11 +88,12 @@ def test_the_command_says_what_it_skipped_and_the_verdict_names_the_lines(vsync)
     Path("p.toml").write_text(HEAD + RULES + rule("crash", "panic"), encoding="utf-16")
     for name, other in ("ab", "ba"):
         Path(f"{name}.log").write_text(f"hello\n\nview 1: [a, b]\nsent 1\ngot 1 from {name}\ngot 1 from {other}\n")
-    assert vsync("import", "p.toml", "a.log", "b.log", "--complete", "-o", "t.jsonl", "--json") == 0
-    assert vsync.json["notes"] == [
-        "Lines that match no rule, and were skipped: 2, from a.log:1 on.",
-        "No line matches rule 4 (crash).",
-    ]
+    Path("sure.toml").write_text(HEAD + "must_match = 'view|sent|got'\n" + RULES)
+    assert vsync("import", "sure.toml", "a.log", "b.log", "-o", "t.jsonl") == 0
+    assert vsync("import", "p.toml", "a.log", "b.log", "-o", "t.jsonl", "--allow", "skipped-lines") == 0
+    assert vsync("import", "p.toml", "a.log", "b.log", "--complete", "-o", "t.jsonl", "--json") == 2
+    assert vsync.json["unused"] == {"skipped-lines": "no rule matches 2 lines, from a.log:1 on"}
+    assert vsync.json["notes"] == ["No line matches rule 4 (crash)."]
     assert vsync("check", "t.jsonl") == 1
     assert "b.log:6" in vsync.out
     assert vsync("import", "p.toml", "a.log", "-o", "p.toml") == vsync("import", "q.toml", "a.log", "-o", "u") == 2

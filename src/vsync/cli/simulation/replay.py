@@ -12,8 +12,8 @@ service event that differs, if another version recorded the trace); `failure` (n
 `--step` also `steps`, a list of objects with `line`, `at_ms`, `words`, `move`, `recorded` (the lines that follow it in
 the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null). For a run of
 `vsync conform`: `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure` as in that command.
-`incomplete` lists what the input lacks, with `cause` and `sentence`. For recordings, `moves` counts inputs, and `line`
-is the number of one in its `file`.
+`unused` has a phrase for each cause of `--allow` that applies. For recordings, `moves` counts inputs, and `line` is the
+number of one in its `file`.
 """
 
 import argparse
@@ -32,6 +32,7 @@ from vsync.cli.options import refuse_alone
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_steps import StepFormatter, describe_event, describe_step
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.unused import CUT_OFF, MISSING_LOGS, add_allow, concluded
 from vsync.errors import InputError
 from vsync.sim.campaign import REAL_NODES
 from vsync.sim.replaying.comparison import Difference
@@ -90,13 +91,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--until", metavar="WORDS", help="for recordings: stop at the first event with these words")
     parser.add_argument("-o", "--output", metavar="FILE", help="for recordings: write the trace of the run")
-    parser.add_argument(
-        "--allow",
-        action="append",
-        choices=("cut-off", "missing-logs"),
-        metavar="CAUSE",
-        help="accept incomplete input: cut-off, missing-logs",
-    )
+    add_allow(parser, CUT_OFF, MISSING_LOGS)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -107,17 +102,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         arguments.file = str(saved)
     path = Path(arguments.file)
     outcome = (_replay_recordings if path.is_dir() or is_recording(path) else _replay_trace)(arguments, terminal)
-    gaps = outcome.fields.get("incomplete", ())
-    if outcome.fields.get("truncated") and not gaps:
-        gaps = [{"cause": "cut-off", "sentence": "the last line of the trace is cut off"}]
-        outcome = attrs.evolve(outcome, fields={**outcome.fields, "incomplete": gaps})
-    for gap in gaps:
-        terminal.show(Text(f"Incomplete: {gap['sentence']}.", "yellow"))
-    if outcome.exit is Exit.HOLDS and (causes := {gap["cause"] for gap in gaps}.difference(arguments.allow or ())):
-        flags = " ".join(f"--allow {cause}" for cause in sorted(causes))
-        terminal.show(Text(f"So the result is undecided. {flags} accepts the part that is there.", "yellow"))
-        return attrs.evolve(outcome, exit=Exit.NOT_CHECKED)
-    return outcome
+    is_cut = outcome.fields.get("truncated")
+    unused = outcome.fields.get("unused") or ({CUT_OFF: "the last line of the trace is cut off"} if is_cut else {})
+    return concluded(outcome, unused, arguments.allow, terminal)
 
 
 def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

@@ -1,7 +1,6 @@
 """`vsync replay` for the recordings of real nodes (`vsync.node.site.replay`)."""
 
 import argparse
-import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -14,12 +13,13 @@ from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_steps import StepFormatter, describe_event, shown
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.unused import CUT_OFF, missing_logs
 from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
 from vsync.node.site.replay import ClusterReplay, Replayed
 from vsync.sim.replaying.replay import describe_error
-from vsync.traces.format import PROMISED, Header
-from vsync.traces.writer import encoded, header_fields
+from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
+from vsync.traces.writer import encoded, header_fields, whole_file
 from vsync.version import __version__
 
 
@@ -31,7 +31,7 @@ def recordings_in(names: list[str]) -> list[Path]:
         if not found:
             raise InputError(f"{path} has no {SUFFIX} files: run the nodes with the setting record, or name a trace")
         paths += found
-    return paths
+    return [*{path.resolve(): path for path in paths}.values()]
 
 
 def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, pager: Iterator[bool]) -> Outcome:
@@ -45,7 +45,7 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, pager: 
     formatter = StepFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
     inputs, lines, steps = 0, 0, []
     faulty = stop = None
-    with _trace(arguments.output, replay) as write:
+    with _trace(arguments.output, replay, is_whole=not arguments.until) as write:
         for inputs, step in enumerate(replay, 1):
             write(step.lines)
             faulty = faulty or (step if step.error or not step.is_as_recorded else None)
@@ -59,27 +59,23 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, pager: 
             lines += len(step.lines)
             if stop:
                 break
-    if arguments.until and not (stop or faulty):
-        raise InputError(f"no event contains {arguments.until!r}: --step shows how events are written")
-    gaps = [{"cause": "cut-off", "sentence": site.cut_off} for site in replay.sites.values() if site.cut_off]
-    fields: dict[str, Any] = {"file": arguments.file, "moves": inputs, "lines": lines, "truncated": bool(gaps)}
+        if arguments.until and not (stop or faulty):
+            raise InputError(f"no event contains {arguments.until!r}: --step shows how events are written")
+        cut = [site for site in replay.sites if site.cut_off]
+        for site in replay.sites if faulty and not faulty.is_as_recorded else cut:
+            write(site.gaps())
+    unused = {CUT_OFF: "; ".join(site.cut_off for site in cut)} if cut else {}
     if paths != [Path(arguments.file)]:  # one file is replayed alone on purpose
-        gaps += [
-            {"cause": "missing-logs", "sentence": f"site {site} has no recording"} for site in sorted(replay.missing)
-        ]
-    fields |= {
-        "result": "exact",
-        "skipped": 0,
-        "incomplete": gaps,
-        "difference": None,
-        "departure": None,
-        "failure": None,
-    }
-    fields["release"] = (faulty.site if faulty else next(iter(replay.sites.values()))).start.release
+        unused |= missing_logs([f"site {site}" for site in replay.missing])
+    fields: dict[str, Any] = dict.fromkeys(("difference", "departure", "failure"))
+    fields |= {"file": arguments.file, "result": "exact", "moves": inputs, "skipped": 0, "lines": lines}
+    fields |= {"truncated": bool(cut), "unused": unused}
+    fields["release"] = (faulty.site if faulty else replay.sites[0]).start.release
     fields |= {"steps": steps} if arguments.step else {}
     if faulty:
         return _fault(faulty, fields, terminal)
-    done = f"{counted(inputs, 'input')} of {counted(len(paths), 'site')} repeated, with the recorded effects"
+    sites = {(each.start.system, each.start.site) for each in replay.sites}
+    done = f"{counted(inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
     terminal.show(Text(f"{arguments.file}: {done}{', up to this event' if stop else ''}.", "green"))
     return Outcome(exit=Exit.HOLDS, fields=fields)
 
@@ -105,13 +101,15 @@ def _fault(step: Replayed, fields: dict[str, Any], terminal: Terminal) -> Outcom
 
 
 @contextmanager
-def _trace(file: str | None, replay: ClusterReplay) -> Iterator[Callable[[list[dict[str, Any]]], None]]:
+def _trace(
+    file: str | None, replay: ClusterReplay, *, is_whole: bool
+) -> Iterator[Callable[[list[dict[str, Any]]], None]]:
     """Yield a function that writes lines of the derived trace. The file is private, because actions have bodies."""
     if not file:
         yield lambda lines: None
         return
     runs: dict[str, list[str]] = {}
-    for site in replay.sites.values():
+    for site in replay.sites:
         runs.setdefault(site.start.system, []).append(str(site.path))
     if len(runs) > 1:
         raise InputError(
@@ -119,14 +117,14 @@ def _trace(file: str | None, replay: ClusterReplay) -> Iterator[Callable[[list[d
         )
     if is_recording(Path(file)):
         raise InputError(f"{file} is a recording: choose another name for the trace")
-    try:
-        with open(file, "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as out:
-            out.write(encoded(header_fields(Header(source="vsync node", run=min(runs), promises=PROMISED))))
+    if file == STANDARD_STREAM:
+        raise InputError("the trace cannot go to standard output, which has the report: name a file")
+    header = Header(source="vsync node", run=min(runs), promises=PROMISED, incomplete=None if is_whole else True)
+    with whole_file(Path(file)) as partial:
+        partial.touch(0o600)
+        with partial.open("wb") as out:
+            out.write(encoded(header_fields(header)))
             yield lambda lines: out.writelines(map(encoded, lines))
-    except BrokenPipeError:
-        raise
-    except OSError as error:
-        raise InputError(f"cannot write the trace {file}: {error.strerror}") from None
 
 
 def _has_event(step: Replayed, words: str) -> bool:
@@ -137,6 +135,8 @@ def _describe(step: Replayed) -> str:
     entry, site = step.entry, step.site.start.site
     if entry.source:
         return f"A datagram from {entry.source} arrives at {site}"
+    if step.site.start.is_witness:
+        return f"The stored votes of site {site} answer a coordinator"
     hidden = "credentials", "data", "payload", "block", "blocks", "now_ms"
     given = ", ".join(f"{key} = {shown(as_json(value))}" for key, value in entry.keywords.items() if key not in hidden)
-    return f"Site {site}: {entry.name.partition('.')[2]}({given})"
+    return f"Site {site}: {entry.name.removeprefix('site.')}({given})"

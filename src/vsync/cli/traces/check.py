@@ -13,8 +13,8 @@ be checked, the exit code is 2. So it is if the logs are legal only if a process
 they are said to be complete: then that is a violation. Input that was not used also gives 2 (`unused`).
 
 With `--merge`, all files form one trace, as when each node writes its own log. Lines are then counted through all
-files, and `-o` writes the merged trace, so that the other commands can read it. Without it, the logs in one folder
-are merged if they evidently belong to one run.
+files, and `-o` writes the merged trace, so that the other commands can read it. Without it, logs are merged if they
+evidently belong to one run.
 
 JSON: `files`, a list of objects with `file`, `verdict` ("holds", "violated", "not judged"), `error` (a sentence, or
 null), `judgement` (the trace checker's result, see `CheckResult.as_json`, or null), `spec` (TLC's, see
@@ -30,6 +30,7 @@ import argparse
 import contextlib
 import glob
 import itertools
+import os
 import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -49,7 +50,16 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.check_report import guarantees_table, report_many, report_one, views_table
 from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.junit import junit
-from vsync.cli.traces.unused import CAUSES, processes_of, unused_input
+from vsync.cli.traces.unused import (
+    CUT_OFF,
+    GAPS,
+    MISSING_LOGS,
+    UNKNOWN_EVENTS,
+    add_allow,
+    missing_logs,
+    processes_of,
+    unused_input,
+)
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of, whole_of
@@ -57,6 +67,7 @@ from vsync.traces.concatenated import parted
 from vsync.traces.files import is_trace, opened, rereadable
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace
 from vsync.traces.joined import join
+from vsync.traces.rotated import part_of
 from vsync.traces.writer import whole_file, write_whole
 
 DESCRIPTION = (
@@ -93,7 +104,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_check_options(parser)
     add("--require", action="append", metavar="NAME", help="exit with 2 if this guarantee was not checked")
-    add("--allow", action="append", choices=CAUSES, metavar="CAUSE", help=f"accept unused input: {', '.join(CAUSES)}")
+    add_allow(parser, CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
     add("--model", metavar="NAME", help="check client histories of a register, counter, map, queue or lock")
     add("--initial", metavar="JSON", help="with --model: the initial value of each key")
     add("--budget", type=positive, metavar="N", help="with --model: the most steps of the search for a key")
@@ -115,7 +126,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.model:
         from vsync.cli.traces.check_histories import check_histories
 
-        with _open_files(arguments.file) as files:
+        with _open_files(arguments.file, of_histories=True) as files:
             return check_histories(files, arguments, terminal)
     with _open_files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as directory:
         scratch = Path(directory)
@@ -187,7 +198,7 @@ def _logs_by_run(results: Sequence[FileResult]) -> list[list[str]]:
 
 
 @contextlib.contextmanager
-def _open_files(words: Sequence[str]) -> Iterator[list[tuple[str, Path]]]:
+def _open_files(words: Sequence[str], *, of_histories: bool = False) -> Iterator[list[tuple[str, Path]]]:
     """Yield the name and path of each file. Pipes are copied to temporary files, so that they can be read twice."""
     with contextlib.ExitStack() as stack:
         files: dict[str, Path] = {}
@@ -195,15 +206,18 @@ def _open_files(words: Sequence[str]) -> Iterator[list[tuple[str, Path]]]:
             if word == STANDARD_STREAM:
                 files["standard input"] = stack.enter_context(rereadable(word))
                 continue
-            for path in _expand(word):
+            for path in _expand(word, of_histories):
                 files[str(path)] = stack.enter_context(rereadable(path))
         yield list(files.items())
 
 
-def _expand(word: str) -> list[Path]:
+def _expand(word: str, of_histories: bool) -> list[Path]:
     """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
     path = Path(word)
-    if path.is_dir():
+    if path.is_dir() and of_histories:  # they have no usual suffix
+        found = sorted(each for each in path.iterdir() if each.is_file() and not each.name.startswith("."))
+        problem = "there are no files in this directory"
+    elif path.is_dir():
         found = sorted(filter(is_trace, path.rglob("*")))
         problem = "there are no traces (.jsonl) in this directory"
     elif not path.exists() and glob.has_magic(word):
@@ -242,20 +256,38 @@ def _check_separately(
 
 
 def _with_runs_merged(results: list[FileResult], options: CheckOptions, scratch: Path) -> list[FileResult]:
-    """Replace the results for the logs of one run in a folder by the result for all of them together."""
-    candidates: dict[tuple[Path, str | None], list[FileResult]] = {}
+    """Replace the results for the logs of one run by the result for all of them together."""
+    candidates: dict[str | None, list[FileResult]] = {}
     for each in results:
         if each.check_result is not None and each.is_file:
-            candidates.setdefault((Path(each.path).parent, each.check_result.run), []).append(each)
-    for (folder, name), logs in candidates.items():
-        logged = [process for each in logs for process in each.processes.logged]
-        absent = {process for each in logs for process in each.processes.absent}
-        if logs[1:] and len(logged) == len({*logged}) and (name or not absent.isdisjoint(logged)):
+            candidates.setdefault(each.check_result.run, []).append(each)
+    for name, alike in candidates.items():
+        for logs in _runs_among(alike, is_named=bool(name)):
             files = {each.file: Path(each.path) for each in logs}
             merged = _check_merged([*files.items()], options, Path(tempfile.mkdtemp(dir=scratch)), None)
+            folder = os.path.relpath(os.path.commonpath([path.absolute().parent for path in files.values()]))
             merged = attrs.evolve(merged, file=f"{merged.file}{f' ({name})' if name else ''} in {folder}")
             results = [*(each for each in results if each.file not in files), merged]
     return results
+
+
+def _runs_among(logs: list[FileResult], *, is_named: bool, depth: int = 0) -> Iterator[list[FileResult]]:
+    """Yield all these logs if they are one run, or else the runs among those of each folder, and so on downwards.
+
+    The logs of one run have different processes, or are different parts. Its name or its views must connect them.
+    """
+    if not logs[1:]:
+        return
+    logged = [name for each in logs for name in ([each.part] if each.part else each.processes.logged)]
+    absent = {process for each in logs for process in each.processes.absent}
+    folders: dict[tuple[str, ...], list[FileResult]] = {}
+    for each in logs:
+        folders.setdefault(Path(each.path).parent.parts[: depth + 1], []).append(each)
+    if len(logged) == len({*logged}) and (is_named or not absent.isdisjoint(logged)):
+        yield logs
+    elif any(len(folder) > depth for folder in folders):
+        for part in folders.values():
+            yield from _runs_among(part, is_named=is_named, depth=depth + 1)
 
 
 def _check_merged(
@@ -274,9 +306,11 @@ def _check_merged(
             merged = join(files, temporary, origins=True)
             shutil.copy(temporary, path)
     result = _check_one(f"{counted(len(files), 'log')} of one run", path, options, keep_events=True)
+    if merged.is_rotated:
+        result = attrs.evolve(result, unused={**result.unused, **missing_logs(result.processes.absent)})
     if result.check_result is not None and merged.truncated:
         result = attrs.evolve(result, check_result=attrs.evolve(result.check_result, truncated=True))
-        result = attrs.evolve(result, unused={**result.unused, "cut-off": "the last line of a log is cut off"})
+        result = attrs.evolve(result, unused={**result.unused, CUT_OFF: "the last line of a log is cut off"})
     result = attrs.evolve(result, first_lines=merged.first_lines, truncated_logs=merged.truncated)
     if output is None or not Path(output).is_file():
         return result
@@ -295,6 +329,7 @@ def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: boo
             check_result=check.check_result,
             file_check=kept,
             processes=processes_of(check),
+            part=part_of(check.header),
             unused=unused_input(check),
         )
     except AnotherTrace:

@@ -25,7 +25,7 @@ from vsync.cli.traces.conflicts import render_conflicts
 from vsync.cli.traces.file_result import VIOLATIONS_MAX, FileResult
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.traces.files import opened
-from vsync.traces.format import KINDS
+from vsync.traces.format import KINDS, open_trace
 
 EXPLAINED_EVENTS_MAX = 100_000
 """With more events than this, an explanation takes too long."""
@@ -42,6 +42,7 @@ def report_one(each: FileResult, columns: int) -> Iterator[RenderableType]:
     yield from (head := [Text.assemble(f"{each.file}: ", (each.headline, STYLES[each.exit])), *_notes(each)])
     if each.check_result is None:
         return
+    yield from _rejected_step(each)
     all_explained = True
     if not each.check_result.accepted:
         reserved = (*head, Text(), Text(), *_next_commands(each, columns, all_explained=False))
@@ -99,6 +100,15 @@ def _logs_involved(each: FileResult, result: CheckResult) -> list[tuple[str, int
     lines = [line for violation in (result.violations or result.conflicts)[:VIOLATIONS_MAX] for line in violation.lines]
     indexes = {bisect_right(logs, line, key=lambda log: log[1]) - 1 for line in lines}
     return [logs[index] for index in sorted(indexes)]
+
+
+def _rejected_step(each: FileResult) -> Iterator[Text]:
+    """Name the protocol step that TLC has rejected, if any."""
+    if each.spec and each.spec.protocol and each.spec.rejection:
+        with open_trace(each.path) as reader:
+            step = next((fields for line, fields in reader.objects() if line == each.spec.protocol.line), {})
+        if "action" in step:
+            yield Text(f"That step is {step['action']} of {step.get('site') or step.get('process')}.")
 
 
 def _tlc_agrees(each: FileResult, spec: SpecCheckResult) -> Text:

@@ -13,10 +13,11 @@ from vsync.check.summary import ViewSummary
 from vsync.cli.layout import counted
 from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
-from vsync.cli.traces.unused import Processes
+from vsync.cli.traces.unused import Processes, undecided_because, unexcused
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.parts import Parts
 from vsync.traces.format import Delivered, Installed, Multicasted
+from vsync.traces.rotated import Part
 
 VIOLATIONS_MAX = 3
 """The maximum number of violations that are named in a verdict, or explained below it."""
@@ -49,6 +50,8 @@ class FileResult:
     truncated_logs: Sequence[str] = ()
     """With `--merge`, the logs whose last line is incomplete."""
     processes: Processes = attrs.field(factory=Processes)
+    part: Part | None = None
+    """Which part of a rotated log it is, if it is one."""
     unused: Mapping[str, str] = attrs.field(factory=dict)
     """The input that was not used, as a phrase for each cause."""
     allowed: Sequence[str] = ()
@@ -57,7 +60,7 @@ class FileResult:
     @property
     def unexcused(self) -> dict[str, str]:
         """The unused input that leaves the trace undecided."""
-        return {cause: phrase for cause, phrase in self.unused.items() if cause not in self.allowed}
+        return unexcused(self.unused, self.allowed)
 
     def loaded(self) -> FileCheck:
         """Return the check of the file with its events. For one file among many it is not kept, but repeated."""
@@ -135,8 +138,7 @@ class FileResult:
         if not held and self.exit is Exit.NOT_CHECKED:
             return f"not checked: the trace exercises no guarantee{tlc}"
         if self.unexcused:
-            flags = " ".join(f"--allow {cause}" for cause in self.unexcused)
-            return f"undecided: {'; '.join(self.unexcused.values())}; {flags} accepts that{tlc}"
+            return f"undecided: {undecided_because(self.unexcused)}{tlc}"
         return f"holds: {counted(held, 'guarantee')} held{f', {unchecked} not checked' if unchecked else ''}{tlc}"
 
     @property

@@ -1,6 +1,7 @@
 """`vsync import`: converts logs of Corosync, JGroups or Spread to a trace, or those of any system by a pattern file.
 
-JSON: `output`, `events` (how many), `processes`, `profile`, and `notes`, sentences about what was skipped or missing.
+JSON: `output`, `events` (how many), `processes`, `profile`, `notes`, sentences about files and rules that were not
+used, and `unused`, a phrase for each cause of `--allow` that applies.
 """
 
 import argparse
@@ -17,8 +18,10 @@ from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.unused import GAPS, SKIPPED_LINES, add_allow, concluded
 from vsync.errors import InputError
 from vsync.traces.adapters import SYSTEMS, events_of, validated
+from vsync.traces.adapters.lines import Skipped
 from vsync.traces.adapters.pattern_file import read_patterns
 from vsync.traces.adapters.patterns import PatternImport
 from vsync.traces.format import GAP, STANDARD_STREAM, Header
@@ -30,7 +33,10 @@ DESCRIPTION = (
     "pattern file. Logs may be colored, rotated or compressed, and come from Docker, Kubernetes or journald. See "
     "docs/guides/other-systems.md."
 )
-EXIT_CODES = {0: "the trace was written", 2: "a log or the pattern file cannot be read, or the trace cannot be written"}
+EXIT_CODES = {
+    0: "the trace was written",
+    2: "a file cannot be read or written; or the trace was written, but lines were skipped or are missing",
+}
 EXAMPLES = ("vsync import corosync traces/foreign/corosync/partition -o trace.jsonl",)
 LOG_NAMES = "*.[lL][oO][gG]*"
 NAMED_MAX = 5
@@ -46,6 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--incomplete", action="store_true", help="the logs may begin late, or end at different times")
     add("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
     add("--plain", action="store_true", help="do not look for the prefixes of Docker or journald")
+    add_allow(parser, GAPS, SKIPPED_LINES)
 
 
 def _system(word: str) -> str:
@@ -67,10 +74,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError(f"{output}: the output would overwrite a log or the pattern file. Choose another file.")
     if output == STANDARD_STREAM:
         terminal.results_to_messages()
+    skipped = by_patterns.skipped if by_patterns else Skipped()
     if by_patterns:
         found = by_patterns.events_of(logs, plain=arguments.plain)
     else:
-        found = events_of(arguments.system, logs, plain=arguments.plain)
+        found = events_of(arguments.system, logs, plain=arguments.plain, skipped=skipped)
     events, gaps = Counter[str](), dict[str, None]()
     with TraceWriter(output, header) as writer:
         for event in validated(found):
@@ -78,13 +86,18 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             events[event["process"]] += 1
             if event.get("label") == GAP:
                 gaps[event["origin"]] = None
-    notes = [*_notes(arguments.logs, Path(output), [*gaps]), *(by_patterns.notes() if by_patterns else ())]
+    notes = [*_notes(arguments.logs, Path(output)), *(by_patterns.notes() if by_patterns else ())]
     size = f"{counted(events.total(), 'event')} from {counted(len(logs), 'log')}"
     terminal.show(Text(f"{output}: {size}, profile {header.profile}."), *(Text(note, style="yellow") for note in notes))
     if output != STANDARD_STREAM:
         terminal.show(Text(), suggested({command("vsync", "check", "--views", output): "checks it"}, terminal.columns))
     fields = {"output": output, "events": events.total(), "processes": [*events], "profile": header.profile}
-    return Outcome(exit=Exit.HOLDS, fields=fields | {"notes": notes})
+    unused = {GAPS: f"lines are missing or cut off at {_some([*gaps])}"} if gaps else {}
+    if skipped.count:
+        why = "no rule matches" if by_patterns else "messages are unreliable, incomplete or outside a view in"
+        unused[SKIPPED_LINES] = f"{why} {counted(skipped.count, 'line')}, from {skipped.first} on"
+    allowed = [*(arguments.allow or ()), *[GAPS] * arguments.incomplete]
+    return concluded(Outcome(exit=Exit.HOLDS, fields=fields | {"notes": notes}), unused, allowed, terminal)
 
 
 def _header(arguments: argparse.Namespace, by_patterns: PatternImport | None) -> Header:
@@ -107,14 +120,12 @@ def _log_files(given: Path) -> list[Path]:
     return logs
 
 
-def _notes(given: list[Path], output: Path, gaps: list[str]) -> Iterator[str]:
-    """Yield sentences about the files that were not read, and about the gaps."""
+def _notes(given: list[Path], output: Path) -> Iterator[str]:
+    """Yield sentences about the files that were not read."""
     others = (path for folder in given if folder.is_dir() for path in sorted(folder.iterdir()))
     unread = [path for path in others if not path.match(LOG_NAMES) and path.resolve() != output.resolve()]
     if unread := [path for path in unread if not path.name.startswith(".")]:
         yield f"Not read, because their names lack .log: {_some([*map(str, unread)])}."
-    if gaps:
-        yield f"Lines are missing or cut off at {_some(gaps)}. The trace marks these gaps."
 
 
 def _some(names: list[str]) -> str:

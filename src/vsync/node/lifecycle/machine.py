@@ -59,7 +59,7 @@ class LifecycleMachine(LifecycleState):
     def __init__(self, settings: Settings, name: str) -> None:
         super().__init__(settings, name)
         self._waited_seconds = self._stranded_seconds = 0
-        self.recording = settings.steps
+        self.recording = bool(settings.steps or settings.record)
 
     @property
     def who(self) -> Address:

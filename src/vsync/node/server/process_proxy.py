@@ -200,8 +200,6 @@ class ProcessProxy:
         self.driver.needs_review = True
         if self.driver.recorder:
             self.driver.recorder.crashed(self.address, self.memberships.leaving())
-        if self.driver.recording:
-            self.driver.recording.note("crashed", self.address, self.memberships.leaving())
         self.listener.notify(calls.Excluded(reason))
 
     # -- Helpers --------------------------------------------------------------------------------

@@ -9,8 +9,8 @@ below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
 - ``site_services``: creates the leases, flow control and state holders of a site, and passes each change to them. It
   also answers a process that has raised a watermark.
 - ``notices``: the queue of notices for one process, which holds them back while the site has no lease.
-- ``recorder``: writes the site's trace, for ``vsync check``.
-- ``recording``: writes the site's inputs, as ``recording_format`` says. ``replay`` runs sites on them again.
+- ``recorder``: the lines and files of a trace, for ``vsync check``.
+- ``recording``: writes the trace, and the inputs as ``recording_format`` says. ``replay`` runs sites on them again.
 
 While the site runs:
 

@@ -22,7 +22,6 @@ from collections.abc import Callable, Collection, Iterable
 from itertools import count
 from typing import Final, Protocol
 
-from vsync.actions import ActionTaken
 from vsync.effects import (
     Cease,
     ForProcess,
@@ -41,8 +40,7 @@ from vsync.errors import RemoteProtocolError
 from vsync.node.host.log import Log
 from vsync.node.host.metrics import Histogram
 from vsync.node.host.waiters import Waiters
-from vsync.node.site.recorder import SiteRecorder
-from vsync.node.site.recording import Recording
+from vsync.node.site.recording import SiteRecorder
 from vsync.node.site.recording_format import new_site
 from vsync.node.values.calls import Call, NoticeListener
 from vsync.node.values.settings import Settings
@@ -120,19 +118,13 @@ class Driver:
     """One site. ``ended`` says why it has ended, if it has."""
 
     def __init__(
-        self,
-        who: Address,
-        bootstrap_view: SiteView | None,
-        host: Host,
-        recorder: SiteRecorder | None,
-        recording: Recording | None = None,
+        self, who: Address, bootstrap_view: SiteView | None, host: Host, recorder: SiteRecorder | None
     ) -> None:
         failure_ms = round(host.settings.failure_seconds * 1000)
-        self.linked = new_site(who, bootstrap_view, failure_ms, with_actions=bool(recorder and recorder.clock))
+        self.linked = new_site(who, bootstrap_view, failure_ms, with_actions=bool(recorder and recorder.with_actions))
         self.site = self.linked.site
-        self.recording = recording
-        if recording:
-            recording.attach(self.linked)
+        if recorder:
+            recorder.attach(self.linked)
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
@@ -263,8 +255,6 @@ class Driver:
                 client.end(reason)
             if self.recorder:
                 self.recorder.close()
-            if self.recording:
-                self.recording.close()
             self.waiters.wake()
             self._loop.call_soon(self.host.reconsider)
 
@@ -323,8 +313,6 @@ class Driver:
         """Write the trace, and store the site's votes if they have changed; return whether that has succeeded."""
         if self.recorder:
             self.recorder.write()
-        if self.recording:
-            self.recording.write()
         if (votes := self.site.votes_version()) == self._stored:
             return True
         self.needs_review = True
@@ -339,8 +327,6 @@ class Driver:
                 self.clients[effect.process].handle(effect)
             case Notify(ticket=ticket) if (owner := self.site.monitor_owner(ticket)) in self.clients:
                 self.clients[owner].handle(effect)
-            case ActionTaken() if self.recorder:
-                self.recorder.record_step(effect)
             case OpenBulk():
                 self.host.open_bulk(effect)
             case RecordSiteView(view=view):

@@ -51,6 +51,8 @@ class Leases:
 
     def __init__(self, driver: Driver, system: str, peers: Peers, settings: Settings) -> None:
         self.machine = LeaseMachine(driver.site.who, settings.lease_ms, recording=settings.steps)
+        if driver.recorder:
+            driver.recorder.attach_leases(self.machine)
         self._driver = driver
         self._site = driver.site
         self._system = system
@@ -130,6 +132,8 @@ class Leases:
                 self._loop.call_later(left + 0.001, self._driver.check_activity)
 
     def _carry_out(self, effects: list[LeaseEffect]) -> None:
+        if self._driver.recorder:
+            self._driver.recorder.write()
         for effect in effects:
             match effect:
                 case SendRequest(to=site, request=request):
@@ -139,9 +143,7 @@ class Leases:
                 case SendGrant(request=request):
                     self._peers.send_back(request.site.site, LeaseGrant(self._site.who, self._frame_of(request)))
                 case ActionTaken():
-                    assert self._driver.recorder
-                    self._driver.recorder.record_step(effect)
-                    self._driver.recorder.write()
+                    pass
                 case _:
                     assert_never(effect)
 

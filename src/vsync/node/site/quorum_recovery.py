@@ -161,7 +161,7 @@ class QuorumRecovery:
     def _summon(self) -> None:
         """Send the requests to the witnesses, after the site has stored its own vote."""
         effects = [] if self.driver.ended or self._loop.time() < self._backoff_ends else self.site.summon()
-        self.driver.step(lambda: self.driver.do([each for each in effects if isinstance(each, ActionTaken)]))
+        self.driver.step()
         for each in effects:
             if isinstance(each, SendToSite):
                 self.peers.send(each.to.site, Summons(self.system, self.site.who, each.to, encode(each.payload)))
@@ -171,5 +171,3 @@ class QuorumRecovery:
             self.driver.host.log.warning(event, sites=sites)
             if self.driver.recorder:
                 self.driver.recorder.marked(self.site.who, label, sorted(sites))
-            if self.driver.recording:
-                self.driver.recording.note("marked", self.site.who, label, sorted(sites))

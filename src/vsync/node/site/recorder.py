@@ -1,10 +1,7 @@
-"""The recorder: writes the events of a site's processes as a trace, for ``vsync check --merge``.
+"""The traces of a node: the events of a site's processes, for ``vsync check --merge``, and its protocol steps.
 
-Lines reach the operating system before the datagrams that follow from them, so the trace of a killed node lacks nothing
-that others know of. Message bodies are not recorded.
-
-With a clock, the steps of the protocols are recorded too, and these include bodies. Each line then has a ``clock``, by
-which the steps of all nodes are merged into one order.
+Message bodies occur only in steps. Where there are steps, each line has a ``clock``, by which the lines of all nodes
+are merged into one order.
 
 With rotation, each further part begins by restating the views, so that it can be checked without the earlier ones.
 
@@ -13,13 +10,15 @@ Spec: the events of VSProperties.
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final
 
 import attrs
 
 from vsync.actions import ActionTaken, action_line
-from vsync.effects import Deliver, InstallView, Leave, RecordMulticast, ToProcess
+from vsync.effects import Deliver, ForProcess, InstallView, Leave, RecordMulticast, ToProcess
 from vsync.messages import ProcessMessage
 from vsync.node.host.log import Log
 from vsync.node.net.network import Clock
@@ -32,19 +31,33 @@ from vsync.traces.writer import encoded, header_fields
 from vsync.types import Address, SiteView, View
 
 NODE_STEPS: Final = ".steps"
-"""What follows the setting ``trace`` in the name of a ``NodeRecorder``'s file."""
+"""The suffix of a ``NodeRecorder``'s file."""
 
 
 class SiteTrace:
-    """Turns what a site does into lines of a trace. A subclass says where they go."""
+    """Turns what a site does into lines of a trace. A subclass says where they go.
 
-    def __init__(self) -> None:
+    If ``clock`` is not 0, the lines include the protocol steps. It is then the logical time of the current input.
+    """
+
+    def __init__(self, *, is_derived: bool) -> None:
+        self.is_derived = is_derived  # whether the lines come from ``derive``
+        self.clock = 0
+        self._ended: set[Address] = set()
         self._views: dict[tuple[Address, Address], View] = {}  # by process and group
 
     def bootstrapped(self, first: SiteView) -> None:
         """Record the first view of the system, from which TLC follows the steps."""
         found = {"move": "found", "sites": list(map(str, first.sites))}
         self._line(found | ({"nodes": first.nodes.as_json()} if first.nodes else {}))
+
+    def derive(self, effects: Iterable[object]) -> None:
+        """Record the events and the steps among the effects of an input."""
+        for effect in effects:
+            if type(effect) is ForProcess and effect.process not in self._ended:
+                self.record(effect.process, effect.effect)
+            elif type(effect) is ActionTaken:
+                self.record_step(effect)
 
     def record(self, process: Address, effect: ToProcess) -> None:
         """Record an event of a process."""
@@ -66,11 +79,14 @@ class SiteTrace:
     def crashed(self, process: Address, leaving: list[Address]) -> None:
         """Record the end of a process, which had asked to leave these groups."""
         self._views = {key: view for key, view in self._views.items() if key[0] != process}
+        if self.is_derived:
+            self._ended.add(process)
         self._event("crash", process, **({"leaving": list(map(str, leaving))} if leaving else {}))
 
     def record_step(self, step: ActionTaken) -> None:
         """Record a step of the protocols."""
-        self._line(action_line(step))
+        if self.clock:
+            self._line(action_line(step))
 
     def marked(self, site: Address, label: str, sites: list[Address]) -> None:
         """Record a site's decision about other sites."""
@@ -85,24 +101,22 @@ class SiteTrace:
         self._line({"event": event, "process": str(process), **fields})
 
     def _line(self, fields: dict[str, Any]) -> None:
+        self._emit(fields | {"clock": self.clock} if self.clock else fields)
+
+    def _emit(self, fields: dict[str, Any]) -> None:
         raise NotImplementedError
 
 
-class SiteRecorder(SiteTrace, AppendFile):
-    """The trace file of one site. ``first`` is the first view of the system, as far as this node knows."""
+class TraceFile(SiteTrace, AppendFile):
+    """The trace file of one site."""
 
-    def __init__(
-        self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None, first: SiteView
-    ) -> None:
+    def __init__(self, settings: Settings, system: str, site: Address, log: Log) -> None:
         rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
-        SiteTrace.__init__(self)
-        AppendFile.__init__(self, Path(settings.trace), "trace", log, rotation, private=bool(clock))
-        self.clock = clock
+        SiteTrace.__init__(self, is_derived=settings.steps)
+        AppendFile.__init__(self, Path(settings.trace), "trace", log, rotation, private=settings.steps)
         self._system = system
         self._site = site
         self.unwritten.append(self._header())
-        if clock:
-            self.bootstrapped(first)
 
     def continuation(self) -> bytes:
         """Return the header of a further part, and the current views between two gaps."""
@@ -121,19 +135,22 @@ class SiteRecorder(SiteTrace, AppendFile):
             header = attrs.evolve(header, configuration={ROTATED: part}, incomplete=True)
         return encoded(header_fields(header))
 
-    def _line(self, fields: dict[str, Any]) -> None:
-        self.unwritten.append(encoded(fields | {"clock": self.clock.tick()} if self.clock else fields))
+    def _emit(self, fields: dict[str, Any]) -> None:
+        self.unwritten.append(encoded(fields))
 
 
 class NodeRecorder(AppendFile):
-    """The steps of one start of a node that belong to no site, in a file beside its traces.
+    """The steps of one start of a node that belong to no site, in a file beside its traces, or its recordings.
 
     The files of all nodes and starts are one run. In each line, ``node`` is the address of the node, and ``start``
     tells its starts apart.
     """
 
     def __init__(self, settings: Settings, log: Log, clock: Clock) -> None:
-        super().__init__(Path(f"{settings.trace}{NODE_STEPS}"), "steps", log, Rotation(), private=True)
+        beside = (
+            settings.trace if settings.steps else folder_of(settings) / f"node-{settings.address.replace(':', '-')}"
+        )
+        super().__init__(Path(f"{beside}{NODE_STEPS}"), "steps", log, Rotation(), private=True)
         self._clock = clock
         self._origin = {"node": settings.address, "start": clock.tick()}
         self._head = encoded(header_fields(Header(source="vsync node", run="nodes", promises=PROMISED)))
@@ -142,6 +159,13 @@ class NodeRecorder(AppendFile):
         """Write a step at once."""
         self.unwritten.append(encoded(action_line(step) | self._origin | {"clock": self._clock.tick()}))
         self.write()
+
+
+def folder_of(settings: Settings) -> Path:
+    """Create the folder of the recordings, and return it."""
+    with contextlib.suppress(OSError):  # the first write reports it
+        Path(settings.record).mkdir(parents=True, exist_ok=True)
+    return Path(settings.record)
 
 
 def _names(m: ProcessMessage) -> list[str]:

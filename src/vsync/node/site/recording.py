@@ -1,21 +1,28 @@
 """Records the inputs of a site, for ``vsync replay``. A site does no I/O, so they determine all that it does.
 
-The recording wraps the site's input methods, so no caller can forget to record. The driver writes it before it sends a
-datagram: the recording of a killed node lacks nothing that other nodes know of.
+The recorder wraps the site's input methods, so no caller can forget to record. With the setting ``record``, it writes
+each input to a file, and a replay derives the events and the protocol steps. With the older setting ``steps``, it
+derives them at once, by the same code, and writes them to the trace. A trace without steps needs no inputs: the driver
+reports its events.
+
+The driver has both files written before it sends a datagram, so those of a killed node lack nothing that others know.
 """
 
 from __future__ import annotations
 
-import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
-from pathlib import Path
 from typing import Any
 
+from vsync.actions import ActionTaken
+from vsync.effects import ToProcess
 from vsync.errors import LocalProtocolError
 from vsync.node.host.log import Log
+from vsync.node.net.network import Clock
+from vsync.node.site.recorder import TraceFile, folder_of
 from vsync.node.site.recording_format import (
     FIRST_LINE,
+    LEASE_INPUTS,
     LINK_INPUTS,
     OUTGOING,
     RAISED,
@@ -27,52 +34,117 @@ from vsync.node.site.recording_format import (
     framed,
 )
 from vsync.node.storage.append_file import AppendFile, Rotation
+from vsync.node.values.settings import Settings
+from vsync.protocols.lease import LeaseMachine
 from vsync.site.linked_site import LinkedSite
+from vsync.types import Address
 
 
-class Recording(AppendFile):
-    """The recording of one site, in a new file of ``folder`` that only its owner can read."""
+class SiteRecorder:
+    """Writes the trace of one site, its recording, or both. It needs a ``clock`` for ``record`` and for ``steps``."""
 
-    def __init__(self, folder: Path, start: Start, log: Log, microseconds: Callable[[], int]) -> None:
-        super().__init__(folder / f"site-{start.site}{SUFFIX}", "recording", log, Rotation(), private=True)
-        with contextlib.suppress(OSError):  # the first write reports it
-            folder.mkdir(parents=True, exist_ok=True)
-        self.unwritten.append(FIRST_LINE + framed(start))
-        self._microseconds = microseconds
+    def __init__(self, settings: Settings, start: Start, log: Log, clock: Clock | None) -> None:
+        has_trace = settings.steps or (settings.trace and not start.is_witness)
+        self._trace = TraceFile(settings, start.system, start.site, log) if has_trace else None
+        self._recording = None
+        self._clock = clock if settings.steps or settings.record else None
         self._entries = 0
         self._is_inside = False  # calls that an input makes in turn are no inputs
         self._unsent: dict[int, tuple[int, object]] = {}  # by their id: effects on their way to the links
+        self.with_actions = settings.steps
+        if self._trace and settings.steps:
+            self._trace.clock = start.clock
+            self._trace.bootstrapped(start.first_view)
+        if settings.record:
+            path = folder_of(settings) / f"{'witness' if start.is_witness else 'site'}-{start.site}{SUFFIX}"
+            self._recording = AppendFile(path, "recording", log, Rotation(), private=True)
+            self._recording.unwritten += FIRST_LINE, framed(start)
 
     def attach(self, linked: LinkedSite) -> None:
-        """Record all further inputs of this site and its links."""
-        self._links = linked.links
-        for prefix, target, names in ("site", linked.site, SITE_INPUTS), ("links", linked, (*LINK_INPUTS, "outgoing")):
-            for name in names:
-                setattr(target, name, partial(self._call, f"{prefix}.{name}", getattr(target, name)))
+        """Take all further inputs of this site and its links, if they are needed."""
+        if self._clock:
+            self._links = linked.links
+            self._wrap("site", linked.site, SITE_INPUTS)
+            self._wrap("links", linked, LINK_INPUTS)
+            linked.outgoing = partial(self._outgoing, linked.outgoing)  # type: ignore[method-assign]
 
-    def note(self, name: str, *arguments: object) -> None:
-        """Record a call of ``SiteTrace`` for an event that the node knows of, and its site does not."""
-        self._add(f"trace.{name}", arguments, {}, 0)
+    def attach_leases(self, machine: LeaseMachine) -> None:
+        """Do the same for the site's leases."""
+        if self._clock:
+            self._wrap("lease", machine, LEASE_INPUTS)
+
+    def record(self, process: Address, effect: ToProcess) -> None:
+        """Record an event that a process is given, unless it follows from the inputs."""
+        if self._trace and not self._trace.is_derived:
+            self._trace.record(process, effect)
+
+    def crashed(self, process: Address, leaving: list[Address]) -> None:
+        """Record the end of a process, which had asked to leave these groups."""
+        self._note("crashed", process, leaving)
+
+    def marked(self, site: Address, label: str, sites: list[Address]) -> None:
+        """Record a site's decision about other sites."""
+        self._note("marked", site, label, sites)
+
+    def record_step(self, step: ActionTaken) -> None:
+        """Record the step of a witness."""
+        self._note("record_step", step)
+
+    def write(self) -> None:
+        """Pass all that is recorded to the operating system."""
+        if self._trace:
+            self._trace.write()
+        if self._recording:
+            self._recording.write()
+
+    def close(self) -> None:
+        """Write the rest, and close the files."""
+        for file in filter(None, (self._trace, self._recording)):
+            file.close()
+
+    def _wrap(self, prefix: str, target: object, names: Iterable[str]) -> None:
+        for name in names:
+            setattr(target, name, partial(self._call, f"{prefix}.{name}", getattr(target, name)))
+
+    def _note(self, name: str, *arguments: object) -> None:
+        """Record a call of ``SiteTrace``, for what the node knows of and its site does not."""
+        self._add(f"trace.{name}", arguments, {}, None)
+        if self._trace:
+            getattr(self._trace, name)(*arguments)
+
+    def _outgoing(self, method: Callable[..., Any], effects: Any, now_ms: int) -> Any:
+        if self._is_inside or not effects:
+            return method(effects, now_ms)
+        number, _ = self._unsent.pop(id(effects), (0, None))  # for any other list than the site's, a replay departs
+        return self._call(OUTGOING, lambda *_: method(effects, now_ms), number, now_ms)
 
     def _call(self, name: str, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
-        if self._is_inside or (name == OUTGOING and id(arguments[0]) not in self._unsent):
+        if self._is_inside:
             return method(*arguments, **keywords)
-        recorded = (self._unsent.pop(id(arguments[0]))[0], *arguments[1:]) if name == OUTGOING else arguments
         self._is_inside = True
         try:
             effects = method(*arguments, **keywords)
         except Exception as error:
             if not (isinstance(error, LocalProtocolError) and name.startswith("site.")):  # a refusal changes nothing
-                self._add(name, recorded, keywords, RAISED)
+                self._add(name, arguments, keywords, error)
             raise
         finally:
             self._is_inside = False
-        self._add(name, recorded, keywords, checksum_of(effects) if effects else 0)
+        self._add(name, arguments, keywords, effects)
         if effects and name.startswith("site.") and name != "site.summon":  # witnesses have no links
             self._unsent[id(effects)] = self._entries, effects
+        if effects and self.with_actions and self._trace and name != OUTGOING:
+            self._trace.derive(effects)
         return effects
 
-    def _add(self, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any], checksum: int) -> None:
-        source = self._links.heard if name == "links.datagram_received" else None
-        self.unwritten.append(framed(Entry(self._microseconds(), name, arguments, keywords, checksum, source)))
+    def _add(self, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any], outcome: Any) -> None:
+        if not self._clock:
+            return
+        clock = self._clock.tick()
         self._entries += 1
+        if self.with_actions and self._trace:
+            self._trace.clock = clock
+        if self._recording:
+            checksum = 0 if not outcome else RAISED if isinstance(outcome, Exception) else checksum_of(outcome)
+            source = self._links.heard if name == "links.datagram_received" else None
+            self._recording.unwritten.append(framed(Entry(clock, name, arguments, keywords, checksum, source)))

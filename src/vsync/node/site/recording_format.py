@@ -17,19 +17,24 @@ from zlib import crc32
 import msgspec
 
 from vsync.actions import ActionTaken
+from vsync.effects import SendDatagram
 from vsync.errors import InputError
 from vsync.node.site.recorder import SiteTrace
 from vsync.protocols.failure_detector import Pace
+from vsync.protocols.lease import LeaseMachine
 from vsync.site import Site
 from vsync.site.linked_site import LinkedSite
 from vsync.symbol_table import SymbolTable
+from vsync.traces.decoding import decompressed, unreadable
 from vsync.types import Address, SiteView
 from vsync.wire.codec import decoding_hook
+from vsync.wire.link_format import HEADER_BYTES
 
 SUFFIX: Final = ".recording"
 VERSION: Final = 1
 MAGIC: Final = b'{"format":"vsync-recording",'
 FIRST_LINE: Final = MAGIC + b'"version":%d,"contains":"message bodies, states and group credentials"}\n' % VERSION
+FRAME_BYTES_MAX: Final = 1 << 28
 RAISED: Final = -1
 """The checksum of an input that raised an exception."""
 
@@ -40,25 +45,39 @@ SITE_INPUTS: Final = tuple(
 )
 """The methods that ``Site`` itself defines. It inherits its queries."""
 LINK_INPUTS: Final = ("datagram_received", "timer_fired", "reconnected")
+LEASE_INPUTS: Final = (
+    "observe",
+    "view_installed",
+    "renew",
+    "request_received",
+    "grant_received",
+    "site_ended",
+    "review",
+)
 OUTGOING: Final = "links.outgoing"
 """The entry that hands the effects of an earlier entry to the links."""
 
 _METHODS: Final = {
     **{f"site.{name}": getattr(Site, name) for name in SITE_INPUTS},
     **{f"links.{name}": getattr(LinkedSite, name) for name in LINK_INPUTS},
+    **{f"lease.{name}": getattr(LeaseMachine, name) for name in LEASE_INPUTS},
     "trace.crashed": SiteTrace.crashed,
     "trace.marked": SiteTrace.marked,
+    "trace.record_step": SiteTrace.record_step,
 }
 _PREFIX: Final = struct.Struct(">II")  # length and CRC-32
-_encode: Final = msgspec.msgpack.Encoder(enc_hook=attrgetter("encodable"), order="deterministic").encode
-# Many effects name the same message, so its size stands for its body. Datagrams count with all their bytes.
+_encode: Final = msgspec.msgpack.Encoder(enc_hook=attrgetter("encodable")).encode
+# Many effects name the same message, so its size stands for its body. A datagram's header has its CRC.
 _encode_effects: Final = msgspec.msgpack.Encoder(
     enc_hook=lambda value: value.weight if type(value) is SymbolTable else value.encodable, order="deterministic"
 ).encode
 
 
 class Start(msgspec.Struct, frozen=True, kw_only=True):
-    """What a site is created from. ``first_view`` is that of its system, as far as the node knows."""
+    """What a site is created from. ``first_view`` is that of its system, as far as the node knows.
+
+    A witness answers for a site that has ended. Its recording has only its steps.
+    """
 
     release: str
     system: str
@@ -66,12 +85,15 @@ class Start(msgspec.Struct, frozen=True, kw_only=True):
     bootstrap_view: SiteView | None
     first_view: SiteView
     failure_ms: int
+    lease_ms: int
+    clock: int
+    is_witness: bool
 
 
 class Entry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, gc=False):
-    """One input. ``source`` is the site that sent it, if it is a datagram that a link accepted."""
+    """One input, with its logical time. ``source`` is the sender, if it is a datagram that a link accepted."""
 
-    microseconds: int
+    clock: int
     name: str
     arguments: tuple[Any, ...]
     keywords: dict[str, Any]
@@ -92,7 +114,11 @@ def new_site(who: Address, bootstrap_view: SiteView | None, failure_ms: int, *, 
 
 def checksum_of(effects: Iterable[object] | None) -> int:
     """Return the checksum of effects, which is the same whether or not the site reports its actions."""
-    proper = [effect for effect in effects or () if type(effect) is not ActionTaken]
+    proper = [
+        effect.data[:HEADER_BYTES] if type(effect) is SendDatagram else effect
+        for effect in effects or ()
+        if type(effect) is not ActionTaken
+    ]
     return crc32(_encode_effects(proper)) if proper else 0
 
 
@@ -104,20 +130,24 @@ def framed(value: Start | Entry) -> bytes:
 
 def is_recording(path: Path) -> bool:
     """Return whether a file is named like a recording, or begins like one."""
+    if SUFFIX in path.suffixes[-2:]:  # it may be compressed
+        return not path.is_dir()
     try:
-        if path.suffix != SUFFIX and path.is_file():
-            with path.open("rb") as file:
-                return file.read(len(MAGIC)) == MAGIC
+        if not path.is_file():  # a pipe can be read only once
+            return False
+        with path.open("rb") as file:
+            return file.read(len(MAGIC)) == MAGIC
     except OSError:
         return False
-    return path.suffix == SUFFIX
 
 
 def read(path: Path) -> tuple[Start, Iterator[Entry]]:
     """Open a recording. All arguments of its entries are in ``keywords``. Raises ``InputError``, also later."""
     frames = _frames(path)
     try:
-        return msgspec.msgpack.decode(next(frames, b""), type=Start, dec_hook=decoding_hook), _entries(path, frames)
+        if (first := next(frames, None)) is None:
+            raise CutOff(f"{path} is cut off after its first line, perhaps by a full disk")
+        return msgspec.msgpack.decode(first, type=Start, dec_hook=decoding_hook), _entries(path, frames)
     except (msgspec.DecodeError, ValueError, RecursionError) as error:
         raise _damaged(path, 0, error) from None
 
@@ -142,24 +172,26 @@ def _entries(path: Path, frames: Iterator[bytes]) -> Iterator[Entry]:
 
 def _frames(path: Path) -> Iterator[bytes]:
     try:
-        with path.open("rb") as file:
+        with path.open("rb") as plain:
+            file = decompressed(plain, str(path))
             if (first := file.readline(len(FIRST_LINE))) != FIRST_LINE:
                 advice = "use the release that wrote it, and " if first.startswith(MAGIC) else ""
                 raise InputError(
                     f"{path} is not a recording of version {VERSION}: {advice}copy it unchanged, as binary"
                 )
-            left = path.stat().st_size - len(first)
             for number in count():
-                if not left:
+                if not (prefix := file.read(_PREFIX.size)):
                     return
-                length, checksum = _PREFIX.unpack(file.read(_PREFIX.size).ljust(_PREFIX.size))
-                if (left := left - _PREFIX.size - length) < 0:
+                length, checksum = _PREFIX.unpack(prefix) if len(prefix) == _PREFIX.size else (1, 0)
+                if length > FRAME_BYTES_MAX:
+                    raise _damaged(path, number, f"it claims {length:,} bytes, and the limit is {FRAME_BYTES_MAX:,}")
+                if len(data := file.read(length)) < length:
                     raise CutOff(f"{path} is cut off in input {number}, perhaps by a full disk")
-                if crc32(data := file.read(length)) != checksum:
+                if crc32(data) != checksum:
                     raise _damaged(path, number, "wrong checksum")
                 yield data
-    except OSError as error:
-        raise InputError(f"cannot read {path}: {error.strerror}") from None
+    except unreadable() as error:
+        raise InputError(f"cannot read {path}: {getattr(error, 'strerror', None) or error}") from None
 
 
 @cache

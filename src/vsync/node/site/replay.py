@@ -1,22 +1,27 @@
 """Runs sites again on their recordings, and derives their trace.
 
-Each site depends only on its own inputs. Several are interleaved by the clocks of their hosts, except that a datagram
-never arrives before it was sent. So the order is causal, however wrong the clocks were.
+Each site depends only on its own inputs. Several are interleaved by their logical clocks, so the order is causal,
+however wrong the clocks of the hosts were.
 """
 
 from __future__ import annotations
 
+import heapq
+import struct
 from collections.abc import Iterable, Iterator
-from itertools import count
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from vsync.actions import ActionTaken
-from vsync.effects import ForProcess, SendDatagram
+from vsync.effects import SendDatagram
 from vsync.errors import InputError
 from vsync.node.site.recorder import SiteTrace
 from vsync.node.site.recording_format import OUTGOING, RAISED, CutOff, Entry, checksum_of, new_site, read
+from vsync.protocols.lease import LeaseMachine
+from vsync.traces.format import GAP
 from vsync.types import Address
+
+_progress: Final = struct.Struct(">4x16sQQ").unpack_from
+"""Of a datagram: its link, the number of its fragment, and what it acknowledges."""
 
 
 class Replayed(NamedTuple):
@@ -32,23 +37,24 @@ class Replayed(NamedTuple):
 
 
 class SiteReplay(SiteTrace):
-    """The replay of one recording. ``next`` is its next input, if any. With a ``clock``, it derives the actions."""
+    """The replay of one recording. ``next`` is its next input, if any; ``cut_off`` says why there are no more."""
 
-    def __init__(self, path: Path, clock: Iterator[int] | None) -> None:
-        super().__init__()
+    def __init__(self, path: Path, *, with_actions: bool) -> None:
+        super().__init__(is_derived=True)
         self.path = path
         self.start, self._entries = start, _ = read(path)
-        self.linked = new_site(start.site, start.bootstrap_view, start.failure_ms, with_actions=bool(clock))
-        self.sent: set[int] = set()  # the hashes of its datagrams
+        self.linked = new_site(start.site, start.bootstrap_view, start.failure_ms, with_actions=with_actions)
         self.cut_off = ""
         self.next = self._read()
-        self._clock = clock
         self._number = 0
-        self._targets = {"site": self.linked.site, "links": self.linked, "trace": self}
+        self._with_actions = with_actions
+        leases = LeaseMachine(start.site, start.lease_ms, recording=with_actions)
+        self._targets = {"site": self.linked.site, "links": self.linked, "lease": leases, "trace": self}
         self._unsent: dict[int, list[Any]] = {}
-        self._ended: set[Address] = set()
+        self._sent: dict[bytes, tuple[int, int]] = {}  # the progress of each link
         self._lines: list[dict[str, Any]] = []
-        if clock:
+        if with_actions:
+            self.clock = start.clock
             self.bootstrapped(start.first_view)
 
     def step(self, *, with_lines: bool) -> Replayed:
@@ -56,31 +62,41 @@ class SiteReplay(SiteTrace):
         entry, error = self.next, None
         assert entry
         self._number += 1
+        self.clock = entry.clock if self._with_actions else 0
         try:
             effects = self._call(entry)
         except Exception as raised:  # a failed assertion belongs to the result
             effects, error = [], raised
-        self.sent.update(hash(effect.data) for effect in effects if type(effect) is SendDatagram)
-        for effect in effects if with_lines and entry.name != OUTGOING else ():
-            if type(effect) is ForProcess and effect.process not in self._ended:
-                self.record(effect.process, effect.effect)
-            elif type(effect) is ActionTaken:
-                self.record_step(effect)
+        for effect in effects:
+            if type(effect) is SendDatagram:
+                link, number, acknowledged = _progress(effect.data)
+                before = self._sent.get(link, (0, 0))
+                self._sent[link] = max(number, before[0]), max(acknowledged, before[1])
+        if with_lines and entry.name != OUTGOING:
+            self.derive(effects)
         lines, self._lines, self.next = self._lines, [], self._read()
         is_as_recorded = entry.checksum == (RAISED if error else checksum_of(effects))
         return Replayed(self, self._number, entry, effects, lines, error, is_as_recorded)
 
-    def crashed(self, process: Address, leaving: list[Address]) -> None:
-        """Record the end of a process, which observes nothing afterwards."""
-        self._ended.add(process)
-        super().crashed(process, leaving)
+    def has_sent(self, datagram: bytes) -> bool:
+        """Whether the site has come far enough to send this datagram."""
+        link, number, acknowledged = _progress(datagram)
+        number_max, acknowledged_max = self._sent.get(link, (0, 0))
+        return bool(number <= number_max and acknowledged <= acknowledged_max)
+
+    def gaps(self) -> list[dict[str, Any]]:
+        """Return the lines which say that further events of its processes are missing."""
+        for process in dict.fromkeys(process for process, _ in self._views):
+            self._event("mark", process, label=GAP)
+        lines, self._lines = self._lines, []
+        return lines
 
     def _call(self, entry: Entry) -> list[Any]:
         if entry.name == OUTGOING:
             return self.linked.outgoing(self._unsent.pop(entry.keywords["input"], ()), entry.keywords["now_ms"])
         target, method = entry.name.split(".")
         effects: list[Any] = getattr(self._targets[target], method)(**entry.keywords) or []
-        if target == "site" and entry.checksum:
+        if target == "site" and effects and method != "summon":
             self._unsent[self._number] = effects
         return effects
 
@@ -91,8 +107,8 @@ class SiteReplay(SiteTrace):
             self.cut_off = str(problem)
             return None
 
-    def _line(self, fields: dict[str, Any]) -> None:
-        self._lines.append(fields | {"clock": next(self._clock)} if self._clock else fields)
+    def _emit(self, fields: dict[str, Any]) -> None:
+        self._lines.append(fields)
 
 
 class ClusterReplay:
@@ -103,33 +119,32 @@ class ClusterReplay:
     """
 
     def __init__(self, paths: Iterable[Path], *, with_events: bool = False, with_actions: bool = False) -> None:
-        clock = count(1) if with_actions else None
-        self.sites: dict[tuple[str, Address], SiteReplay] = {}
+        self.sites = [SiteReplay(path, with_actions=with_actions) for path in paths]
         self.missing: set[Address] = set()  # sites that sent datagrams, and have no recording
         self._with_lines = with_events or with_actions
-        for path in paths:
-            site = SiteReplay(path, clock)
-            if (other := self.sites.setdefault((site.start.system, site.start.site), site)) is not site:
-                raise InputError(f"{other.path} and {path} are recordings of the same site: remove one")
+        self._by_name: dict[tuple[str, Address, int], SiteReplay] = {}
+        for site in self.sites:
+            name = site.start.system, site.start.site, site.start.clock if site.start.is_witness else 0
+            if (other := self._by_name.setdefault(name, site)) is not site:
+                raise InputError(f"{other.path} and {site.path} are recordings of the same site: remove one")
 
     def __iter__(self) -> Iterator[Replayed]:
-        running = [*self.sites.values()]
-        while running := [site for site in running if site.next]:
-            running.sort(key=lambda site: site.next.microseconds if site.next else 0)
-            if (site := next(filter(self._may_continue, running), None)) is None:
-                raise InputError("each recording waits for a datagram that no other has sent: replay them one by one")
-            yield (replayed := site.step(with_lines=self._with_lines))
+        queue = sorted((site.next.clock, index) for index, site in enumerate(self.sites) if site.next)
+        while queue:
+            site = self.sites[index := heapq.heappop(queue)[1]]
+            replayed = site.step(with_lines=self._with_lines)
+            if replayed.is_as_recorded and replayed.entry.source:
+                self._check_sender(replayed.entry.source, replayed)
+            yield replayed
             if not replayed.is_as_recorded:
                 return
+            if site.next:
+                heapq.heappush(queue, (site.next.clock, index))
 
-    def _may_continue(self, site: SiteReplay) -> bool:
-        """Whether the next input has been sent, or no recording will send it. The latter is noted."""
-        if not site.next or not (source := site.next.source):
-            return True
-        if (sender := self.sites.get((site.start.system, source))) is None:
+    def _check_sender(self, source: Address, arrival: Replayed) -> None:
+        """Note it if no recording has sent a datagram that has arrived."""
+        receiver = arrival.site.start
+        if (sender := self._by_name.get((receiver.system, source, 0))) is None:
             self.missing.add(source)
-        elif hash(site.next.keywords.get("data")) not in sender.sent:
-            if sender.next:
-                return False
-            sender.cut_off = sender.cut_off or f"{sender.path} is cut off: site {site.start.site} received more from it"
-        return True
+        elif not sender.cut_off and not arrival.error and not sender.has_sent(arrival.entry.keywords["data"]):
+            sender.cut_off = f"{sender.path} is cut off: site {receiver.site} received more from it"

@@ -17,7 +17,7 @@ from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.net.peers import Peers
 from vsync.node.site.leases import has_ended, lease_ms_of
 from vsync.node.site.quorum_recovery import testify
-from vsync.node.site.recorder import SiteRecorder
+from vsync.node.site.recording import SiteRecorder
 from vsync.node.values.frames import Summons
 from vsync.protocols.lease import promise_ms
 from vsync.protocols.site_views import Votes
@@ -28,7 +28,7 @@ from vsync.wire.codec import decode
 class Witnesses:
     """The witnesses in the stored state of a machine.
 
-    ``recorder_for`` opens the trace of a system and a site, if there is one. ``store`` takes the votes of an
+    ``recorder_for`` opens the recorder of a system and a site, if any. ``store`` takes the votes of an
     incarnation, and returns whether they are on disk.
     """
 
@@ -49,8 +49,7 @@ class Witnesses:
         """Let one of the ended sites answer."""
 
         def record(step: ActionTaken) -> None:
-            if self._peers.roster.settings.steps:
-                self._recorder = self._recorder or self._recorder_for(summons.system, summons.witness)
+            self._recorder = self._recorder or self._recorder_for(summons.system, summons.witness)
             if self._recorder:
                 self._recorder.record_step(step)
                 self._recorder.write()

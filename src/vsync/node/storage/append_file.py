@@ -1,7 +1,7 @@
 """An append-only file for traces, recordings and journals.
 
-If a write fails, the error is logged and recording stops. The file is then made to end inside an entry, which needs no
-space, so that no reader takes it for complete.
+If a write fails, the error is logged and recording stops. The file then ends one byte after its last whole entry, so
+that no reader takes it for complete.
 
 Each start gets a number of its own, and with rotation its file continues in parts: ``n1.jsonl``, ``n1.part2.jsonl``,
 and after a restart ``n1.2.jsonl``, ``n1.2.part2.jsonl``. Several processes may share the name ``n1.jsonl``.
@@ -12,7 +12,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from itertools import count
+from itertools import accumulate, count
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
@@ -69,19 +69,20 @@ class AppendFile:
 
     def write(self) -> None:
         """Pass the ``unwritten`` data to the operating system. It goes into one part."""
-        data = b"".join(self.unwritten)
-        self.unwritten.clear()
-        if not data or self._has_ended:
+        if not (entries := self.unwritten):
             return
-        self._written += len(data)
+        self.unwritten = []
+        if self._has_ended:
+            return
         try:
             if self._file is None:
-                self._file, data = self._next_file(), self._head + data
+                self._file, self._written = self._next_file(), -len(self._head)
+                entries.insert(0, self._head)
                 self._remove_oldest()
-            _append(self._file, data)
+            self._written += _append(self._file, entries)
             if 0 < self._rotation.bytes_max <= self._written:
                 self._file.close()
-                self._file, self._written, self.part = None, 0, self.part + 1
+                self._file, self.part = None, self.part + 1
                 self._head = self.continuation()
         except OSError as error:
             self._has_ended = True
@@ -127,16 +128,22 @@ class AppendFile:
                     path.unlink()
 
 
-def _append(file: BinaryIO, data: bytes) -> None:
-    """Write all the data. If that fails, cut the file off inside the entry before it."""
-    done = 0
+def _append(file: BinaryIO, entries: list[bytes]) -> int:
+    """Write all the entries, and return their size. If that fails, keep the whole ones, and mark the end."""
+    data, done = b"".join(entries), 0
     try:
         while done < len(data):
             done += file.write(data[done:])
     except OSError:
+        whole = max(size for size in accumulate(map(len, entries), initial=0) if size <= done)
         with contextlib.suppress(OSError):
-            file.truncate(max(file.tell() - done - len(b"}\n"), 0))
+            end = file.tell() - done + whole
+            try:
+                file.truncate(end + 1)  # the next entry's first byte, or a hole, which needs no space
+            except OSError:
+                file.truncate(max(end - len(b"}\n"), 0))  # a limit on its size: the last entry is the only way to tell
         raise
+    return done
 
 
 def _lock(file: BinaryIO, *, alone: bool) -> bool:

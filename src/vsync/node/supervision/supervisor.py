@@ -12,7 +12,6 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Coroutine, Iterable, Iterator
-from pathlib import Path
 from typing import Any, assert_never
 
 from msgspec.structs import replace
@@ -32,8 +31,8 @@ from vsync.node.net.peers import REDIAL_SECONDS, Peers
 from vsync.node.site import bulk, resignation
 from vsync.node.site.driver import Client, Driver
 from vsync.node.site.quorum_recovery import QuorumRecovery
-from vsync.node.site.recorder import NodeRecorder, SiteRecorder
-from vsync.node.site.recording import Recording
+from vsync.node.site.recorder import NodeRecorder
+from vsync.node.site.recording import SiteRecorder
 from vsync.node.site.recording_format import Start
 from vsync.node.site.site_services import SiteServices
 from vsync.node.site.watermarks import Watermarks
@@ -68,7 +67,7 @@ class SiteSupervisor:
     def __init__(self, settings: Settings, network: Network, status: Callable[[], dict[str, Any]]) -> None:
         self.settings = settings
         self.network = network
-        network.clock = Clock(network.microseconds) if settings.steps else None
+        network.clock = Clock(network.microseconds) if settings.steps or settings.record else None
         self.status = status
         self.log = Log(settings.address)
         self.steps = NodeRecorder(settings, self.log, network.clock) if network.clock else None
@@ -371,24 +370,22 @@ class SiteSupervisor:
         )
         return self.services.extend_hello(hello) if self.services else hello
 
-    def _recording(self, site: Address) -> Recording | None:
-        if not self.settings.record:
+    def _recorder(self, system: str, site: Address, *, is_witness: bool = True) -> SiteRecorder | None:
+        settings, clock = self.settings, self.network.clock
+        if not (settings.trace or settings.record):
             return None
-        discovery = self.discovery
         start = Start(
             release=__version__,
-            system=discovery.system,
+            system=system,
             site=site,
-            bootstrap_view=discovery.bootstrap_view,
-            first_view=discovery.first_view,
-            failure_ms=round(self.settings.failure_seconds * 1000),
+            bootstrap_view=None if is_witness else self.discovery.bootstrap_view,
+            first_view=self.discovery.first_view,
+            failure_ms=round(settings.failure_seconds * 1000),
+            lease_ms=settings.lease_ms,
+            clock=clock.tick() if clock else 0,
+            is_witness=is_witness,
         )
-        return Recording(Path(self.settings.record), start, self.log, self.network.microseconds)
-
-    def _recorder(self, system: str, site: Address) -> SiteRecorder | None:
-        if not self.settings.trace:
-            return None
-        return SiteRecorder(self.settings, system, site, self.log, self.network.clock, self.discovery.first_view)
+        return SiteRecorder(settings, start, self.log, clock)
 
     def _needed_by(self) -> str:
         """Return the nodes of the view that are not done, unless they are a majority on their own."""
@@ -466,13 +463,8 @@ class SiteSupervisor:
         if not self.is_open:
             return
         self.witnesses.close()
-        self.driver = driver = Driver(
-            discovery.site,
-            discovery.bootstrap_view,
-            self,
-            self._recorder(discovery.system, discovery.site),
-            self._recording(discovery.site),
-        )
+        recorder = self._recorder(discovery.system, discovery.site, is_witness=False)
+        self.driver = driver = Driver(discovery.site, discovery.bootstrap_view, self, recorder)
         if not self.store_votes(driver.site):
             return
         self.services = SiteServices(driver, discovery.system, self)

@@ -28,7 +28,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.traces.adapters import notes, spread
-from vsync.traces.adapters.lines import Fields
+from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.format import ABCAST, CBCAST, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
@@ -40,10 +40,12 @@ SYSTEMS: Final = {
 """The header for each system."""
 
 
-def events_of(system: str, logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
+def events_of(
+    system: str, logs: Sequence[str], *, plain: bool = False, skipped: Skipped | None = None
+) -> Iterator[Fields]:
     """The events in the logs of one run. Raises InputError, with the file and line, for what cannot be read."""
     if system == "spread":
-        return spread.events_of(logs, plain=plain)
+        return spread.events_of(logs, skipped or Skipped(), plain=plain)
     primitive = ABCAST if system == "corosync" else CBCAST
     return notes.events_of(logs, numbered=system == "jgroups", primitive=primitive, plain=plain)
 

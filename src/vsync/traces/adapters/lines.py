@@ -5,12 +5,26 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
+import attrs
+
 from vsync.errors import InputError
 from vsync.traces.decoding import as_utf8, unreadable
 from vsync.traces.files import limited_lines
 from vsync.traces.format import STANDARD_STREAM
 
 Fields = dict[str, Any]
+
+
+@attrs.define
+class Skipped:
+    """How many lines may be events but were left out, and the origin of the first."""
+
+    count: int = 0
+    first: str = ""
+
+    def add(self, origin: str) -> None:
+        """Counts a line."""
+        self.count, self.first = self.count + 1, self.first or origin
 
 
 def raw_lines_of(log: str) -> Iterator[tuple[str, bytes]]:

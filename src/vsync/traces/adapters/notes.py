@@ -26,7 +26,7 @@ from vsync.traces.format import GAP, PRIMITIVES
 SIGN: Final = "vsync: "
 REMEDY: Final = "record with a client that `vsync examples DIR` writes into DIR/clients"
 TIME_KEYS: Final = ("time", "timestamp", "@timestamp", "ts")
-_SIGN: Final = re.compile(r"vsync:(?:\s+|(?=(?:me|view|send|deliver)\s))")
+_SIGN: Final = re.compile(r"vsync:(?:\s+|(?=(?:me|view|send|deliver)\s|gap\b))")
 _LOGFMT: Final = re.compile(r'\b(?:msg|message)=("(?:[^"\\]|\\.)*+")')
 _JGROUPS_VIEW: Final = re.compile(r"\[[^\s|]+\|(?P<number>\d+)\] \(\d+\) (?P<members>\[.*\])")
 _NUMBER: Final = re.compile(r"[0-9]{1,30}")

@@ -18,7 +18,7 @@ from vsync.errors import InputError
 from vsync.jobs.time_limit import TimedOut, time_limit
 from vsync.traces.adapters.envelopes import LogLine, log_lines
 from vsync.traces.adapters.line_order import LineOrder
-from vsync.traces.adapters.lines import Fields
+from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.adapters.members import names_in
 from vsync.traces.adapters.pattern_file import PLACEHOLDER, Patterns, Rule
 from vsync.traces.adapters.processes import Processes, gap_of
@@ -37,14 +37,13 @@ class PatternImport:
 
     Attributes:
         matches: How many lines each rule has matched.
-        skipped: How many lines no rule has matched, apart from blank ones.
-        first_skipped: The origin of the first of them.
+        skipped: The lines that no rule has matched, apart from blank ones and those that `must_match` rules out.
     """
 
     def __init__(self, patterns: Patterns) -> None:
         self.patterns = patterns
         self.matches = Counter[Rule]()
-        self.skipped, self.first_skipped = 0, ""
+        self.skipped = Skipped()
         self._processes = Processes()
         self._has_starts = any(rule.event == "start" for rule in patterns.rules)
         self._in_log: dict[str, bool] = {}
@@ -91,9 +90,7 @@ class PatternImport:
             )
 
     def notes(self) -> Iterator[str]:
-        """Yields sentences about the lines and rules that were not used."""
-        if self.skipped:
-            yield f"Lines that match no rule, and were skipped: {self.skipped:,}, from {self.first_skipped} on."
+        """Yields sentences about the rules that were not used."""
         if unused := [rule.name for rule in self.patterns.rules if not self.matches[rule]]:
             yield f"No line matches {', '.join(unused)}."
 
@@ -121,7 +118,8 @@ class PatternImport:
                                 f"{line.origin}: no rule of {self.patterns.path} matches {line.text!r:.100}, although "
                                 'must_match does: correct a rule, or add one with event = "ignore"'
                             )
-                        self.skipped, self.first_skipped = self.skipped + 1, self.first_skipped or line.origin
+                        if not must_match:
+                            self.skipped.add(line.origin)
         except TimedOut:
             raise InputError(
                 f"{line.origin}: {trying} of {self.patterns.path} takes more than {BATCH_SECONDS_MAX:g} s: "

@@ -15,7 +15,7 @@ from typing import Final
 
 from vsync.errors import InputError
 from vsync.traces.adapters.envelopes import LogLine, log_lines
-from vsync.traces.adapters.lines import Fields
+from vsync.traces.adapters.lines import Fields, Skipped
 from vsync.traces.adapters.rotation import LogFile, series_of
 from vsync.traces.format import ABCAST, CBCAST, GAP
 
@@ -32,9 +32,9 @@ _OUTPUT: Final = re.compile(
 )
 
 
-def events_of(logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
+def events_of(logs: Sequence[str], skipped: Skipped, *, plain: bool = False) -> Iterator[Fields]:
     """The events in these logs. The views get numbers in an order that fits all logs."""
-    own = [events for files in series_of(logs) for events in _clients(files, plain)]
+    own = [events for files in series_of(logs) for events in _clients(files, plain, skipped)]
     if len({events[0]["process"] for events in own}) < len(own):
         raise InputError("two logs are from the same private group: give each spuser its own -u")
     views = [[event["view"] for event in events if event["event"] == "install"] for events in own]
@@ -56,19 +56,19 @@ def events_of(logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
         yield event
 
 
-def _clients(files: Sequence[LogFile], plain: bool) -> list[list[Fields]]:
+def _clients(files: Sequence[LogFile], plain: bool, skipped: Skipped) -> list[list[Fields]]:
     """Returns the events of each client in one log."""
     streams: dict[str | None, list[LogLine]] = {}
     for line in log_lines(files, plain=plain):
         for lines in streams.values() if line.stream is None else [streams.setdefault(line.stream, [])]:
             lines.append(line)
-    clients = [events for lines in streams.values() if (events := [*_read(lines)])]
+    clients = [events for lines in streams.values() if (events := [*_read(lines, skipped)])]
     if not clients:
         raise InputError(f'{files[-1].path}: no line says "Received REGULAR membership": let spuser join a group')
     return clients
 
 
-def _read(lines: list[LogLine]) -> Iterator[Fields]:
+def _read(lines: list[LogLine], skipped: Skipped) -> Iterator[Fields]:
     lines = lines[:-1] if lines[-1].text is None else lines  # the output ends with a prompt
     text = "".join("\0\n" if line.text is None else line.text.rstrip() + "\n" for line in lines)
     me, group, before, line, place = "", "", list[str](), 0, 0
@@ -78,6 +78,7 @@ def _read(lines: list[LogLine]) -> Iterator[Fields]:
         if match["broken"]:
             if _OUTPUT.search(text, match.end()):
                 raise InputError(f"{origin}: part of this message of spuser is missing: record the run again")
+            skipped.add(origin)
         elif match["group"]:
             members = match["members"].split()
             if match["group"] != (group := group or match["group"]) or int(match["rank"]) >= len(members):
@@ -111,3 +112,5 @@ def _read(lines: list[LogLine]) -> Iterator[Fields]:
                 "message": f"{match['sender']}:{match['text']}",
                 "primitive": primitive,
             }
+        elif match["service"]:
+            skipped.add(origin)
