@@ -151,14 +151,17 @@ async def test_a_cancelled_request_of_a_transaction_is_withdrawn(live: Live) -> 
 
 @cluster_test(worlds=ONE_WORLD)
 async def test_no_member_withdraws_a_request_unless_all_can(live: Live) -> None:
-    """One member lacks the entries, as one of 8f337303 does. All keep the same queue."""
+    """One member lacks the entries, as one of 8f337303 does. All keep the same queue, and none logs an error."""
     (a, b), _ = await services(live, lambda service: tools.Store(service, "x", int), 2)
     del b._member.entries.required[stores.WITHDRAW], b._member.entries.required[CONFIRM]
+    warnings = []
+    live.patch.setattr(Log, "warning", lambda self, event, **fields: warnings.append(event))
     async with a.tool.transaction() as first, b.tool.transaction() as second:
         await second.put("k", 1)
         (await is_waiting(first.get("k"))).cancel()
         await asyncio.sleep(1)
         assert [len(each._member.share(stores.Stores)._locks.waiting) for each in (a, b)] == [1, 1]
+    assert not warnings
 
 
 @cluster_test(worlds=VIRTUAL)

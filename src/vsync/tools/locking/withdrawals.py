@@ -27,6 +27,7 @@ class Withdrawals:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._members: list[Address] = []  # at the last ``prepare``
+        self._has_older = False  # whether one of them is older; it would log each withdrawal as an error
 
     @classmethod
     def of(cls, session: Session) -> Withdrawals:
@@ -37,18 +38,19 @@ class Withdrawals:
     def prepare(self) -> None:
         """Begin to confirm the present members, unless that has been done."""
         if self._members != self._session.watch.members:
-            self._members = self._session.watch.members.copy()
+            self._members, self._has_older = self._session.watch.members.copy(), False
             self._session.caller.detached.start(self._confirm())
 
     def withdraw(self, request: Withdrawal) -> None:
         """Withdraw a request, without waiting. If it has been granted, the lock stays."""
         with contextlib.suppress(Refused, Excluded, CallFailed):
-            self._session.post(WITHDRAW, request)
-            self._session.caller.detached.start(self._repeat(request))
+            if not self._has_older or self._members != self._session.watch.members:
+                self._session.post(WITHDRAW, request)
+                self._session.caller.detached.start(self._repeat(request))
 
     async def _confirm(self) -> None:
         with contextlib.suppress(CallFailed):
-            await upgraded_view(self._session.caller, self._session.watch)
+            self._has_older = not await upgraded_view(self._session.caller, self._session.watch)
 
     async def _repeat(self, request: Withdrawal) -> None:
         """A member may have joined since the confirmation. Give up if one is older."""
