@@ -1,0 +1,52 @@
+"""Semaphores, transactions and elections on whole nodes agree with plain models, also when their owners hang."""
+
+import pytest
+from hypothesis import settings
+
+from support.lock_machines import ElectionMachine, SemaphoresMachine, TransactionsMachine
+from vsync.node.client.process import Process
+from vsync.tools.locking import semaphores
+from vsync.tools.locking.withdrawals import Withdrawals
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("machine", [SemaphoresMachine, TransactionsMachine, ElectionMachine])
+def test_random_runs_agree_with_the_model(machine) -> None:
+    """The thorough profile makes more runs."""
+    machine.search(settings(max_examples=settings().max_examples // 15, stateful_step_count=25))
+
+
+def test_the_model_notices_a_request_that_is_not_withdrawn(monkeypatch) -> None:
+    """It blocks the reader behind it."""
+    monkeypatch.setattr(Withdrawals, "withdraw", lambda *_: None)
+    with pytest.raises(AssertionError, match="d was told"), TransactionsMachine() as state:  # noqa: PT012
+        for name, writes in (("a", False), ("c", True), ("d", False)):
+            state.access(name, "x", writes)
+        state.give_up("c")
+
+
+def test_the_model_notices_a_deadlock_that_is_guessed(monkeypatch) -> None:
+    """Here a waiter is taken to block the holders of its process, as if they awaited it."""
+
+    async def guessing(self, permit, wait=semaphores._Holder.wait) -> None:
+        self.session.post(semaphores.BLOCK, (permit.number, [each.owner for each in self.all()]))
+        await wait(self, permit)
+
+    monkeypatch.setattr(semaphores._Holder, "wait", guessing)
+    with pytest.raises(AssertionError, match="deadlock"), SemaphoresMachine() as state:  # noqa: PT012
+        state.acquire("a", "x")
+        state.acquire("b", "x")
+
+
+def test_the_model_notices_a_leader_that_is_not_interrupted(monkeypatch) -> None:
+    """It learns of its exclusion, but not that its lease has ended before."""
+
+    def only_the_end(self, on_change, watching=Process.watching_majority):
+        return watching(self, lambda: self.ended and on_change())
+
+    monkeypatch.setattr(Process, "watching_majority", only_the_end)
+    with pytest.raises(AssertionError, match="still inside"), ElectionMachine() as state:  # noqa: PT012
+        state.stand("c")
+        state.stand("d")
+        state.fail("c", "partition")
