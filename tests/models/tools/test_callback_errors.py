@@ -78,3 +78,17 @@ async def test_a_supervised_program_is_started_again(live: Live) -> None:
     starts = []
     async with tools.Launcher(*await live.start(), {"p": lambda node: stray(starts.append(node))}, always=["p"]):
         await until(lambda: len(starts) > 1)
+
+
+@alone
+async def test_a_joiner_that_is_cancelled_while_it_loads_is_cancelled(live: Live) -> None:
+    """That is no failure of its callback."""
+    (node,) = await live.start()
+    state = SimpleNamespace(save=lambda: b"", load=lambda data: asyncio.sleep(10))
+    donor = serving(node, id, state=state)
+    await until(lambda: donor.is_open)
+    joiner = serving(await node.spawn().__aenter__(), id, state=state)
+    await asyncio.sleep(0.5)
+    joiner.task.cancel()
+    await asyncio.wait([joiner.task])
+    assert joiner.task.cancelled()

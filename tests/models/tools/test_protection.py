@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import inspect
 from types import SimpleNamespace
 
 import pytest
@@ -171,9 +172,26 @@ async def test_no_synchronous_callback_is_silently_left_unawaited(live: Live) ->
         with pytest.raises(vsync.Refused, match=r"nothing awaits its .*Task"):
             await service.until(NO_ANSWERS["a task"])
     assert len(started) == 1
-    (service := Service(node, "t")).on_view(hidden)
+    (service := Service(node, "t")).on_view(lambda view: started.append(work := says_no()) or work)
     with pytest.raises(vsync.Refused, match="nothing awaits its coroutine"):
-        await service.__aenter__()
+        async with service:
+            pass
+    assert inspect.getcoroutinestate(started[1]) == inspect.CORO_CLOSED  # or Python would warn of it, too
+
+
+@alone
+async def test_the_oldest_member_alone_is_asked_once_for_each_joiner(live: Live) -> None:
+    """So no other member can admit whom it refuses."""
+    asked, (node,) = [], await live.start()
+
+    def build(service: Service) -> None:
+        tools.check_joins(service, lambda *_: asked.append(service.rank) or len(asked) < 5)
+
+    members = []
+    for _ in range(3):
+        members.append(serving(await node.spawn().__aenter__(), build))
+        await asyncio.sleep(0.1)
+    assert (asked, [each.is_open for each in members]) == ([0, 0], [True] * 3)
 
 
 @alone

@@ -4,7 +4,7 @@
 - Seeded runs of the simulator, as in a campaign.
 - The tests of the protocols and the site. A test that runs a Hypothesis state machine is cut into short numbered runs.
   Tests that compare the code with its indexed twin, or that plant bugs themselves, take no part.
-- For leases, watermarks and the lifecycle, only their ``OWN_TESTS``.
+- For leases, watermarks, the lifecycle and the access checks, only their ``OWN_TESTS``.
 
 A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Another
 exception in vsync's own code is an error. A scenario that cannot be followed, and an exception in the code of a test,
@@ -37,6 +37,7 @@ from vsync_dev.mutants.by_rule.mutant import digest_of
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
 
 TESTS: Final = ("models/protocols", "models/site", "models/sim")
+OWN_FOLDERS: Final = ("models/node", "models/tools")
 OWN_TESTS: Final = {
     "Lease": ("models/protocols/test_lease.py", "models/node/test_lease_rules.py"),
     "Watermarks": ("models/node/test_watermark_rules.py",),
@@ -46,6 +47,7 @@ OWN_TESTS: Final = {
         "models/node/test_lifecycle_lists.py",
         "models/node/test_lifecycle_records.py",
     ),
+    "Access": ("models/tools/test_protection.py", "models/tools/test_callback_errors.py"),
 }
 """The only checks of the protocols that nodes run, and the simulator of sites does not."""
 LEFT_OUT: Final = (
@@ -104,7 +106,7 @@ def is_for(check: Check, protocol: str) -> bool:
     """Whether a check takes part for the mutants of a protocol."""
     if protocol in OWN_TESTS:
         return any(path.endswith(f"/{check.family}") for path in OWN_TESTS[protocol])
-    return not any(f"models/node/{check.family}" in paths for paths in OWN_TESTS.values())
+    return not any(f"{folder}/{check.family}" in paths for folder in OWN_FOLDERS for paths in OWN_TESTS.values())
 
 
 def exists(name: str) -> bool:
@@ -122,7 +124,7 @@ def _scenarios() -> dict[str, Path]:
 
 @cache
 def _text_of(file: str) -> str:
-    paths = (checkout_tests() / folder / file for folder in (*TESTS, "models/node"))
+    paths = (checkout_tests() / folder / file for folder in (*TESTS, *OWN_FOLDERS))
     return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
 
 

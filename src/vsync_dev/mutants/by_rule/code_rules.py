@@ -25,8 +25,18 @@ from vsync.locate import PACKAGE
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 PROTOCOLS: Final = PACKAGE / "protocols"
-IN_NODE: Final = {"Lease": "site/leases.py", "Watermarks": "site/watermarks.py", "Lifecycle": "lifecycle/*.py"}
-"""The files of ``vsync.node`` that have rules of a protocol."""
+ELSEWHERE: Final = {
+    "Lease": ("node/site/leases.py",),
+    "Watermarks": ("node/site/watermarks.py",),
+    "Lifecycle": ("node/lifecycle/*.py",),
+    "Access": (
+        "node/client/user_code.py",
+        "tools/rpc/access.py",
+        "tools/rpc/filter*.py",
+        "tools/members/protection.py",
+    ),
+}
+"""The files of other packages that have rules of a protocol, or decide who has access."""
 NOT_MUTATED: Final = ("__init__", "__attrs_post_init__", "__repr__", "__str__", "snapshot", "as_json")
 
 _BOUNDARIES: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {
@@ -41,16 +51,15 @@ _Change = tuple[Rule, ast.expr | ast.stmt, str]
 def code_mutants(package: Path = PROTOCOLS) -> list[RuleMutant]:
     """All mutants of the modules in a package. Each module or package directly inside it is a protocol.
 
-    The files ``IN_NODE`` beside the package are mutated too.
+    The files ``ELSEWHERE`` beside the package are mutated too.
     """
     files = {
         path: path.relative_to(package).parts[0].removesuffix(".py").title().replace("_", "")
         for path in sorted(package.rglob("*.py"))
     }
-    for protocol, pattern in IN_NODE.items():
-        files |= {
-            path: protocol for path in sorted(package.with_name("node").glob(pattern)) if path.stem != "snapshots"
-        }
+    for protocol, patterns in ELSEWHERE.items():
+        paths = (path for pattern in patterns for path in sorted(package.parent.glob(pattern)))
+        files |= {path: protocol for path in paths if path.stem != "snapshots"}
     return list(with_unique_keys(each for path, protocol in files.items() for each in _of_file(path, protocol)))
 
 
