@@ -30,7 +30,15 @@ from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.grading import Exam, Grade, evidence_folder, graded, remove_evidence
 from vsync.learn.course.spreadsheet import as_csv
 from vsync.learn.course.stages import Assignment
-from vsync.learn.course.submissions import REPORT_FOLDER, Program, readable, submissions_in
+from vsync.learn.course.submissions import (
+    REPORT_FOLDER,
+    Program,
+    Submission,
+    is_archive,
+    readable,
+    submissions_in,
+    unpack_class,
+)
 from vsync.locate import how_to_install
 from vsync.traces.writer import whole_file, write_whole
 
@@ -38,6 +46,7 @@ DESCRIPTION = (
     "Run the staged tests of an assignment, and give points for each stage that passes. A stage that fails is shown "
     "with a counterexample.\n\n"
     "With --csv, grade a class: each folder, archive or source file in FOLDER is one student's submission. "
+    "FOLDER may also be the archive that a learning platform exports. "
     "Submissions are not sandboxed: they run with your permissions."
 )
 EXAMPLES = (
@@ -116,6 +125,8 @@ def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, sour
 def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Grade:
     with terminal.progress("grading", None):
         grade = _grade_and_report(exam, (readable(source.resolve().name), source, folder))
+    if grade.lacks_compiler:
+        raise InputError(f"{grade.first_failure}: install it")
     styles = {"passed": "green", "failed": "red", "skipped": "dim"}
     terminal.show(*(Text(line, style=styles.get(status, "bold"), no_wrap=True) for status, line in _summary(grade)))
     if grade.first_failure:
@@ -125,6 +136,8 @@ def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Gr
 
 
 def _grade_class(exam: Exam, folder: Path, arguments: argparse.Namespace, terminal: Terminal) -> list[Grade]:
+    if is_archive(folder):
+        folder = unpack_class(folder, exam.scratch / "class")
     found = submissions_in(folder, arguments.output, arguments.csv)
     reports = exam.scratch / "reports"  # until all are there, those of an earlier grading stay
     tasks = [(name, path, reports / name) for name, path in found.items()]
@@ -143,10 +156,12 @@ def _grade_class(exam: Exam, folder: Path, arguments: argparse.Namespace, termin
     complete = sum(not grade.first_failure for grade in grades)
     terminal.show(Text(f"Graded {counted(len(grades), 'submission')}; {complete} with full points."))
     terminal.show(Text(f"The points are in {arguments.csv}, and a report for each student is in {arguments.output}."))
+    if untested := [f"{grade.name} ({grade.first_failure})" for grade in grades if grade.lacks_compiler]:
+        raise InputError(f"no points were given to {', '.join(untested)}: install what is missing, and grade again")
     return grades
 
 
-def _grade_and_report(exam: Exam, task: tuple[str, Path, Path]) -> Grade:
+def _grade_and_report(exam: Exam, task: tuple[str, Submission, Path]) -> Grade:
     name, source, folder = task
     grade = graded(exam, name, source, folder)
     table = "\n".join(line for _, line in _summary(grade))

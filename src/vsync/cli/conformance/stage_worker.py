@@ -7,6 +7,7 @@ with the results.
 import contextlib
 import io
 import os
+import re
 import resource
 import select
 import signal
@@ -39,6 +40,8 @@ from vsync.learn.course.submissions import STORE_FILE
 FILE_BYTES_MAX: Final = 256 << 20
 SENTENCE_MAX: Final = 300
 TEXT_MAX: Final = 20_000
+_OPTION_OF_CONFORM: Final = re.compile(r"(\. For a program that never writes done)?[,;] (or )?(give|raise) --[a-z-]+")
+"""Advice to use an option that a student cannot give."""
 SEEDS_PER_STAGE: Final = 10
 """`vsync conform` takes the next seed after each 100 runs, so the seeds of two teachers must lie further apart."""
 
@@ -124,6 +127,7 @@ def _budget(task: Task, test: Budget) -> StageResult:
 def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
     assert run.failure is not None
     sentence = run.failure.sentence.replace("(multicast_ok)", "(with begin)")  # as the handouts and starters call it
+    sentence = _OPTION_OF_CONFORM.sub("", sentence)
     failure = attrs.evolve(run.failure, sentence=sentence)
     save(run := attrs.evolve(run, failure=failure), task.folder)
     with contextlib.redirect_stdout(io.StringIO()) as text:

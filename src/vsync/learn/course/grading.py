@@ -21,7 +21,15 @@ from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour
 from vsync.conform.results import shown
 from vsync.learn.course.stages import PASSED, Assignment, StageResult
-from vsync.learn.course.submissions import BadSubmission, Program, program_in, readable, unpack
+from vsync.learn.course.submissions import (
+    BadSubmission,
+    MissingCompiler,
+    Program,
+    Submission,
+    program_in,
+    readable,
+    unpack,
+)
 
 BUILD: Final = 0
 """In place of the number of a stage: build the program."""
@@ -87,6 +95,7 @@ class Grade:
     seconds: float
     problem: StageResult | None = None
     program: Program | None = None
+    lacks_compiler: bool = False
 
     def points_of(self, number: int) -> int:
         """Return the points that a stage has earned."""
@@ -104,12 +113,13 @@ class Grade:
         return self.problem.sentence if self.problem else next(failed, "")
 
 
-def graded(exam: Exam, name: str, source: Path, report: Path) -> Grade:
+def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
     """Grade a submission, and write the files of each failing run into a folder `stage-N` of `report`."""
     began, assignment = time.monotonic(), exam.assignment
     numbers = exam.only or range(1, len(assignment.stages) + 1)
     results: dict[int, StageResult] = {}
     problem = program = None
+    lacks_compiler = False
     remove_evidence(assignment, report)
     with tempfile.TemporaryDirectory(dir=exam.scratch, ignore_cleanup_errors=True) as scratch:
         try:
@@ -117,6 +127,7 @@ def graded(exam: Exam, name: str, source: Path, report: Path) -> Grade:
             program = None if assignment.is_in_python else program_in(folder)
         except BadSubmission as error:
             problem = StageResult("failed", readable(str(error)))
+            lacks_compiler = isinstance(error, MissingCompiler)
         else:
             build, run = program or ((), ())
             with Processes(("env", f"TMPDIR={scratch}", *exam.worker), exam.memory_mib, str(folder)) as workers:
@@ -126,7 +137,15 @@ def graded(exam: Exam, name: str, source: Path, report: Path) -> Grade:
                     results[number] = _skipped(exam, number, results) or _carry_out(workers, exam, number, run, report)
     stages = {number: results.get(number, StageResult("skipped", "there is no program to test")) for number in numbers}
     seconds = time.monotonic() - began
-    return Grade(name=name, assignment=assignment, stages=stages, seconds=seconds, problem=problem, program=program)
+    return Grade(
+        name=name,
+        assignment=assignment,
+        stages=stages,
+        seconds=seconds,
+        problem=problem,
+        program=program,
+        lacks_compiler=lacks_compiler,
+    )
 
 
 def evidence_folder(report: Path, number: int) -> Path:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shutil
 import sys
 import tarfile
 import zipfile
-import zlib
+from collections import defaultdict
 from collections.abc import Iterator
 from itertools import chain, count
 from pathlib import Path
@@ -23,10 +24,23 @@ REPORT_FOLDER: Final = "grade-report"
 _IGNORED: Final = {"__MACOSX", "__pycache__", "venv", "target", "Thumbs.db", "desktop.ini", REPORT_FOLDER}
 _SINGLE_FILES: Final = {".py": "node.py", ".go": "node.go", ".js": "node.cjs", ".cjs": "node.cjs"}
 _PROGRAMS: Final = ("run.sh", "node.py", "node.go", "node.cjs", "node.js")
+_DOWNLOADED: Final = (
+    re.compile(r"(?P<student>.+_\d+)_assignsubmission_[a-z]+_?(?P<file>.*)"),  # Moodle
+    re.compile(r"(?P<student>.+)_attempt_\d{4}(-\d\d){5}_?(?P<file>.*)"),  # Blackboard
+    re.compile(r"(?P<student>[^_]+)(_LATE)?(?P<id>_\d+)_\d+_(?P<file>.+?)(-\d+)?(?P<suffix>\.\w+)"),  # Canvas
+)
+"""How learning platforms name the files and folders of a class: the student, and then the name that the file had."""
+
+Submission = Path | dict[str, Path]
+"""A folder, archive or file; or several of them, each by the name that it gets in the copy."""
 
 
 class BadSubmission(Exception):
     """A submission cannot be run, which is the student's concern and not the teacher's."""
+
+
+class MissingCompiler(BadSubmission):
+    """A submission is in a language that this host cannot run."""
 
 
 class Program(NamedTuple):
@@ -36,24 +50,64 @@ class Program(NamedTuple):
     run: tuple[str, ...]
 
 
-def submissions_in(folder: Path, *but: Path) -> dict[str, Path]:
+def submissions_in(folder: Path, *but: Path) -> dict[str, Submission]:
     """Return the submissions of a class by name: all in its folder, `but` these. Raises InputError if there is none."""
     others = {path.resolve() for path in but}
     if not folder.is_dir():
-        raise InputError(f"{folder} is not a folder: name the folder that has a submission for each student")
+        raise InputError(f"{folder} is neither a folder nor an archive: name one with a submission for each student")
     entries = sorted(
         (path for path in folder.iterdir() if _counts(path.name) and path.resolve() not in others),
         key=lambda path: (path.name.casefold(), path.name),
     )
     if not entries:
         raise InputError(f"{folder} has no submissions: put a folder, ZIP file or source file there for each student")
-    stems = [path.name if path.is_dir() else path.stem.removesuffix(".tar") for path in entries]
-    found: dict[str, Path] = {}
-    for stem, path in zip(stems, entries, strict=True):
-        name = readable(stem if stems.count(stem) == 1 else path.name)
-        names = chain([name], (f"{name} ({number})" for number in count(2)))
-        found[next(each for each in names if each not in found)] = path
+    by_student = defaultdict[str, list[Path]](list)
+    for path in entries:
+        by_student[_student_and_file(path)[0]].append(path)
+    found: dict[str, Submission] = {}
+    for student, paths in by_student.items():
+        for name, submission in _submissions_of(student, paths):
+            names = chain([readable(name)], (f"{readable(name)} ({number})" for number in count(2)))
+            found[next(each for each in names if each not in found)] = submission
     return found
+
+
+def _student_and_file(path: Path) -> tuple[str, str | None]:
+    """Return whose a file of a class is and, if a learning platform has renamed it, what it was called."""
+    for pattern in _DOWNLOADED:
+        if match := pattern.fullmatch(path.name):
+            parts = defaultdict(str, match.groupdict(""))
+            return parts["student"] + parts["id"], parts["file"] + parts["suffix"]
+    return path.name if path.is_dir() else path.stem.removesuffix(".tar"), None
+
+
+def _submissions_of(student: str, paths: list[Path]) -> list[tuple[str, Submission]]:
+    """Files of one name are one submission, such as a program and a report, unless each could be a program."""
+    names = [_student_and_file(path)[1] for path in paths]
+    if None not in names:
+        parts: dict[str, Path] = {}
+        for name, path in zip(names, paths, strict=True):
+            parts[name if name and _counts(name) and name not in parts else path.name] = path
+        return [(student, parts if len(paths) > 1 else paths[0])]
+    programs = [path for path in paths if path.is_dir() or is_archive(path) or _is_source(path)] or paths[:1]
+    return [(student if len(programs) == 1 else path.name, path) for path in programs]
+
+
+def unpack_class(archive: Path, target: Path) -> Path:
+    """Extract the archive of a whole class, and return its folder. Raises InputError if it cannot be read."""
+    copiers = defaultdict[str, _Copier](_Copier)
+    try:
+        members = [parts for parts, _ in _members(archive)]
+        top = {parts[0] for parts in members}
+        is_wrapped = len(top) == 1 and all(len(parts) > 1 and parts[1] not in _PROGRAMS for parts in members)
+        is_wrapped = is_wrapped and _student_and_file(Path(*top))[1] is None
+        target.mkdir()
+        for parts, file in _members(archive):
+            with contextlib.suppress(BadSubmission):  # what is there exceeds the limit, and fails when it is graded
+                copiers[parts[is_wrapped]].write(file, target.joinpath(*parts[is_wrapped:]))
+    except Exception as error:  # each format of compression has errors of its own
+        raise InputError(f"{archive} cannot be read ({error}): download it again, or extract it yourself") from None
+    return target
 
 
 def readable(text: str) -> str:
@@ -61,31 +115,15 @@ def readable(text: str) -> str:
     return re.sub("[\udc80-\udcff]+", lambda found: os.fsencode(found[0]).decode("cp1252", errors="replace"), text)
 
 
-def unpack(source: Path, target: Path, *, is_in_python: bool) -> Path:
+def unpack(source: Submission, target: Path, *, is_in_python: bool) -> Path:
     """Copy a submission, and return the folder of the copy that has its program. Raises BadSubmission."""
     wanted = (STORE_FILE,) if is_in_python else _PROGRAMS
-    copier = _Copier()
     try:
-        if source.is_dir():
-            copier.copy_folder(source, target)
-            if not _folders_with(wanted, target) and len(archives := [*filter(_is_archive, target.rglob("*"))]) == 1:
-                copier.extract(archives[0], target)
-        elif _is_archive(source):
-            copier.extract(source, target)
-        elif source.is_file() and source.suffix.lower() in _SINGLE_FILES:
-            with source.open("rb") as file:
-                copier.write(file, target / (STORE_FILE if is_in_python else _SINGLE_FILES[source.suffix.lower()]))
-        else:
-            raise BadSubmission(f"{source.name} is neither a source file nor a ZIP or tar file: hand in one of those")
-    except (
-        OSError,
-        zipfile.BadZipFile,
-        tarfile.TarError,
-        zlib.error,
-        RuntimeError,
-        NotImplementedError,
-        EOFError,
-    ) as error:
+        _copy(source, target, wanted)
+        _name_the_program(target, wanted)
+    except BadSubmission:
+        raise
+    except Exception as error:  # whatever a damaged archive raises, the other students must get their grades
         raise BadSubmission(f"the submission cannot be read: {getattr(error, 'strerror', None) or error}") from None
     match _folders_with(wanted, target):
         case [folder]:
@@ -99,8 +137,57 @@ def unpack(source: Path, target: Path, *, is_in_python: bool) -> Path:
             raise BadSubmission(f"there are programs in several folders ({names}): keep only one")
 
 
+def _copy(source: Submission, target: Path, wanted: tuple[str, ...]) -> None:
+    copier = _Copier()
+    if isinstance(source, dict):
+        for name, path in source.items():
+            copier.copy(path, target / name)
+    elif source.is_dir():
+        copier.copy(source, target)
+    elif is_archive(source):
+        copier.extract(source, target)
+    elif _is_source(source):
+        name = STORE_FILE if STORE_FILE in wanted else _SINGLE_FILES[source.suffix.lower()]
+        copier.copy(source, target / name)
+    else:
+        raise BadSubmission(f"{source.name} is neither a source file nor a ZIP or tar file: hand in one of those")
+    has_program = any(path.name in wanted and not _is_starter(path) for path in target.rglob("*"))
+    if not has_program and len(archives := [*filter(is_archive, target.rglob("*"))]) == 1:
+        copier.extract(archives[0], target)
+
+
+def _name_the_program(top: Path, wanted: tuple[str, ...]) -> None:
+    """Remove untouched starters beside a solution, and give a solution of another name the one that is wanted."""
+    if "run.sh" in wanted and _folders_with(("run.sh",), top):
+        return
+    sources = [path for path in top.rglob("*") if _is_source(path) and (path.suffix == ".py" or "node.py" in wanted)]
+    starters = [*filter(_is_starter, sources)]
+    own = [path for path in sources if path not in starters]
+    named = [path for path in own if path.name in wanted]
+    if not named:
+        word = b"class Client" if STORE_FILE in wanted else b"init_ok"
+        named = [path for path in own if path.name.lower() in wanted] or (
+            own if len(own) == 1 and not starters else [path for path in own if word in path.read_bytes()]
+        )
+        if len(named) != 1:
+            return
+    for path in starters:
+        path.unlink()
+    if (program := named[0]).name not in wanted:
+        program.rename(program.with_name(STORE_FILE if STORE_FILE in wanted else _SINGLE_FILES[program.suffix.lower()]))
+
+
+def _is_source(path: Path) -> bool:
+    return path.suffix.lower() in _SINGLE_FILES and path.is_file()
+
+
+def _is_starter(path: Path) -> bool:
+    starters = Path(__file__).with_name("starters").glob("*.txt")
+    return path.is_file() and path.read_bytes().split() in (each.read_bytes().split() for each in starters)
+
+
 def program_in(folder: Path) -> Program:
-    """Return how to build and run the program of a copy. Raises InputError if this host lacks its compiler."""
+    """Return how to build and run the program of a copy. Raises MissingCompiler."""
     if (folder / "run.sh").is_file():
         for script in (folder / "build.sh", folder / "run.sh"):
             if script.is_file():  # as an editor on Windows may have saved it
@@ -117,7 +204,7 @@ def program_in(folder: Path) -> Program:
 
 def _installed(command: str, language: str) -> str:
     if not shutil.which(command):
-        raise InputError(f"a submission needs {language}, but there is no command {command}: install it")
+        raise MissingCompiler(f"the program needs {language}, but this host has no command {command}")
     return command
 
 
@@ -125,7 +212,7 @@ def _counts(name: str) -> bool:
     return not name.startswith(".") and name not in _IGNORED
 
 
-def _is_archive(path: Path) -> bool:
+def is_archive(path: Path) -> bool:
     return path.name.lower().endswith((".zip", ".tar", ".tgz", ".tar.gz", ".tar.bz2", ".tar.xz")) and path.is_file()
 
 
@@ -141,17 +228,15 @@ class _Copier:
     def __init__(self) -> None:
         self._files = self._bytes = 0
 
-    def copy_folder(self, source: Path, target: Path) -> None:
-        for path in _regular_files(source):
+    def copy(self, source: Path, target: Path) -> None:
+        for path in _regular_files(source) if source.is_dir() else [source]:
             with path.open("rb") as file:
                 self.write(file, copy := target / path.relative_to(source))
             copy.chmod(path.stat().st_mode | 0o600)
 
     def extract(self, source: Path, target: Path) -> None:
-        for name, file in _zip_members(source) if source.suffix.lower() == ".zip" else _tar_members(source):
-            parts = [part for part in name.replace("\\", "/").split("/") if part not in ("", ".")]
-            if parts and all(map(_counts, parts)):
-                self.write(file, target.joinpath(*parts))
+        for parts, file in _members(source):
+            self.write(file, target.joinpath(*parts))
 
     def write(self, file: IO[bytes], path: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -162,6 +247,14 @@ class _Copier:
         if self._files > FILES_MAX or self._bytes > BYTES_MAX:
             limits = f"{FILES_MAX:,} files or {BYTES_MAX >> 20} MiB"
             raise BadSubmission(f"the submission has more than {limits}: leave out what a build can make")
+
+
+def _members(archive: Path) -> Iterator[tuple[list[str], IO[bytes]]]:
+    """Yield the files of an archive that count, each with the parts of its path."""
+    for name, file in _zip_members(archive) if archive.suffix.lower() == ".zip" else _tar_members(archive):
+        parts = [part for part in name.replace("\\", "/").split("/") if part not in ("", ".")]
+        if parts and all(map(_counts, parts)):
+            yield parts, file
 
 
 def _zip_members(path: Path) -> Iterator[tuple[str, IO[bytes]]]:

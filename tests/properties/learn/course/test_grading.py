@@ -11,8 +11,10 @@ import pytest
 
 from support.command_line import CommandLine, is_running, needs_proc
 from vsync.learn.course import submissions
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.handouts import files_for
 from vsync.learn.course.spreadsheet import as_text
-from vsync.learn.course.submissions import BadSubmission, program_in, submissions_in, unpack
+from vsync.learn.course.submissions import BadSubmission, program_in, submissions_in, unpack, unpack_class
 
 BEST_EFFORT = """
 import json, sys
@@ -154,6 +156,66 @@ def test_names_that_are_not_utf8_are_graded(vsync):
     assert "résumé.txt" in vsync.json["grades"][0]["problem"]
     assert vsync("grade", "causal", "class/caf\udce9", "-o", "\udce9") == 1
     assert "did not start" in vsync.out
+
+
+STARTER = files_for(ASSIGNMENTS["causal"], "python")["node.py"]
+
+
+@pytest.mark.parametrize(
+    ("files", "program"),
+    [
+        ({"causal.py": "mine"}, "node.py"),
+        ({"Node.py": "mine", "links.py": ""}, "node.py"),
+        ({"node (1).py": "mine init_ok", "node.py": STARTER.replace("\n", "\r\n"), "test.py": ""}, "node.py"),
+        ({"node.py": STARTER, "node.js": "mine"}, "node.js"),
+        ({"node.py": STARTER, "work/node.py": "mine"}, "node.py"),
+    ],
+)
+def test_the_solution_is_found_under_any_name_and_beside_a_starter(files, program, tmp_path):
+    write_zip(tmp_path / "ada.zip", files)
+    folder = unpack(tmp_path / "ada.zip", tmp_path / "copy", is_in_python=False)
+    assert [path.name for path in folder.glob("node.*")] == [program]
+    assert (folder / program).read_text().startswith("mine")
+
+
+@pytest.mark.parametrize("top", ["", "Week 1/"])
+def test_a_download_has_one_submission_for_each_student(top, tmp_path, monkeypatch):
+    monkeypatch.setattr(submissions, "BYTES_MAX", 1_000)
+    prefixes = {
+        "Ada L_17": "Ada L_17_assignsubmission_file_",
+        "Bo_18": "Bo_18_assignsubmission_file_/",
+        "cy_19": "cy_LATE_19_5551_",
+        "Week 1_di": "Week 1_di_attempt_2025-03-01-10-00-59_",
+    }
+    files = {f"{top}{prefix}{name}": who for who, prefix in prefixes.items() for name in ("node.py", "links.py")}
+    files |= {f"{top}{name}": "ed" for name in ("ed.py", "ed.pdf")} | {f"{top}Al/node.py": "x" * 2_000}
+    write_zip(tmp_path / "class.zip", files | {f"{top}Bo_18_assignsubmission_onlinetext_/onlinetext.html": ""})
+    found = submissions_in(unpack_class(tmp_path / "class.zip", tmp_path / "class"))
+    with pytest.raises(BadSubmission, match="more than"):
+        unpack(found.pop("Al"), tmp_path / "Al", is_in_python=False)
+    copies = {name: unpack(each, tmp_path / name, is_in_python=False) for name, each in found.items()}
+    assert {name: (folder / "node.py").read_text() for name, folder in copies.items()} == {
+        name: name for name in (*prefixes, "ed")
+    }
+    assert all((copies[name] / "links.py").is_file() for name in prefixes)
+
+
+@pytest.mark.slow
+def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch):
+    monkeypatch.setattr(shutil, "which", lambda command: None)
+    write_zip("class.zip", {"ada.py": "raise SystemExit(7)", "zoe.go": "package main"})
+    assert vsync("grade", "causal", "class.zip", "--csv", "grades.csv", "--cores", "1") == 2
+    assert "zoe (the program needs Go" in " ".join(vsync.err.split())
+    ada, zoe = Path("grades.csv").read_text().splitlines()[1:]
+    assert ("exited with code 7" in ada, "needs Go" in zoe) == (True, True)
+
+
+@pytest.mark.slow
+def test_a_student_is_not_advised_to_use_an_option_that_grading_lacks(vsync):
+    write("node.py", BEST_EFFORT.replace('say("c1", type="done")', ""))
+    assert vsync("grade", "causal", "--stage", "1") == 1
+    assert "did not write done" in vsync.out
+    assert "real-time" not in vsync.out
 
 
 def test_scripts_from_windows_run(tmp_path):
