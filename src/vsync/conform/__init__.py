@@ -15,14 +15,16 @@ So, unless the test is in real time, a deterministic program always gives the sa
 - `network` decides when each packet arrives, if at all.
 - `application` records what the nodes deliver and install, and checks progress and that nobody is excluded without
   cause.
-- `results` plays a scenario, passes its events to `vsync.check`, and says why the run failed.
+- `results` plays a scenario, passes its events to `vsync.check`, and says why the run failed. `extent`
+  says how far it went.
 - `levels` has the settings, and the faults and guarantees of each level.
 
 `search` directs a whole test, and `pytest_helper` wraps it. After a first run, `repeatability` tells whether the
 program is deterministic, and `cost` counts the packets of each operation. Then Hypothesis, in `batches`, draws
-scenarios from `strategies`, while `isolation` keeps Hypothesis's global state from influencing them.
+the bytes from which the adversary of `strategies` chooses its moves while a run goes on; `isolation` keeps Hypothesis's
+global state from influencing them. `novelty` is what the adversary has learned of the program in earlier runs.
 
-A failing run is shrunk in three stages. The loop of the first two is in `batches`: Hypothesis shrinks the scenario, and
+A failing run is shrunk in three stages. The loop of the first two is in `batches`: Hypothesis shrinks its draw, and
 then `batches` tries the smaller candidates that `shrinking` proposes, move by move. Last, `slicing` cuts the run down
 to the steps that the failure depends on. This works because any part of a scenario is a scenario. If n4 joins and then
 multicasts, and shrinking drops the join, the multicast is skipped; were it an error, the attempt would fail for a
@@ -37,6 +39,7 @@ from typing import TYPE_CHECKING
 
 __all__ = [
     "Cost",
+    "Extent",
     "Failure",
     "Report",
     "RunResult",
@@ -51,13 +54,14 @@ __all__ = [
 if TYPE_CHECKING:
     from vsync.conform.cost import Cost
     from vsync.conform.evidence import save
+    from vsync.conform.extent import Extent
     from vsync.conform.levels import Settings
     from vsync.conform.moves import Scenario
     from vsync.conform.pytest_helper import assert_conforms
     from vsync.conform.results import Failure, RunResult
     from vsync.conform.search import Report, check_program, run_scenario
 else:  # each node of the reference imports this package, and starts twice as fast without the harness
-    _MODULES = ("levels", "moves", "results", "cost", "search", "evidence", "pytest_helper")
+    _MODULES = ("levels", "extent", "moves", "results", "cost", "search", "evidence", "pytest_helper")
 
     def __getattr__(name: str) -> object:
         for module in _MODULES if name in __all__ else ():

@@ -71,6 +71,7 @@ class Application:
     Attributes:
         events: The service events so far, as lines of a trace.
         given: The views that the harness has given, at the level that has those.
+        delivered_ms: When the latest new delivery was.
         breaches: The rules that were broken, other than those of progress.
     """
 
@@ -79,7 +80,7 @@ class Application:
         self.events: list[dict[str, Any]] = []
         self.given = [first]
         self.breaches: list[Breach] = []
-        self.now_ms = 0
+        self.now_ms = self.delivered_ms = 0
         self._settings = settings
         self._installed = {first.id: first}
         self._primitives: dict[str, str] = {}  # of all messages
@@ -164,6 +165,8 @@ class Application:
             case Deliver(message=message, sender=sender):
                 if early := [m.name for m in self.members.values() if message in m.requested or message in m.forgotten]:
                     raise Misbehaviour(f"delivered {message} before {early[0]} began to multicast it (multicast_ok)")
+                if message in self._primitives and message not in member.delivered:
+                    self.delivered_ms = self.now_ms
                 member.delivered.add(message)
                 self._record("deliver", name, message=message, sender=sender)
             case MulticastOk(message=message):

@@ -26,7 +26,6 @@ Ms = Annotated[int, Meta(ge=1, le=60_000)]
 """A duration in milliseconds, from 1 to 60,000."""
 Moment = Literal["now", "send", "deliver", "install", "store"]
 """When a node crashes: at once, or in its next step that sends, delivers, installs or stores something."""
-Primitive = Literal["cbcast", "abcast", "uniform", "gbcast"]
 
 
 class _Move(Struct, frozen=True, tag_field="move", tag=str.lower, forbid_unknown_fields=True):

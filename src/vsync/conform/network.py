@@ -18,10 +18,12 @@ class Network:
 
     Attributes:
         faults_until_ms: When the last fault so far ends.
+        effective: The faults that have affected a packet.
     """
 
     def __init__(self, *, is_lossy: bool) -> None:
         self.faults_until_ms = 0
+        self.effective: set[LinkFault | Partition] = set()
         self._is_lossy = is_lossy
         self._lasting: list[tuple[int, Delay | Lose | Partition]] = []  # each with its end
         self._for_next_packet: list[Drop | Reorder | Duplicate] = []
@@ -31,6 +33,7 @@ class Network:
         if isinstance(fault, Drop | Reorder | Duplicate):
             self._for_next_packet.append(fault)
         else:
+            self._lasting = [each for each in self._lasting if now_ms < each[0]]
             self._lasting.append((now_ms + fault.ms, fault))
             self.faults_until_ms = max(self.faults_until_ms, now_ms + fault.ms)
 
@@ -41,12 +44,14 @@ class Network:
             return (at_ms,)
         for until_ms, fault in self._lasting if now_ms < self.faults_until_ms else ():
             if now_ms < until_ms and _affects(fault, source, dest):
+                self.effective.add(fault)
                 if isinstance(fault, Lose) or (isinstance(fault, Partition) and self._is_lossy):
                     return ()
                 at_ms = max(at_ms, until_ms + LATENCY_MS)
         for once in self._for_next_packet:
             if _affects(once, source, dest):
                 self._for_next_packet.remove(once)
+                self.effective.add(once)
                 if isinstance(once, Drop):
                     self.faults_until_ms = max(self.faults_until_ms, now_ms)
                     return ()

@@ -6,6 +6,7 @@ docs/reference/conform-protocol.md specifies the protocol for people, and `schem
 from __future__ import annotations
 
 import difflib
+import functools
 import re
 from typing import Annotated, Any, Final, get_args
 
@@ -26,8 +27,8 @@ RUN_BYTES_MAX: Final = 128 << 20
 RUN_EVENTS_MAX: Final = 10_000
 
 _WORD: Final = re.compile(rb'"(?i:type|kind)"\s*:\s*"?([\w.-]{1,32})|:\s*"([A-Za-z][A-Za-z_-]{1,31})"')
-_KIND_BYTES: Final = 2_000
-_KIND_WORDS: Final = 4
+_KIND_BYTES: Final = 500
+_KIND_WORDS: Final = 3
 
 Name = Annotated[str, Meta(min_length=1, max_length=200)]
 
@@ -51,9 +52,15 @@ class Packet(Struct, frozen=True):
 
     @property
     def kind(self) -> str:
-        """The first words that are values in the body, such as "data flush"; a `type` may also be a number."""
-        words = dict.fromkeys(tag or word for tag, word in _WORD.findall(self.body, 0, _KIND_BYTES))
-        return b" ".join([*words][:_KIND_WORDS]).decode() or "packet"
+        """What sort of packet this is; see `kind_of`."""
+        return kind_of(self.body)
+
+
+@functools.lru_cache(maxsize=64)  # a body often goes to several nodes
+def kind_of(text: bytes) -> str:
+    """Return the first words that are values in a JSON text, such as "data flush". A `type` may also be a number."""
+    words = dict.fromkeys(tag or word for tag, word in _WORD.findall(text, 0, _KIND_BYTES))
+    return b" ".join([*words][:_KIND_WORDS]).decode() or "packet"
 
 
 class View(Struct, frozen=True):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import io
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import combinations
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -16,6 +16,7 @@ import msgspec
 from vsync.check.checker import check_file, check_without
 from vsync.check.profiles import PRIMARY, CheckOptions, plan_for
 from vsync.check.results import CheckResult, Ending, Status
+from vsync.conform.extent import Extent
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
@@ -63,6 +64,7 @@ class RunResult:
         scenario: What the harness was to do.
         made: The moves that applied.
         skipped: The others, such as a multicast of a node that had crashed.
+        extent: How far the run went.
         steps: The inputs and outputs of the nodes.
         events: The service events, as lines of a trace.
         features: What the program declared.
@@ -89,6 +91,7 @@ class RunResult:
     delays: int
     steps_left_out: int = 0
     skipped: tuple[Move, ...] = ()
+    extent: Extent = attrs.field(factory=Extent)
 
     def trace(self) -> bytes:
         """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
@@ -96,15 +99,22 @@ class RunResult:
         return _trace(self.settings, self.scenario, self.features, self.events, rule)
 
 
-def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
-    """Make one run, and check it. The copies of the program are kept if it can be reset."""
+def play(
+    nodes: Nodes, settings: Settings, scenario: Scenario, continue_run: Callable[[Run], object] | None = None
+) -> RunResult:
+    """Make one run, and check it. The copies of the program are kept if it can be reset.
+
+    `continue_run` may make more moves after those of the scenario. The result then has a scenario with all of them.
+    """
     is_real = settings.real_time and isinstance(nodes, Processes)
     run = RealTimeRun(nodes, settings, scenario) if is_real else Run(nodes, settings, scenario)  # type: ignore[arg-type]
     bad, broken = None, ""
     try:
-        run.play()
+        run.play(continue_run or (lambda run: None))
     except BadNode as error:
         bad, broken = _protocol_failure(run, error), error.node
+    if continue_run:
+        scenario = Scenario(scenario.nodes, tuple(made.move for made in run.made))
     stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
     nodes.end_run(keep="reset" in run.features and not is_real, broken=broken)
     events = run.application.events
@@ -114,6 +124,7 @@ def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
         settings=settings,
         scenario=scenario,
         made=run.made,
+        extent=run.extent(),
         skipped=tuple(run.skipped),
         steps=run.steps,
         events=events,
@@ -183,7 +194,7 @@ def _failure(run: Run, check_result: CheckResult) -> Failure | None:
     for breach in run.application.breaches:
         return Failure(kind="accuracy", rule=breach.rule, sentence=breach.sentence, step=run.steps_without_breach)
     if run.stuck:
-        waited = f"{run.settings.patience_ms / 1000:g} s after the last fault and request"
+        waited = f"{run.settings.patience_ms / 1000:g} s after the last fault, request and delivery"
         return Failure(kind="progress", rule=run.stuck.rule, sentence=f"{run.stuck.sentence}, even {waited}")
     return None
 

@@ -20,8 +20,9 @@ from msgspec import Raw, Struct, field
 
 from vsync.conform import moves, protocol
 from vsync.conform.application import Application, Breach
+from vsync.conform.extent import RESTART, Extent
 from vsync.conform.levels import JOINS_MAX, Settings
-from vsync.conform.moves import ANY, Move, Scenario, node_names, why_impossible
+from vsync.conform.moves import ANY, FAULT_OF, MS_MAX, Move, Scenario, node_names, why_impossible
 from vsync.conform.network import Network
 from vsync.conform.processes import Node, Nodes, Processes
 from vsync.conform.protocol import HARNESS, Misbehaviour, Output, Packet, View, encode, input_line
@@ -67,9 +68,8 @@ class Step(Struct):
 
     def has(self, kind: str) -> bool:
         """Return whether this is a step that an `Until` waits for."""
-        if kind in _MOMENTS.values():
-            return kind in self.moments
-        return any(type(each) is Packet and {*kind.split()} <= {*each.kind.split()} for each in self.outputs)
+        packets = (each for each in self.outputs if type(each) is Packet)
+        return kind in self.moments or any({*kind.split()} <= {*each.kind.split()} for each in packets)
 
 
 class BadNode(Exception):
@@ -99,6 +99,7 @@ class Run:
         steps_without_breach: How many there were before the first that broke a rule of the application.
         made: The moves that took effect.
         skipped: The others.
+        paused: The step that an `Until` has stopped at, as long as its outputs have not taken effect.
         features: What the program has declared.
         stuck: What the group failed to do, if it had to make progress.
         was_progress_due: Whether it had to, at the end.
@@ -113,6 +114,7 @@ class Run:
         self.steps: list[Step] = []
         self.made: list[Made] = []
         self.skipped: list[Move] = []
+        self.paused: Step | None = None
         self.features: tuple[str, ...] = ()
         self.stuck: Breach | None = None
         self.was_progress_due = True
@@ -128,21 +130,23 @@ class Run:
         self._armed: dict[str, moves.Crash | moves.Restart] = {}
         self._stored: defaultdict[str, dict[str, Raw]] = defaultdict(dict)
         self._is_awaited: Callable[[Step], object] | None = None
-        self._paused: Step | None = None  # the awaited step, whose outputs have yet to take effect
+        self._watched_from = 0  # the number of steps before the latest `watch`
+        self._failures: set[moves.Crash | moves.Restart | moves.Suspect] = set()  # those that took effect
         self._suspicions: dict[tuple[str, str], int] = {}  # by node and suspect: until when
         self._detected: list[str] = []
         self._victims: set[str] = set()  # the nodes that have crashed, will crash, or were wrongly suspected
         self._faults_until_ms = self._arrived = self._bytes = 0
         self._depth: dict[str, int] = {}  # the longest chain of packets that has reached each node
 
-    def play(self) -> None:
-        """Make the moves, and let the group settle. Raises BadNode."""
+    def play(self, continue_run: Callable[[Run], object] = lambda run: None) -> None:
+        """Make the moves, let `continue_run` make more, and let the group settle. Raises BadNode."""
         first = self.application.given[0]
         self.nodes |= self._copies.start(first.members)
         for name in first.members:
             self._init(name, first.members, first)
         for move in self.scenario.moves:
             self.make(move)
+        continue_run(self)
         if not self.stuck:
             self._settle()
         if not self.stuck:
@@ -169,20 +173,63 @@ class Run:
 
     def make(self, move: Move) -> None:
         """Make a move, unless it does not apply, or the run has already failed."""
-        if isinstance(move, moves.Request) or getattr(move, "when", "") == "now":
-            self._resume()
-        if not self.stuck and self._applies(move):
-            self.made.append(Made(self.now_ms, move))
-            self._make(move)
-        elif not self.stuck:
+        if self.stuck:
+            return
+        if not self._applies(move):
             self.skipped.append(move)
+            return
+        if isinstance(move, moves.Request | moves.Wait | moves.Until | moves.Settle) or _is_at_once(move):
+            self._resume()
+        self.made.append(Made(self.now_ms, move))
+        if self._applies(move):
+            self._make(move)
+        else:
+            self._react("this no longer applies")
+
+    def watch(self, move: moves.Wait | moves.Settle, is_awaited: Callable[[Step], bool]) -> bool:
+        """Make a move, but pause at the first awaited step, and return whether one came. If so, it was an `Until`."""
+        self._resume()
+        self._watched_from, began_ms = len(self.steps), self.now_ms
+        self._is_awaited = lambda step: self.now_ms - began_ms <= MS_MAX and is_awaited(step)
+        self.make(move)
+        self._is_awaited = None
+        if self.paused:
+            self.made[-1] = attrs.evolve(self.made[-1], move=self._until(self.paused))
+        return self.paused is not None
+
+    def way_here(self) -> Scenario:
+        """During `watch`, return the scenario that leads to the latest step, and pauses at it."""
+        return Scenario(self.scenario.nodes, (*(made.move for made in self.made[:-1]), self._until(self.steps[-1])))
+
+    def _until(self, step: Step) -> moves.Until:
+        """Return the move that finds a step. Its limit is generous, so that it outlasts the removal of other moves."""
+        kinds = [each.kind for each in step.outputs if type(each) is Packet]
+        kind = "install" if "install" in step.moments else max(kinds, key=len) if kinds else min(step.moments)
+        earlier = self.steps[self._watched_from : -1]
+        skip = sum(each.node == step.node and each.has(kind) for each in earlier)
+        return moves.Until(step.node, kind, min(self.now_ms + 20, MS_MAX), skip)
+
+    def allows(self, move: Move) -> bool:
+        """Return whether the settings and the program's features allow a move."""
+        return not why_impossible(move, self.settings, self.features)
+
+    def extent(self) -> Extent:
+        """Return how far the run has gone."""
+        effective = (*self._network.effective, *self._failures)
+        faults = {FAULT_OF[type(move)] for move in effective}
+        return Extent(
+            fault_ms=max((getattr(move, "ms", 0) for move in effective), default=0),
+            messages=sum(len(member.sent) for member in self._members.values()),
+            nodes=len(self._members),
+            faults=frozenset(faults | {RESTART for move in effective if isinstance(move, moves.Restart)}),
+        )
 
     def active(self) -> list[str]:
         """Return the nodes that take requests."""
         return [member.name for member in self.application.in_group() if not member.is_leaving]
 
     def _applies(self, move: Move) -> bool:
-        if why_impossible(move, self.settings, self.features):
+        if not self.allows(move):
             return False
         match move:
             case moves.Multicast(node=node) | moves.Burst(node=node):
@@ -232,7 +279,6 @@ class Run:
             case moves.Wait(ms=ms):
                 self._wait(ms)
             case moves.Until(node=node, kind=kind, ms=ms, skip=skip):
-                self._resume()
                 seen = count()
                 self._is_awaited = lambda step: step.node == node and step.has(kind) and next(seen) == skip
                 self._wait(ms)
@@ -267,9 +313,8 @@ class Run:
             self._request(move.node, "multicast", message=messages[-1], primitive=move.primitive)
 
     def _wait(self, ms: int) -> None:
-        self._resume()
         end_ms = self.now_ms + ms
-        while self._paused is None and self._next(end_ms):
+        while self.paused is None and self._next(end_ms):
             pass
 
     def _join(self, name: str) -> None:
@@ -284,7 +329,7 @@ class Run:
         """Let time pass until the faults have ended and the group owes nothing, or its time is up."""
         self._resume()
         application, began_ms, seen = self.application, self.now_ms, (-1, -1)
-        while self._paused is None:
+        while self.paused is None:
             calm_ms = max(began_ms, self._faults_until_ms, self._network.faults_until_ms)
             if self.now_ms < calm_ms:
                 self._next(calm_ms)
@@ -292,12 +337,14 @@ class Run:
             if seen != (len(application.events), self._faults_until_ms):
                 for name in application.outsiders():
                     self._stop(name)
+                    self._is_awaited = None  # an `Until` would not have stopped it
                 seen = len(application.events), self._faults_until_ms
                 self.was_progress_due = application.is_progress_due()
                 if not application.is_in_debt():
                     return
                 continue
-            if not self._next(calm_ms + (self.settings.patience_ms if self.was_progress_due else BLOCKED_MS)):
+            since_ms = max(calm_ms, application.delivered_ms)
+            if not self._next(since_ms + (self.settings.patience_ms if self.was_progress_due else BLOCKED_MS)):
                 self.stuck = next(application.debts()) if self.was_progress_due else None
                 return
 
@@ -309,6 +356,7 @@ class Run:
         if crash is None or crash.when != "now":
             self._react(f"{name} crashes" if crash else f"{name} is out of the group, and is stopped")
         self._armed.pop(name, None)
+        self._failures |= {crash} if crash else set()
         if isinstance(crash, moves.Restart):
             self.application.suspend(name)
             self._timers = {key: number for key, number in self._timers.items() if key[0] != name}
@@ -353,12 +401,14 @@ class Run:
             if self.settings.level == "views":
                 if self._may_fail(suspect):
                     self._victims.add(suspect)
+                    self._failures.add(moves.Suspect(suspect, ms))
                     self._members[suspect].is_doubted = True
                     self._give_view(without=suspect)
                     self._after_fault(ms, partial(self._stop, suspect))
                 continue
             self._victims.add(suspect)
             for name in (name for name in by if name != suspect):
+                self._failures.add(moves.Suspect(suspect, ms))
                 self._members[suspect].is_doubted = self._members[name].is_doubted = True
                 if (name, suspect) not in self._suspicions:
                     self._notify(name, "suspect", node=suspect)
@@ -421,7 +471,7 @@ class Run:
         self.steps.append(step := Step(self.now_ms, name, line, [], sent_in, len(self.application.events)))
         try:
             if len(self.steps) > protocol.RUN_STEPS_MAX:
-                raise Misbehaviour(_TOO_BUSY, is_costly=True)
+                raise Misbehaviour(TOO_BUSY, is_costly=True)
             step.outputs = self._exchange(name, line, is_init)
         except Misbehaviour as cause:
             raise BadNode(name, line, cause) from None
@@ -434,13 +484,13 @@ class Run:
     # -- Outputs --------------------------------------------------------------------------------
 
     def _took(self, step: Step) -> None:
-        self._paused = step
+        self.paused = step
         if not (self._is_awaited and self._is_awaited(step)):
             self._resume()
 
     def _resume(self) -> None:
         """Let the outputs of the latest step take effect, if they have not yet."""
-        step, self._paused = self._paused, None
+        step, self.paused = self.paused, None
         if step is None:
             return
         try:
@@ -502,11 +552,15 @@ class Run:
     def _count_bytes(self, count: int) -> None:
         self._bytes += count
         if self._bytes > protocol.RUN_BYTES_MAX:
-            raise Misbehaviour(_TOO_BUSY, is_costly=True)
+            raise Misbehaviour(TOO_BUSY, is_costly=True)
+
+
+def _is_at_once(move: Move) -> bool:
+    return isinstance(move, moves.Crash | moves.Restart) and move.when == "now"
 
 
 _PACKET_OVERHEAD: Final = 256  # so that many small packets in flight reach the limit, too
-_TOO_BUSY: Final = (
+TOO_BUSY: Final = (
     f"and the others flood the network: a run may have {protocol.RUN_STEPS_MAX:,} steps and "
     f"{protocol.RUN_BYTES_MAX >> 20} MiB of packets and stores. Look for packets that cause more packets, "
     "and for short timers"
@@ -546,9 +600,9 @@ class RealTimeRun(Run):
                 if outputs := [node.read(line) for line in node.lines(0)]:
                     self.steps.append(step := Step(self.now_ms, name, b"", outputs, -1, len(self.application.events)))
                     if len(self.steps) > protocol.RUN_STEPS_MAX:
-                        raise Misbehaviour(_TOO_BUSY, is_costly=True)
+                        raise Misbehaviour(TOO_BUSY, is_costly=True)
                     self._took(step)
-                    if self._paused:
+                    if self.paused:
                         return True
             except Misbehaviour as cause:
                 raise BadNode(name, b"", cause) from None

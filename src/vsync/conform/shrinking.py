@@ -1,32 +1,53 @@
 """Proposes smaller scenarios, move by move. `vsync.conform.batches` tries them.
 
-Hypothesis shrinks the choices from which a scenario was drawn, so moves that were drawn together are kept or dropped
-together. What it leaves is reduced with these candidates: first to few moves, and then to few steps.
+Hypothesis shrinks its draw, and so drops whole episodes. What it leaves is reduced with these candidates: first to few
+moves, and then to few steps.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from itertools import combinations, permutations
 from typing import Final, NamedTuple
 
 from msgspec.structs import asdict, replace
 
 from vsync.conform.levels import JOINS_MAX, NODES_MAX
-from vsync.conform.moves import Crash, Delay, Join, Lose, Move, Multicast, Restart, Scenario, Suspect, Wait, node_names
+from vsync.conform.moves import (
+    MS_MAX,
+    Burst,
+    Crash,
+    Delay,
+    Join,
+    Lose,
+    Move,
+    Multicast,
+    Restart,
+    Scenario,
+    Settle,
+    Suspect,
+    Until,
+    Wait,
+    node_names,
+)
 from vsync.conform.protocol import HARNESS
 from vsync.conform.results import RunResult
 from vsync.conform.slicing import sliced
 
 HELD_MS: Final = 30
 """For how long a link is held back, to see whether the failure needs its packets."""
+_TIMES_MS: Final = (1, 2, 5, 10, 30, 100, 300, 1_000, 3_000)
+
+
+Variants = Callable[[RunResult], Iterator[Scenario]]
 
 
 class Goal(NamedTuple):
     """What a phase of shrinking makes smaller, and the variants of a run's scenario that it tries."""
 
     size: Callable[[RunResult], tuple[float, ...]]
-    variants: Callable[[Scenario, bool], Iterator[Scenario]]
+    passes: tuple[Variants, ...]
 
 
 def applied(result: RunResult) -> Scenario:
@@ -35,10 +56,11 @@ def applied(result: RunResult) -> Scenario:
 
 
 def _moves_first(result: RunResult) -> tuple[int, ...]:
-    """Return the number of moves, of nodes, and of unusual kinds of moves, and the sum of the times."""
+    """Return the number of moves, of nodes, of messages and of unusual kinds of moves, and the sum of the times."""
     moves = applied(result).moves
-    unusual = sum(len([*_plainer(move)]) for move in moves)
-    return len(moves), result.scenario.nodes, unusual, sum(getattr(move, "ms", 0) for move in moves)
+    unusual = sum(len([*_plainer(move)]) + isinstance(move, Until | Settle) for move in moves)
+    messages = sum(move.count for move in moves if isinstance(move, Burst))
+    return len(moves), result.scenario.nodes, messages, unusual, sum(getattr(move, "ms", 0) for move in moves)
 
 
 def _steps_first(result: RunResult) -> tuple[float, ...]:
@@ -46,13 +68,12 @@ def _steps_first(result: RunResult) -> tuple[float, ...]:
     return len(sliced(result).steps) * 1.1 ** len(result.made), *_moves_first(result)
 
 
-def _shorter(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
-    yield from _without_join(scenario, keep_nodes)
+def _rearranged(result: RunResult) -> Iterator[Scenario]:
+    scenario = applied(result)
+    yield from _without_join(scenario, result.settings.nodes is not None)
     yield from _with_crash_in_multicast(scenario)
-    yield from _simpler(scenario, keep_nodes)
     for one, other in combinations(node_names(scenario.nodes), 2):  # the oldest member often has more to do
         yield Scenario(scenario.nodes, _renamed(scenario.moves, {one: other, other: one}))
-    yield from _with_link_held(scenario)
 
 
 def _without_join(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
@@ -78,37 +99,61 @@ def _with_crash_in_multicast(scenario: Scenario) -> Iterator[Scenario]:
                 yield Scenario(scenario.nodes, (*before, Crash(move.node, "send", (reached,)), *rest))
 
 
-def _with_link_held(scenario: Scenario) -> Iterator[Scenario]:
+def _with_link_held(result: RunResult) -> Iterator[Scenario]:
     """Packets and suspicions that do not matter, such as acknowledgements, can arrive after the failure."""
+    scenario = applied(result)
     moves, names = scenario.moves, node_names(scenario.nodes + scenario.moves.count(Join()))
     for place in (0, *(n + 1 for n, move in enumerate(moves) if isinstance(move, Wait))):
         for source, dest in (*permutations(names, 2), *((HARNESS, name) for name in names)):
             yield Scenario(scenario.nodes, (*moves[:place], Delay(source, dest, HELD_MS), *moves[place:]))
 
 
-def _simpler(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
-    moves = scenario.moves
+def _spliced(result: RunResult, start: int, length: int, *new: Move) -> Scenario:
+    moves = applied(result).moves
+    return Scenario(result.scenario.nodes, (*moves[:start], *new, *moves[start + length :]))
 
-    def spliced(start: int, length: int, *new: Move) -> Scenario:
-        return Scenario(scenario.nodes, (*moves[:start], *new, *moves[start + length :]))
 
-    for length in (8, 4, 2, 1):
-        yield from (spliced(start, length) for start in reversed(range(0, len(moves), length)))
-    for gone in reversed(node_names(scenario.nodes)) if scenario.nodes > 2 and not keep_nodes else ():
-        yield _without_node(scenario, gone)
-    for place, move in enumerate(moves):
-        following = moves[place + 1 : place + 2]
-        if isinstance(move, Wait) and following and isinstance(following[0], Wait):
-            yield spliced(place, 2, Wait(move.ms + following[0].ms))
-        yield from (spliced(place, 1, plainer) for plainer in _plainer(move))
-        ms = getattr(move, "ms", 0)
-        yield from (spliced(place, 1, replace(move, ms=less)) for less in (1, 2, 5, 10, 30, 100) if less < ms)
-    yield from (spliced(start, 2) for start in range(1, len(moves) - 1, 2))
+def _without_moves(length: int, result: RunResult) -> Iterator[Scenario]:
+    """Drop so many moves in a row, the last first. Timers make some runs depend on the time that these have taken."""
+    for start in reversed(range(0, len(result.made), max(length // 2, 1))):
+        yield _spliced(result, start, length)
+        if length > 1 and (ms := _duration_ms(result, start, length)):
+            yield _spliced(result, start, length, Wait(ms))
+
+
+def _duration_ms(result: RunResult, start: int, length: int) -> int:
+    """Return how long these moves have taken; 0 if they are the last."""
+    following = result.made[start + length :]
+    return min(following[0].at_ms - result.made[start].at_ms, MS_MAX) if following else 0
+
+
+def _with_fewer_nodes(result: RunResult) -> Iterator[Scenario]:
+    scenario = applied(result)
+    if scenario.nodes > 2 and result.settings.nodes is None:
+        yield from (_without_node(scenario, gone) for gone in reversed(node_names(scenario.nodes)))
+
+
+def _with_plainer_moves(result: RunResult) -> Iterator[Scenario]:
+    for place, move in enumerate(applied(result).moves):
+        options = [*_plainer(move)]
+        if isinstance(move, Until | Settle):
+            took_ms = _duration_ms(result, place, 1)
+            options += [Wait(ms) for ms in (took_ms - 1, took_ms) if ms > 0]
+        elif isinstance(move, Burst):
+            counts = dict.fromkeys(move.count * share // 8 for share in (1, 4, 6, 7))
+            options += [Multicast(move.node, move.primitive), *(replace(move, count=n) for n in counts if n > 1)]
+        yield from (_spliced(result, place, 1, option) for option in options)
+
+
+def _with_shorter_times(result: RunResult) -> Iterator[Scenario]:
+    for place, move in enumerate(applied(result).moves):
+        ms = 0 if isinstance(move, Until) else getattr(move, "ms", 0)
+        yield from (_spliced(result, place, 1, replace(move, ms=less)) for less in _TIMES_MS if less < ms)
 
 
 def _plainer(move: Move) -> Iterator[Move]:
-    if isinstance(move, Multicast) and move.primitive != "cbcast":
-        yield Multicast(move.node)
+    if isinstance(move, Multicast | Burst) and move.primitive != "cbcast":
+        yield replace(move, primitive="cbcast")
     if isinstance(move, Crash | Restart) and move.when != "now":
         yield type(move)(move.node, ms=move.ms)
     if isinstance(move, Lose):  # a retransmission takes many steps
@@ -134,5 +179,10 @@ def _renamed(moves: Iterable[Move], new_names: Mapping[str, str], gone: str = ""
     return tuple(replace(move, **{key: new(value) for key, value in asdict(move).items()}) for move in moves)
 
 
-FEW_MOVES: Final = Goal(_moves_first, _simpler)
-FEW_STEPS: Final = Goal(_steps_first, _shorter)
+_SIMPLER: Final[tuple[Variants, ...]] = (
+    *(partial(_without_moves, length) for length in (16, 8, 4, 2, 1)),
+    _with_fewer_nodes,
+    _with_plainer_moves,
+)
+FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
+FEW_STEPS: Final = Goal(_steps_first, (_rearranged, *_SIMPLER, _with_shorter_times, _with_link_held))

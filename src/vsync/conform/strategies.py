@@ -1,29 +1,30 @@
-"""How Hypothesis draws scenarios.
+"""How the search chooses the moves of a run, while it watches the program.
 
-A scenario is a list of episodes, after each of which the group may settle. An episode is a few phrases. Most phrases
-are one move. The *directed* ones are several moves that together set up a case which single moves rarely reach, such
-as a message that only one survivor has; their nodes and times are drawn, too.
+Hypothesis draws a block of bytes for the run, and one for each of its *episodes*; they seed all choices. An episode is
+a few actions in quick succession, after which the group settles. Each episode has only some kinds of actions (Groce et
+al. 2012, Swarm Testing), so that those meet each other often.
 
-A draw from Hypothesis takes longer than a step of a node. So it draws only a block of bytes for each episode, of which
-each phrase reads its own part. Shrinking drops blocks, and lowers bytes.
-
-Drawing keeps track of who is probably still in the group, so that few moves are skipped, and most runs keep a majority.
+Between two actions, the `Adversary` lets the program run until it takes a new kind of step, and stops it before the
+outputs of that step take effect. The next fault then hits this step: some of its packets are held or lost, or its node
+crashes. Later faults prefer the few nodes that know what the others have missed (Alvaro et al. 2015, Lineage-driven
+Fault Injection). All this is recorded as ordinary moves, which repeat the run without the adversary.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any, Final, NamedTuple, TypeVar
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from random import Random
+from typing import Any, Final, TypeVar
 
-import attrs
-from hypothesis import strategies as st
-
-from vsync.conform.levels import JOINS_MAX, LEVELS, Settings
+from vsync.conform.levels import JOINS_MAX, Settings
 from vsync.conform.moves import (
     ANY,
-    FAULT_OF,
+    MS_MAX,
+    Burst,
     Crash,
     Delay,
+    Drop,
     Duplicate,
     Flush,
     Join,
@@ -34,404 +35,495 @@ from vsync.conform.moves import (
     Multicast,
     Partition,
     Reorder,
+    Restart,
     Scenario,
     Settle,
     Suspect,
     Wait,
-    node_names,
 )
-from vsync.conform.protocol import HARNESS
+from vsync.conform.novelty import TO_SEVERAL, Knowledge, Observations, Signature, signature_of
+from vsync.conform.protocol import HARNESS, Packet
+from vsync.conform.run import Run, Step
 
 T = TypeVar("T")
 
-SHORT_MS: Final = (1, 2, 3, 4, 5, 6)
-FAULT_MS: Final = (2, 5, 10, 30, 100, 400)
-JOIN_MS: Final = range(1, 14)
-EPISODES_MAX: Final = 5
-PHRASES: Final = (1, 2, 2, 3, 3, 4)
-PHRASE_BYTES: Final = 16
-EPISODE_BYTES: Final = PHRASE_BYTES * (1 + max(PHRASES))
-DETECTION_MS: Final = (1, 1, 2, 3, 5, 20)
-
-
-@attrs.define
-class Group:
-    """Who is probably in the group at this point of a scenario, oldest first, and how many nodes have started."""
-
-    members: list[str]
-    started: int
-    started_max: int
-
-    def follow(self, moves: Sequence[Move]) -> None:
-        """Note who joins and fails by these moves. Somebody always remains."""
-        for move in moves:
-            if isinstance(move, Join) and self.started < self.started_max:
-                self.started += 1
-                self.members.append(node_names(self.started)[-1])
-            gone = [move.node] if isinstance(move, Crash | Suspect | Leave) else []
-            for name in move.side if isinstance(move, Partition) and move.suspected else gone:
-                if name in self.members and len(self.members) > 1:
-                    self.members.remove(name)
-
-
-class Choices:
-    """The choices of a phrase or an episode, one for each byte. The first option of each is the simplest."""
-
-    def __init__(self, block: bytes, group: Group, primitives: Sequence[Any], ordered: Sequence[Any] = ()) -> None:
-        self._bytes, self._group = iter(block), group
-        self.names = group.members
-        self.primitives = primitives
-        self.ordered = ordered or primitives
-        """The primitives of the whole test that have a total order, if it has any."""
-
-    @property
-    def joiner(self) -> str:
-        """The node that would join next."""
-        return node_names(self._group.started + 1)[-1]
-
-    def pick(self, options: Sequence[T]) -> T:
-        """Choose one of the options."""
-        return options[next(self._bytes) * len(options) >> 8]
-
-    def nodes(self, count: int) -> list[str]:
-        """Choose nodes, all different as far as there are enough."""
-        left: list[str] = []
-        chosen = []
-        for _ in range(count):
-            left = left or list(self.names)
-            chosen.append(self.pick(left))
-            left.remove(chosen[-1])
-        return chosen
-
-    def multicast(self, node: str) -> Multicast:
-        """Choose the primitive of a multicast."""
-        return Multicast(node, self.pick(self.primitives))
-
-    def move(self, *options: Move) -> Move:
-        """Choose one of the moves."""
-        return self.pick(options)
-
-    def moves(self, *options: list[Move]) -> list[Move]:
-        """Choose one of the sequences of moves."""
-        return self.pick(options)
-
-    def pause(self, longest_ms: int = 6) -> list[Move]:
-        """Choose a short wait, or none."""
-        return [Wait(ms)] if (ms := self.pick(range(longest_ms + 1))) else []
-
-    def slow(self, source: str, dest: str) -> Move:
-        """Choose a way in which packets on a link do not arrive for a while."""
-        ms = self.pick(FAULT_MS[1:])
-        return self.move(Delay(source, dest, ms), Lose(source, dest, ms))
-
-
-Phrase = Callable[[Choices], list[Move]]
-
-# -- Single moves -----------------------------------------------------------------------------------
-
-
-def _multicast(c: Choices) -> list[Move]:
-    return [c.multicast(c.pick(c.names)), *c.pause(2)]
-
-
-def _wait(c: Choices) -> list[Move]:
-    return [Wait(c.pick((*SHORT_MS, 15, 50, 300)))]
-
-
-def _link_fault(c: Choices) -> list[Move]:
-    a, b = c.nodes(2)
-    source, dest = c.pick(((a, b), (a, b), (a, ANY), (ANY, b)))
-    link = source, dest, c.pick(FAULT_MS)
-    return [c.move(Delay(*link), Lose(*link), Reorder(*link), Duplicate(*link))]
-
-
-def _partition(c: Choices) -> list[Move]:
-    side = tuple(sorted(set(c.nodes(c.pick((1, 2))))))
-    return [Partition(side, c.pick(FAULT_MS)), *c.pause()]
-
-
-def _noticed_partition(c: Choices) -> list[Move]:
-    side = tuple(sorted(set(c.nodes(c.pick((1, 2))))))
-    return [Partition(side, c.pick(FAULT_MS), suspected=True), *c.pause(), c.multicast(c.pick(c.names))]
-
-
-def _crash(c: Choices) -> list[Move]:
-    node, *others = c.nodes(c.pick((1, 2, 2, 3)))
-    moments: tuple[Moment, ...] = ("now", "send", "deliver", "install")
-    when = c.pick(moments)
-    return [Crash(node, when, () if when == "now" else tuple(sorted(others)), c.pick(DETECTION_MS)), *c.pause()]
-
-
-def _suspicion(c: Choices) -> list[Move]:
-    node, other = c.nodes(2)
-    return [Suspect(node, c.pick(FAULT_MS), c.pick((ANY, other))), *c.pause()]
-
-
-def _late_news(c: Choices) -> list[Move]:
-    return [Delay(HARNESS, c.pick(c.names), c.pick(FAULT_MS[:4]))]
-
-
-def _join(c: Choices) -> list[Move]:
-    return [Join(), *c.moves([], [Wait(5)], [Wait(10)], [Wait(15)], [Settle()]), *c.pause(4)]
-
-
-def _leave(c: Choices) -> list[Move]:
-    return [Leave(c.pick(c.names)), *c.pause()]
-
-
-def _flush(c: Choices) -> list[Move]:
-    node = c.pick(c.names)
-    return [c.multicast(node), Flush(node), *c.pause()]
-
-
-# -- Directed phrases -------------------------------------------------------------------------------
-
-
-def _overtaking(c: Choices) -> list[Move]:
-    """The second message of a sender arrives before the first."""
-    a, b = c.nodes(2)
-    first, ms = c.multicast(a), c.pick(FAULT_MS[:3])
-    return [c.move(Reorder(a, b, ms), Lose(a, b, ms)), first, *c.pause(2), first]
-
-
-def _answer_first(c: Choices) -> list[Move]:
-    """A node gets the answer to a message before the message."""
-    a, b, slow = c.nodes(3)
-    first = c.multicast(a)
-    return [c.slow(a, slow), first, Wait(c.pick(SHORT_MS[:4])), c.move(Multicast(b, first.primitive), c.multicast(b))]
-
-
-def _straggler(c: Choices) -> list[Move]:
-    """A link stalls in the middle of a multicast that takes several rounds, and the other members continue."""
-    a, b, slow = c.nodes(3)
-    first, stall = Multicast(c.pick((a, b)), c.pick(c.primitives[-2:])), Delay(a, slow, c.pick((10, 30)))
-    return [first, *c.pause(3), stall, *c.pause(4), c.multicast(b), *c.moves([], [Wait(2), c.multicast(b)])]
-
-
-def _hasty_receiver(c: Choices) -> list[Move]:
-    """A node crashes at its next delivery, while a stalled multicast keeps it from delivering an ordered one."""
-    a, b, slow = c.nodes(3)
-    ordered = c.pick(c.primitives[1:3] or c.primitives)
-    stalled: list[Move] = [Multicast(a, ordered), Wait(1), Delay(a, slow, 30)]
-    return [*stalled, Multicast(b, ordered), Wait(c.pick(SHORT_MS[2:])), Multicast(b), Crash(slow, "deliver")]
-
-
-def _chain(c: Choices) -> list[Move]:
-    """A cause reaches a node only through two others."""
-    a, b, third, slow = c.nodes(4)
-    first = c.multicast(a)
-    answers = Multicast(b, first.primitive), Multicast(third, first.primitive)
-    return [c.slow(a, slow), *c.moves([], [c.slow(b, slow)]), first, Wait(3), answers[0], Wait(3), answers[1]]
-
-
-def _race(c: Choices) -> list[Move]:
-    """Concurrent messages arrive in different orders."""
-    a, b, slow = c.nodes(3)
-    first = c.multicast(a)
-    return [Delay(a, c.pick((slow, b)), c.pick(FAULT_MS[:3])), first, *c.pause(1), Multicast(b, first.primitive)]
-
-
-def _interrupted(c: Choices) -> list[Move]:
-    """A sender crashes at some point of a multicast, which not all have heard of."""
-    a, b = c.nodes(2)
-    crash = Crash(a, "send", (b,), c.pick(DETECTION_MS))
-    message = c.multicast(a)
-    return c.moves([crash, message], [message, Wait(1), crash], [message, Crash(a, "deliver", (b,))]) + c.pause()
-
-
-def _one_lacks_it(c: Choices) -> list[Move]:
-    """A sender fails while one member lacks its messages, which may still arrive. The others have acknowledged them."""
-    a, slow, b = c.nodes(3)
-    ms = c.pick(FAULT_MS[2:])
-    fault = c.move(Lose(a, slow, ms), Delay(a, slow, ms))
-    more = c.moves([], [c.multicast(a)], [Wait(2), c.multicast(b)], [Flush(a)])
-    return [fault, c.multicast(a), *more, Wait(c.pick((1, 3, 5, 25, 60))), c.move(Crash(a), Suspect(a, 30))]
-
-
-def _second_failure(c: Choices) -> list[Move]:
-    """The only member that has a message of a crashed sender fails, too, during the view change."""
-    a, b, other = c.nodes(3)
-    second: Sequence[list[Move]] = (
-        [Crash(b, "install")],
-        [Wait(c.pick(SHORT_MS)), Crash(b, "send", (other,))],
-        [c.slow(b, c.pick((other, ANY))), Wait(c.pick(SHORT_MS)), c.move(Crash(b), Suspect(b, 30))],
-    )
-    return [Crash(a, "send", (b,)), c.multicast(a), *c.pick(second), *c.pause()]
-
-
-def _busy_change(c: Choices) -> list[Move]:
-    """Members multicast during a view change, of which one learns or hears late."""
-    gone, a, b = c.nodes(3)
-    late = Delay(c.pick((HARNESS, a)), b, c.pick(FAULT_MS[:4]))
-    failure = c.move(Crash(gone), Suspect(gone, 30))
-    return [late, failure, *c.pause(), c.multicast(c.pick((a, b, gone))), *c.pause(3), c.multicast(c.pick((a, b)))]
-
-
-def _orphan(c: Choices) -> list[Move]:
-    """A message survives, but its cause is lost with the two members that had it."""
-    a, b, other = c.nodes(3)
-    first = c.multicast(a)
-    cut = c.moves([Crash(a, "send", (b,), 20)], [c.slow(a, other)])
-    return [*cut, first, Wait(c.pick((1, 3))), Crash(b, "send", (other,)), c.multicast(b), Crash(a), *c.pause()]
-
-
-def _coordinator_fails(c: Choices) -> list[Move]:
-    """The oldest member fails at some point of a view change."""
-    oldest, gone, heard = c.names[0], c.pick(c.names[1:]), c.pick(c.names[1:])
-    first = c.move(Crash(gone), Suspect(gone, 30, oldest))
-    return [first, Wait(c.pick(SHORT_MS)), c.move(Crash(oldest, "send", (heard,)), Suspect(oldest, 100, heard))]
-
-
-def _busy_join(c: Choices) -> list[Move]:
-    """Members multicast while a node joins, and the state may be slow."""
-    a, b = c.nodes(2)
-    slow = c.moves([], [c.slow(c.pick((c.names[0], b)), c.pick((c.joiner, ANY)))])
-    return [c.multicast(a), Join(), Wait(c.pick(JOIN_MS)), c.multicast(b), *slow, *c.pause(), c.multicast(a)]
-
-
-def _donor_fails(c: Choices) -> list[Move]:
-    """A member fails while one or two nodes join, perhaps just when it would give them the state."""
-    donor, other = c.pick((c.names[0], *c.names)), c.pick(c.names)
-    joins = c.moves([Join()], [Join(), *c.pause(2), Join()])
-    failure = c.moves([Crash(donor, "install", (other,))], [Wait(c.pick(JOIN_MS)), c.slow(donor, ANY), Crash(donor)])
-    return [c.multicast(other), *joins, *failure, *c.pause(), c.multicast(other)]
-
-
-def _joiner_fails(c: Choices) -> list[Move]:
-    """A node fails while it joins."""
-    return [Join(), Wait(c.pick(JOIN_MS)), c.move(Crash(c.joiner), Suspect(c.joiner, 30)), *c.pause()]
-
-
-def _last_words(c: Choices) -> list[Move]:
-    """A packet of a failed sender arrives at some point of the view change that excludes it."""
-    a, b, other = c.nodes(3)
-    stall = c.moves([], [Delay(other, b, 10)])
-    return [Delay(a, b, c.pick(SHORT_MS[1:])), *stall, Crash(a, "send", (b,)), c.multicast(a)]
-
-
-def _unfinished_race(c: Choices) -> list[Move]:
-    """The oldest member, which may be the sequencer, crashes before concurrent messages are ordered."""
-    oldest = c.names[0]
-    a, b = c.pick(c.names[1:]), c.pick(c.names[1:])
-    first = Multicast(a, c.pick(c.primitives[1:3] or c.primitives))
-    crash, again = c.move(Crash(oldest), Crash(oldest, "send", (a,))), c.moves([], [first])
-    return [first, Multicast(b, first.primitive), *again, *c.pause(2), crash]
-
-
-def _lone_decision(c: Choices) -> list[Move]:
-    """A node that nobody hears, such as the sequencer, orders concurrent messages, and then fails."""
-    mute = c.pick((c.names[0], c.names[0], *c.names))
-    others = [name for name in c.names if name != mute] or [mute]
-    first, primitive = c.pick(others), c.pick(c.ordered)
-    second = c.pick([name for name in others if name != first] or [mute])
-    unheard = c.move(Lose(mute, ANY, 30), Delay(mute, ANY, 30))
-    senders = c.pick(((first, second), (first, mute), (first, second, second, first), (first, second, second, first)))
-    race = [Multicast(sender, primitive) for sender in senders]
-    return [unheard, *race, Wait(c.pick(SHORT_MS)), c.move(Crash(mute), Suspect(mute, 30))]
-
-
-def _next_view_again(c: Choices) -> list[Move]:
-    """What the members remember of a quiet view must not spoil a failure in the next one."""
-    gone, a, b = c.nodes(3)
-    message = c.multicast(a)
-    quiet: list[Move] = [message, Wait(c.pick((10, 60))), Crash(gone), Settle()]
-    return [*quiet, Crash(a, "send", (b,)), message]
-
-
-def _new_generation(c: Choices) -> list[Move]:
-    """Both members of a group of two crash, while so many nodes join that a majority remains."""
-    a, b = c.names
-    crashes = c.moves(
-        [Crash(a), Wait(12), Crash(b)],
-        [Delay(a, c.joiner, 30), Wait(8), Crash(a), Crash(b)],
-        [Delay(ANY, a, 30), Delay(ANY, b, 30), *c.pause(2), Crash(a), Crash(b)],
-    )
-    return [Multicast(a, c.primitives[0]), *[Join()] * JOINS_MAX, Wait(c.pick(range(7, 15))), *crashes]
-
-
-class Kind(NamedTuple):
-    """A phrase, from which level or feature on it is drawn and how often, and how many members fail in it."""
-
-    phrase: Phrase
-    needs: str
-    weight: int
-    failures: int = 0
-
-
-KINDS: Final = (
-    Kind(_multicast, "fifo", 4),
-    Kind(_wait, "fifo", 1),
-    Kind(_link_fault, "fifo", 3),
-    Kind(_partition, "fifo", 1),
-    Kind(_overtaking, "fifo", 1),
-    Kind(_answer_first, "fifo", 2),
-    Kind(_chain, "causal", 1),
-    Kind(_race, "fifo", 2),
-    Kind(_straggler, "total", 2),
-    Kind(_late_news, "views", 1),
-    Kind(_crash, "views", 1, failures=1),
-    Kind(_suspicion, "views", 1, failures=1),
-    Kind(_noticed_partition, "views", 1, failures=1),
-    Kind(_interrupted, "views", 2, failures=1),
-    Kind(_one_lacks_it, "views", 3, failures=1),
-    Kind(_busy_change, "views", 2, failures=1),
-    Kind(_hasty_receiver, "views", 1, failures=1),
-    Kind(_last_words, "views", 2, failures=1),
-    Kind(_unfinished_race, "views", 1, failures=1),
-    Kind(_lone_decision, "views", 2, failures=1),
-    Kind(_next_view_again, "views", 1, failures=2),
-    Kind(_second_failure, "views", 3, failures=2),
-    Kind(_orphan, "views", 1, failures=2),
-    Kind(_coordinator_fails, "membership", 3, failures=2),
-    Kind(_join, "state", 1),
-    Kind(_busy_join, "state", 3),
-    Kind(_donor_fails, "state", 3, failures=1),
-    Kind(_joiner_fails, "state", 1),
-    Kind(_leave, "leave", 1, failures=1),
-    Kind(_flush, "flush", 1),
-)
-
-
-def scenarios(settings: Settings, features: Sequence[str]) -> st.SearchStrategy[Scenario]:
-    """Return the strategy for the scenarios of a level, for a program with these features."""
-    has = {*settings.used_features(features), *filter(settings.reaches, LEVELS)}
-    kinds = [kind for kind in KINDS if kind.needs in has for _ in range(kind.weight)]
-    primitives, faults = settings.used_primitives(features), settings.possible_faults()
-    mixes = [*((primitive,) for primitive in primitives), primitives[:2], primitives, primitives]
-    sizes = (3, 4, 5, 4, 5, 3, 5, 2) if settings.reaches("views") else (3, 4, 3, 4, 2, 5)
-
-    def episode(block: bytes, group: Group) -> list[Move]:
-        own, *parts = (block[start : start + PHRASE_BYTES] for start in range(0, len(block), PHRASE_BYTES))
-        choices = Choices(own, group, primitives)
-        choices.primitives = mix = choices.pick(mixes)
-        keeps_majority = settings.reaches("membership") and choices.pick(range(8)) < 7
-        staying, moves = len(group.members) // 2 + 1 if keeps_majority else 1, list[Move]()
-        for part in parts[: choices.pick(PHRASES)]:
-            spare, c = max(len(group.members) - staying, 0), Choices(part, group, mix, primitives[1:])
-            phrase = c.pick([kind for kind in kinds if kind.failures <= spare]).phrase(c)
-            group.follow(more := [_allowed(move, faults) for move in phrase])
-            moves += more
-        return [*moves, *choices.moves([], [Settle()], [Settle()], [Settle(), choices.multicast(group.members[0])])]
-
-    def scenario(own: bytes, episodes: list[bytes]) -> Scenario:
-        choices = Choices(own, Group(list(node_names(2)), 2, 2 + JOINS_MAX), primitives)
-        if settings.reaches("state") and settings.nodes in (None, 2) and choices.pick(range(8)) == 7:
-            return Scenario(2, tuple(_new_generation(choices)))
-        nodes = settings.nodes or choices.pick(sizes)
-        group = Group(list(node_names(nodes)), nodes, nodes + JOINS_MAX)
-        return Scenario(nodes, tuple(move for block in episodes for move in episode(block, group)))
-
-    def blocks(size: int) -> st.SearchStrategy[bytes]:
-        return st.binary(min_size=size, max_size=size)
-
-    drawn = st.tuples(blocks(PHRASE_BYTES), st.lists(blocks(EPISODE_BYTES), min_size=1, max_size=EPISODES_MAX))
-    return drawn.map(lambda pair: scenario(*pair))
-
-
-def _allowed(move: Move, faults: Sequence[str]) -> Move:
-    """Return the nearest thing to a move whose fault may not occur."""
-    if isinstance(move, Lose | Reorder) and FAULT_OF[type(move)] not in faults:
-        return Delay(move.source, move.dest, move.ms)
-    if isinstance(move, Suspect) and "suspicion" not in faults:
-        return Crash(move.node)
-    return move
+Draw = tuple[bytes, ...]
+"""The block of a run, and those of its episodes."""
+BLOCK_BYTES: Final = 8
+EPISODES: Final = (3, 6)
+ACTIONS: Final = (1, 2, 2, 3, 3, 4, 4, 5, 6)
+SHORT_MS: Final = (1, 2, 3, 4, 5, 6, 8, 10)
+DETECTION_MS: Final = (1, 1, 1, 2, 3, 5, 20)
+BURSTS: Final = (20, 40, 40, 70, 70, 140, 140, 300, 300)
+CONTINUED_SHARE: Final = 0.25
+"""How many runs begin with the moves that have led an earlier one to a rare step."""
+HISTORY_SHARE: Final = 0.25
+"""How many of the others begin with multicasts and a change of the view."""
+
+
+class Adversary:
+    """Makes the moves of one run.
+
+    Attributes:
+        beginning: The scenario to play first. Then call `continue_run`.
+        observed: What the run has shown.
+    """
+
+    _run: Run
+
+    def __init__(self, settings: Settings, features: Sequence[str], knowledge: Knowledge, draw: Draw) -> None:
+        self._settings, self._knowledge, self._episodes = settings, knowledge, draw[1:]
+        self._chance = Random(draw[0])
+        self._features, self._faults = settings.used_features(features), settings.possible_faults(features)
+        self._primitives: Sequence[Any] = settings.used_primitives(features)
+        self._mix: Sequence[Any] = self._primitives
+        self._timeouts_ms = knowledge.timeouts_ms()
+        self._focus: list[str] = []  # the nodes that the latest faults were about
+        self._previous: dict[str, Signature] = {}
+        self._eagerness = 0.5
+        self._keeps_majority = True
+        self._is_quiet = False  # whether the episode is about changes of the view, and has few multicasts
+        self._leader = "n1"  # the last node that a packet or timer has caused to send to several
+        self.observed = Observations(expense=knowledge.affordable())
+        self._expense = self.observed.expense  # until it is used
+        sizes = (3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 2) if settings.reaches("views") else (3, 3, 3, 3, 3, 4, 5, 5, 2)
+        self.beginning = Scenario(settings.nodes or self._pick((2, 3, 3, 3, 4) if self._expense else sizes), ())
+        self._has_history = False
+        if not self._expense and self._odds(CONTINUED_SHARE) and (way := knowledge.rare_way(self._chance)):
+            self.observed.origin, self.beginning = way
+        elif not self._expense and settings.reaches("views") and self._odds(HISTORY_SHARE):
+            self._has_history, self.beginning = True, Scenario(settings.nodes or self._pick((4, 4, 4, 5)), ())
+
+    def continue_run(self, run: Run) -> None:
+        """Play the episodes, and end with a multicast of each member, which shows damage that is still hidden."""
+        self._run = run
+        enough = len(run.steps) + self._knowledge.usual_steps
+        for number, block in enumerate(self._episodes):
+            self._chance = Random(block)
+            if number and self._settings.reaches("state") and self._is_alive() and len(self._nodes()) < 3:
+                run.make(Join())
+            is_worth_it = len(self._nodes()) >= min(3, run.scenario.nodes) or self._odds(0.2)
+            if self._is_alive() and is_worth_it and (number < 2 or len(run.steps) < enough):
+                self._episode()
+        if "restart" in self._features and self._odds(0.4):  # what is stored wrongly shows only after a restart
+            for node in self._some(self._nodes(), self._pick((1, len(run.nodes), len(run.nodes)))):
+                run.make(Restart(node))
+            run.make(Settle())
+        for node in run.active() if self._is_alive() else ():
+            self._multicast(node)
+            if not self._settings.concurrent:
+                run.make(Settle())
+
+    def _is_alive(self) -> bool:
+        return self._run.was_progress_due and not self._run.stuck
+
+    # -- Episodes -------------------------------------------------------------------------------
+
+    def _episode(self) -> None:
+        everything = self._primitives
+        mixes: list[Sequence[Any]] = [*((each,) for each in everything), everything[:2], everything, everything]
+        self._mix = self._pick(mixes)
+        self._eagerness = self._pick((0.3, 0.45, 0.6))
+        self._keeps_majority = self._odds(0.9)
+        self._focus = []
+        has_failures = bool({"crash", "suspicion"} & {*self._faults})
+        self._is_quiet = self._settings.reaches("membership") and has_failures and self._odds(0.5)
+        self._is_quiet &= not (self._expense or self._has_history)
+        busy = 0 if self._is_quiet else self._pick((0, 0, 0.5))
+        actions = self._actions()
+        swarm = {action: weight for action, weight in actions.items() if self._odds(0.5)} or actions
+        if self._has_history:
+            self._make_history()
+        if self._expense or self._has_history:
+            self._has_history = False
+            self._withhold()
+        for left in reversed(range(self._pick(ACTIONS))):
+            if not self._nodes():
+                break
+            if not self._run.paused and self._odds(0.9 if self._is_quiet else 0.35):
+                self._stir()
+                self._pass_time()
+            self._chance.choices([*swarm], [*swarm.values()])[0]()
+            if left:
+                self._pass_time()
+            if self._odds(busy):
+                self._request()
+        if self._is_quiet and self._odds(0.4):
+            self._silence_the_first()
+        self._watch(Settle(), eagerness=0)
+
+    def _make_history(self) -> None:
+        """Fill a view with messages, and change it. What the nodes keep of it may spoil the next one."""
+        for node in self._run.active():
+            self._multicast(node, self._pick((1, 1, 2, 4)))
+        self._watch(Wait(self._lasting_ms()), eagerness=0)
+        self._make_one_of(Crash(self._pick(self._nodes())), Crash(self._nodes()[-1]), Join())
+        self._watch(Settle(), eagerness=self._pick((0, 0, 0.2)))
+
+    def _stir(self) -> None:
+        """Give the group something to do."""
+        reaches = self._settings.reaches
+        changes = [self._fail] * reaches("views") + [self._join] * reaches("state")
+        changes += [self._suspect, self._suspect, self._separate, self._separate] * self._is_quiet
+        self._pick(changes if self._is_quiet else [self._request, self._request, *changes])()
+
+    def _actions(self) -> dict[Callable[[], None], int]:
+        """Return the actions that this test allows, with their weights."""
+        faults, reaches = {*self._faults}, self._settings.reaches
+        blocks = bool(faults & {"delay", "loss"})
+        quiet = self._is_quiet
+        has_quorums = reaches("membership") or ("crash" in faults and not reaches("views"))
+        weights = {
+            self._request: 1 if quiet else 2,
+            self._withhold: 5 * blocks,
+            self._cut: 3 * blocks,
+            self._narrow_quorum: (3 if reaches("views") else 6) * (blocks and has_quorums),
+            self._silence_the_first: 2 * ("crash" in faults),
+            self._disturb: (1 if quiet else 3) * bool(faults & {"loss", "reorder", "duplicate"}),
+            self._separate: 2 * blocks,
+            self._partition: (5 if quiet else 2) * ("partition" in faults),
+            self._fail: (5 if quiet else 4) * bool(faults & {"crash", "suspicion"}),
+            self._restart: 3 * ("restart" in self._features and "crash" in faults),
+            self._suspect: 2 * ("suspicion" in faults and reaches("membership")),
+            self._inform_late: 1 * ("delay" in faults and reaches("views")),
+            self._join: 2 * reaches("state"),
+            self._leave: 1 * ("leave" in self._features),
+            self._flush: 1 * ("flush" in self._features and not quiet),
+        }
+        return {action: weight for action, weight in weights.items() if weight}
+
+    # -- Watching the program -------------------------------------------------------------------
+
+    def _pass_time(self) -> None:
+        """Let time pass up to the next action: mostly up to a new kind of step, or else none or a little."""
+        choice = self._chance.random()
+        if choice < 0.65 or (self._is_quiet and choice > 0.88):
+            if not self._watch(Settle(), self._eagerness) and self._odds(0.2):
+                self._watch(Wait(self._lasting_ms()), self._eagerness)
+        elif choice < 0.8:
+            self._watch(Wait(self._pick(SHORT_MS)), eagerness=0)
+        elif choice < 0.84:
+            self._watch(Wait(max(1, self._lasting_ms() // 2)), eagerness=0)
+
+    def _watch(self, move: Wait | Settle, eagerness: float) -> bool:
+        """Let time pass, and perhaps stop at a step whose signature is new since then. Return whether it did."""
+        run, knowledge, seen = self._run, self._knowledge, Counter[Signature]()
+        news_ms = run.now_ms
+
+        def is_target(step: Step) -> bool:
+            nonlocal news_ms
+            if (signature := signature_of(step)) is None:
+                return False
+            seen[signature] += 1
+            self._note(signature)
+            if previous := self._previous.get(step.node):
+                self._note((previous[1], signature[1]))
+            self._previous[step.node] = signature
+            if TO_SEVERAL in signature[1] and not signature[0].startswith("multicast"):
+                self._leader = step.node
+            if seen[signature] == 1:
+                if signature[0].startswith("timer"):
+                    self.observed.silences.setdefault(signature, step.at_ms - news_ms)
+                news_ms = step.at_ms
+            elif seen[signature] > len(run.nodes):
+                return False
+            if is_hit := self._odds(eagerness * knowledge.worth(signature) * (1 if seen[signature] == 1 else 0.15)):
+                self.observed.aimed_at.append(signature)
+            return is_hit
+
+        return run.watch(move, is_target)
+
+    def _note(self, behaviour: Hashable) -> None:
+        if behaviour not in self.observed.behaviours:
+            way = self._run.way_here() if self._knowledge.is_rare(behaviour) else None
+            self.observed.behaviours[behaviour] = None if way is None else (way, len(self._run.steps))
+
+    # -- Requests -------------------------------------------------------------------------------
+
+    def _request(self) -> None:
+        """One or several members multicast at once."""
+        for node in self._some(self._run.active(), self._pick((1, 1, 1, 2, 2, 3))):
+            self._multicast(node, self._pick((1, 1, 1, 1, 1, 1, 2, 2, 3, 8)))
+
+    def _multicast(self, node: str, count: int = 1) -> None:
+        primitive = self._pick(self._mix)
+        if self._expense == "burst" and node in self._run.active():
+            count, self._expense = self._pick(BURSTS), ""
+        self._run.make(Burst(node, count, primitive) if count > 1 else Multicast(node, primitive))
+
+    def _join(self) -> None:
+        """Nodes join. One of them may be slow, and if they outnumber the members, those may all crash."""
+        members = self._run.active()
+        for _ in range(self._pick((1, 1, 1, 2, 2, JOINS_MAX))):
+            joiner = f"n{len(self._run.nodes) + 1}"
+            if "delay" in self._faults and self._odds(0.3):
+                other = self._pick([ANY, *members])
+                self._block(*self._pick(((joiner, other), (other, joiner))))
+            self._run.make(Join())
+        self._focus = [*members[:1], *self._nodes()[-2:]]
+        if len(self._nodes()) > 2 * len(members) and self._odds(0.7):
+            self._watch(Wait(self._pick(range(6, 16))), eagerness=0)
+            for member in members:
+                if self._odds(0.5):
+                    self._block(*self._pick(((member, self._pick(self._nodes())), (ANY, member))))
+            self._pass_time()
+            for member in members:
+                self._run.make(Crash(member))
+
+    def _leave(self) -> None:
+        node = self._node()
+        if self._odds(0.5):
+            self._multicast(node)
+        self._run.make(Leave(node))
+
+    def _flush(self) -> None:
+        self._multicast(node := self._node())
+        self._run.make(Flush(node))
+
+    # -- Faults of the network ------------------------------------------------------------------
+
+    def _cut(self) -> None:
+        """Some nodes miss what one sends from this step on."""
+        sender, dests = self._target()
+        missing = self._some(dests, self._pick((1, 1, len(dests) - 1, len(dests) - 1, len(dests))) or 1)
+        witnesses = [name for name in dests if name not in missing]
+        ms = self._lasting_ms() if self._expense or self._odds(0.7) else None
+        is_one_packet = "loss" in self._faults and not self._expense and self._odds(0.2)
+        for dest in missing:
+            if is_one_packet:
+                self._run.make(Drop(sender, dest))
+            else:
+                self._block(sender, dest, ms if self._odds(0.8) else None)
+        if witnesses and self._odds(0.2):
+            self._run.make(Delay(sender, self._pick(witnesses), self._pick(SHORT_MS)))
+        self._focus = [sender, *self._some(witnesses, 1)]
+        self._provoke(sender)
+
+    def _withhold(self) -> None:
+        """Some nodes miss a step. The others build on it, and then those who know of it may fail."""
+        has_burst = self._expense == "burst"
+        self._cut()
+        sender, witness = self._focus[0], self._focus[-1]
+        if has_burst and self._odds(0.7):
+            self._watch(Wait(self._pick((5, 15, max(1, self._timeouts_ms[0] // 2)))), eagerness=0)
+        if self._odds(0.35) and not self._is_quiet:
+            self._watch(Wait(self._pick(SHORT_MS[:4])), eagerness=0)
+            if self._odds(0.3):
+                self._cut()
+            self._multicast(witness)
+        if not {"crash", "suspicion"} & {*self._faults}:
+            return
+        for victim in self._pick(([sender], [sender], [sender, witness], [sender, witness], [witness], [])):
+            if self._odds(0.7):
+                self._watch(Wait(self._pick((2, 4, 8, self._lasting_ms()))), 0.5)
+            self._fail(victim, is_witness=victim != sender)
+
+    def _narrow_quorum(self) -> None:
+        """A step reaches a bare majority, or one node less. Then its sender is silent, and the others take over."""
+        sender, _ = self._target()
+        others, ms = [name for name in self._nodes() if name != sender], self._lasting_ms(self._timeouts_ms[-1])
+        is_short = self._odds(0.5 if len(self._nodes()) > 4 else 0.25)
+        witnesses = self._some(others, max(len(self._nodes()) // 2 - is_short, 0))
+        for dest in others:
+            if dest not in witnesses:
+                self._block(sender, dest, ms)
+        self._focus, forgets = [sender, *witnesses], self._pick(("", "now", "now", "store"))
+        for witness in witnesses if forgets == "store" else ():
+            self._run.make(Restart(witness, "store", (sender,), self._pick(SHORT_MS)))
+        self._provoke(sender)
+        self._watch(Wait(self._pick((1, 1, 1, 2, 3))), eagerness=0)
+        if self._odds(0.2 if is_short else 0.85):
+            self._block(sender, ANY, ms)
+            self._run.make(Suspect(sender, ms))
+        else:
+            self._run.make(Partition(tuple(sorted(self._focus)), ms, "suspicion" in self._faults))
+        for witness in witnesses if forgets == "now" else ():
+            self._run.make(Restart(witness, ms=self._pick(SHORT_MS)))
+
+    def _disturb(self) -> None:
+        """One packet is lost, late or duplicated, at one node or at all but one."""
+        sender, dests = self._target()
+        for dest in self._some(dests, self._pick((1, 1, len(dests) - 1)) or 1):
+            ms = self._any_ms()
+            self._make_one_of(Drop(sender, dest), Reorder(sender, dest, ms), Duplicate(sender, dest, ms))
+        self._focus = [sender]
+        self._provoke(sender)
+
+    def _separate(self) -> None:
+        """The link between two nodes fails both ways, so each may think that it must take over from the other."""
+        if len(pair := self._nodes()[:2] if self._odds(0.5) else self._some(self._nodes(), 2)) < 2:
+            return
+        ms, is_noticed = self._lasting_ms(), self._settings.reaches("membership") and self._odds(0.8)
+        for one, other in (pair, pair[::-1]):
+            self._block(one, other, ms)
+        for one, other in self._some([pair, pair[::-1]], 2) if is_noticed else ():
+            self._run.make(Suspect(one, ms, other))
+            if self._odds(0.3):
+                self._watch(Wait(self._pick(SHORT_MS[:3])), eagerness=0)
+        self._focus = pair
+        if not is_noticed:
+            self._provoke(self._pick(pair))
+
+    def _partition(self) -> None:
+        sender, dests = self._target()
+        side = tuple(sorted({sender, *self._some(dests, self._pick((0, 1, 1)) if len(self._nodes()) > 3 else 0)}))
+        is_noticed = "suspicion" in self._faults and self._odds(0.9 if self._is_quiet else 0.6)
+        self._run.make(Partition(side, self._lasting_ms() if self._odds(0.8) else self._any_ms(), is_noticed))
+        self._focus = [*side]
+        self._provoke(sender)
+
+    def _block(self, source: str, dest: str, ms: int | None = None) -> None:
+        ms = ms or self._any_ms()
+        is_long = ms > 10 * self._timeouts_ms[-1]  # all retransmissions would arrive at the end of a delay
+        may_delay = not is_long or "loss" not in self._faults
+        self._make_one_of(Lose(source, dest, ms), *[Delay(source, dest, ms)] * may_delay)
+
+    def _provoke(self, sender: str) -> None:
+        """See to it that a fault has packets to act on."""
+        if self._expense == "burst" or not (self._run.paused or self._is_quiet):
+            others = self._some(self._run.active(), self._pick((0, 0, 1, 1, 2)))
+            for node in dict.fromkeys([sender] * (not others or self._odds(0.6)) + others):
+                self._multicast(node, self._pick((1, 1, 1, 1, 2, 3)))
+
+    def _inform_late(self) -> None:
+        self._run.make(Delay(HARNESS, self._pick(self._nodes()), self._any_ms()))
+        self._fail()
+
+    # -- Failures of nodes ----------------------------------------------------------------------
+
+    def _fail(self, node: str = "", *, is_witness: bool = False) -> None:
+        """A node crashes, or the others lose it in another way."""
+        node = node or self._node()
+        kinds = ["crash", "crash", "mute"] if self._has_spare() else ["mute"]
+        if "restart" in self._features:
+            kinds = ["restart"] * 4 + ["crash"] if is_witness else ["restart", "crash", "mute", "mute"]
+        match self._pick(kinds):
+            case "restart":
+                self._restart(node)
+            case "crash" if "crash" in self._faults:
+                crash = Crash(node, *self._moment(node), self._pick(DETECTION_MS))
+                for dest in crash.reaching if self._odds(0.5) else ():  # its last packets arrive during the recovery
+                    self._run.make(Delay(node, dest, crash.ms + self._pick(SHORT_MS[:4])))
+                self._run.make(crash)
+                if crash.when in ("send", "deliver") and not (self._run.paused or self._is_quiet):
+                    self._multicast(node if crash.when == "send" else self._node())
+                elif not self._settings.reaches("views") and self._odds(0.7):
+                    self._request()
+            case _:
+                ms = self._lasting_ms()
+                if self._odds(0.7) or not self._settings.reaches("views"):
+                    self._block(node, ANY, ms)
+                self._run.make(Suspect(node, ms))
+
+    def _silence_the_first(self) -> None:
+        """The first node that installs a view or delivers a message tells nobody, so the others must agree unaided."""
+        run, moment = self._run, "install" if self._is_quiet else "deliver"
+        if not run.paused and not self._is_quiet:
+            self._request()
+        if not (run.paused and moment in run.paused.moments):
+            run.watch(Settle(), lambda step: moment in step.moments)
+        if step := run.paused:
+            self._focus, ms = [step.node], self._lasting_ms()
+            if self._has_spare() and self._odds(0.6):
+                run.make(Crash(step.node, "install" if self._is_quiet else "deliver"))
+            else:
+                self._block(step.node, ANY, ms)
+                run.make(Suspect(step.node, ms))
+
+    def _restart(self, node: str = "") -> None:
+        """A node restarts, or sometimes several or all."""
+        nodes = [node or self._node()]
+        if not node and self._odds(0.15):
+            nodes = self._some(self._nodes(), self._pick((2, len(self._nodes()))))
+        for each in nodes:
+            self._run.make(Restart(each, *self._moment(each), self._pick((*SHORT_MS[:4], self._lasting_ms()))))
+        self._focus = nodes
+        if self._odds(0.4):
+            self._watch(Wait(self._pick(SHORT_MS[3:])), eagerness=0)
+            self._multicast(nodes[0])
+
+    def _suspect(self) -> None:
+        """One node wrongly suspects another, perhaps only for a moment."""
+        node = self._node()
+        if others := [name for name in self._nodes() if name != node]:
+            self._focus = [node, others[0] if self._odds(0.5) else self._pick(others)]
+            self._run.make(Suspect(node, self._any_ms(), self._focus[1]))
+
+    def _moment(self, node: str) -> tuple[Moment, tuple[str, ...]]:
+        """Choose when a node crashes, and whom its last packets reach."""
+        step = self._run.paused
+        if step and step.node == node:
+            moments: Sequence[Any] = [*sorted(step.moments) * 2, "now"]
+            dests = self._dests(step)
+        else:
+            later = ("install",) * self._settings.reaches("views") + ("store",) * ("restart" in self._features)
+            moments, dests = (
+                ("now",) * 4 + ("send", "send", "send", "deliver", *later),
+                [n for n in self._nodes() if n != node],
+            )
+        if (when := self._pick(moments)) == "now":
+            return when, ()
+        count = len(dests) if when == "store" else self._pick((0, 1, 1, 1, max(len(dests) - 1, 0)))
+        return when, tuple(sorted(self._some(dests, count)))
+
+    def _has_spare(self) -> bool:
+        """Whether a majority would remain after another crash, or need not."""
+        members = self._run.application.in_group()
+        if not (self._keeps_majority and self._settings.reaches("membership") and members):
+            return True
+        return 2 * (len(members) - 1) > max(len(member.view.members) for member in members if member.view)
+
+    # -- Choices --------------------------------------------------------------------------------
+
+    def _nodes(self) -> list[str]:
+        return self._run.application.running()
+
+    def _node(self) -> str:
+        """Choose a node: that of the step, one that earlier faults were about, or any, with a bias for a leader."""
+        nodes, step = self._nodes() or [*self._run.nodes], self._run.paused
+        if step and self._odds(0.6):
+            return step.node
+        focus = [name for name in self._focus if name in nodes]
+        return self._pick(
+            focus if focus and self._odds(0.6) else [nodes[0], *[self._leader] * (self._leader in nodes), *nodes]
+        )
+
+    def _target(self) -> tuple[str, list[str]]:
+        """Choose a sender, mostly that of the step, and return it with those to whom it sends."""
+        step = self._run.paused
+        if step and self._odds(0.85) and (dests := self._dests(step)):
+            return step.node, dests
+        sender = self._node()
+        return sender, [name for name in self._nodes() if name != sender] or [ANY]
+
+    def _dests(self, step: Step) -> list[str]:
+        dests = {each.dest for each in step.outputs if type(each) is Packet}
+        return [name for name in self._nodes() if name in dests and name != step.node]
+
+    def _lasting_ms(self, timeout_ms: int = 0) -> int:
+        """Choose a time that outlasts one of the program's timeouts; once in a while, up to the patience."""
+        longest_ms = min(self._settings.patience_ms, MS_MAX)
+        if self._expense == "long fault":
+            self._expense = ""
+            if "loss" not in self._faults:  # each retransmission will arrive, and take a step
+                longest_ms = min(longest_ms, 50 * self._timeouts_ms[-1])
+            return max(1, longest_ms // self._pick((1, 1, 2, 4)))
+        slowest = [] if self._settings.reaches("views") else self._timeouts_ms[-1:] * 2  # it may detect failures
+        timeout_ms = timeout_ms or self._pick([*self._timeouts_ms, *slowest])
+        return min(int(timeout_ms * self._pick((1.5, 2, 3))), longest_ms)
+
+    def _any_ms(self) -> int:
+        return self._pick(SHORT_MS) if self._odds(0.5) else self._lasting_ms()
+
+    def _make_one_of(self, *moves: Move) -> None:
+        if possible := [move for move in moves if self._run.allows(move)]:
+            self._run.make(self._pick(possible))
+
+    def _pick(self, options: Sequence[T]) -> T:
+        return self._chance.choice(options)
+
+    def _some(self, options: Sequence[T], count: int) -> list[T]:
+        return self._chance.sample(options, min(count, len(options)))
+
+    def _odds(self, probability: float) -> bool:
+        return self._chance.random() < probability

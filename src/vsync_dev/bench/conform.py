@@ -10,9 +10,12 @@ import attrs
 
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
+from vsync.conform.novelty import Knowledge
 from vsync.conform.processes import Processes
+from vsync.conform.results import play
 from vsync.conform.run import Run
 from vsync.conform.search import check_program
+from vsync.conform.strategies import Adversary, Draw
 from vsync.errors import EngineError
 
 
@@ -49,7 +52,7 @@ def harness_speeds(command: Sequence[str], level: str, runs: int) -> dict[str, S
         features.extend(report.features)
         return report.steps
 
-    def play() -> int:
+    def replay() -> int:
         steps = 0
         with Processes(command, settings.memory_mib) as nodes:
             for scenario in drawn:
@@ -61,15 +64,23 @@ def harness_speeds(command: Sequence[str], level: str, runs: int) -> dict[str, S
 
     check_program(command, settings, runs=20)  # Hypothesis takes a while to start
     searched = _timed(search)
-    drawn = _drawn(settings, features, runs)
-    return {"playing": _timed(play), "search": searched}
+    drawn = _drawn(command, settings, features, runs)
+    return {"playing": _timed(replay), "search": searched}
 
 
-def _drawn(settings: Settings, features: Sequence[str], count: int) -> list[Scenario]:
-    from vsync.conform.batches import each_scenario
+def _drawn(command: Sequence[str], settings: Settings, features: Sequence[str], count: int) -> list[Scenario]:
+    from vsync.conform.batches import each_draw
 
-    drawn: list[Scenario] = []
-    each_scenario(settings, features, 0, count, drawn.append)
+    drawn, knowledge = list[Scenario](), Knowledge([])
+
+    def play_and_keep(draw: Draw) -> None:
+        adversary = Adversary(settings, features, knowledge, draw)
+        result = play(nodes, settings, adversary.beginning, adversary.continue_run)
+        knowledge.learn(result.steps, adversary.observed)
+        drawn.append(result.scenario)
+
+    with Processes(command, settings.memory_mib) as nodes:
+        each_draw(0, count, play_and_keep)
     return drawn
 
 

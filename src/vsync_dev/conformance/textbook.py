@@ -14,14 +14,14 @@ from collections.abc import Iterable
 from typing import Any
 
 from vsync import effects
-from vsync.conform.protocol import HARNESS
+from vsync.conform.protocol import HARNESS, RUN_STEPS_MAX
 from vsync.conform.reference import Line, Speaker, name_of, site_of
 from vsync.messages import Message, SiteMessage
 from vsync.protocols.cbcast import ACKNOWLEDGE, CbcastMachine
 from vsync.protocols.link import Links
 from vsync.protocols.site_views import JOIN, SiteViewsMachine
 from vsync.site.layers import as_view
-from vsync.types import Address, SiteView, View
+from vsync.types import Address, MessageId, SiteView, View
 
 _PACKET, _STATE = b"p", b"s"
 
@@ -36,7 +36,7 @@ class TextbookNode(Speaker):
         self._first = SiteView(id=1, sites=self._sites) if init["view"] else None
         self._views = SiteViewsMachine(who, self._first, recording=False)
         self._machine = CbcastMachine(who, recording=False)
-        self._links = Links(who, recording=False)
+        self._links = Links(who, queue_max=RUN_STEPS_MAX, recording=False)  # it has no backpressure
         self._suspected: list[Address] = []
         self._state: list[str] | None = [] if self._first else None
         self._states: dict[int, list[str]] = {}  # that old members have sent, by view
@@ -101,8 +101,7 @@ class TextbookNode(Speaker):
                     self._held.append(effect)
 
     def _transmit(self, to: Address, data: bytes) -> None:
-        if self._links.may_send(to):  # only the link to a failed node fills up
-            self._perform(self._links.send(to, data, self.now_ms))
+        self._perform(self._links.send(to, data, self.now_ms))
 
     def _received(self, source: Address, data: bytes) -> None:
         if data.startswith(_STATE):
@@ -149,5 +148,11 @@ def _pickled(packet: object) -> bytes:
     """Encode a packet. The wire format has no place for those of this protocol, and the peers are this program."""
     pickler = pickle.Pickler(buffer := io.BytesIO())
     pickler.fast = True  # so equal packets are equal bytes, whichever objects they share
+    # In that mode CPython fails after 50 frozensets, and each message has one that this protocol does not use.
+    pickler.dispatch_table = {Message: lambda each: (_message, (each.id, each.view, each.time, each.payload))}
     pickler.dump(packet)
     return buffer.getvalue()
+
+
+def _message(id: MessageId, view: int, time: tuple[int, ...], payload: str) -> Message:
+    return Message(id=id, view=view, time=time, payload=payload)

@@ -6,15 +6,15 @@ The nodes run in this process here, through the same lines. `vsync dev conforman
 import itertools
 
 import pytest
+from hypothesis.internal.conjecture.data import ConjectureData
 
 from vsync.conform import Scenario, Settings, reference
-from vsync.conform.batches import Batch, each_scenario
+from vsync.conform.batches import Batch, each_draw
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.levels import LEVELS
-from vsync.conform.moves import Crash, Flush, Join, Leave, Multicast, Partition, Settle, Suspect, Wait
+from vsync.conform.moves import Burst, Crash, Delay, Flush, Join, Leave, Multicast, Partition, Settle, Suspect, Wait
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
-from vsync.conform.strategies import Choices
 from vsync_dev.conformance.mutant import program_for
 from vsync_dev.conformance.textbook import TextbookNode
 from vsync_dev.mutants.catalogue import CODE
@@ -79,11 +79,11 @@ def test_a_mutant_is_found_and_shrunk(name, settings):
     assert play(ReferenceNodes(program_for(name)), settings, failed.scenario).failure is None
 
 
-def test_most_scenarios_are_new():
-    """Hypothesis must not spend the runs on slight mutations of one scenario."""
+def test_most_draws_are_new():
+    """Hypothesis must not spend the runs on slight mutations of one draw."""
     drawn = []
-    each_scenario(Settings(level="views"), (), 0, 50, drawn.append)
-    new = [len({*b.moves} - {*a.moves}) > max(2, len({*b.moves}) / 2) for a, b in itertools.pairwise(drawn)]
+    each_draw(0, 50, drawn.append)
+    new = [len({*b} - {*a}) > len({*b}) / 2 for a, b in itertools.pairwise(drawn)]
     assert sum(new) > len(new) / 2
 
 
@@ -160,16 +160,22 @@ def test_a_wrongly_excluded_node_runs_on_until_it_is_stopped():
 
 def test_an_interrupted_draw_is_not_taken_for_flakiness(monkeypatch):
     """Ctrl-C comes in a draw that Hypothesis has seen before."""
-    pick, drawn = Choices.pick, []
+    draw_bytes, drawn = ConjectureData.draw_bytes, []
 
-    def interrupted(self, options):
+    def interrupted(*arguments, **keywords):
         if drawn:
             raise KeyboardInterrupt
-        return pick(self, options)
+        return draw_bytes(*arguments, **keywords)
 
-    monkeypatch.setattr(Choices, "pick", interrupted)
+    monkeypatch.setattr(ConjectureData, "draw_bytes", interrupted)
     with pytest.raises(KeyboardInterrupt):
-        each_scenario(Settings(level="fifo", nodes=3), (), 0, 10, drawn.append)
+        each_draw(0, 10, drawn.append)
+
+
+@pytest.mark.parametrize("node", [ReferenceNode, TextbookNode])
+def test_a_burst_on_a_stalled_link_survives_a_view_change(node):
+    moves = (Delay("n1", "n3", 100), Burst("n1", 150), Wait(15), Crash("n2"))
+    assert run("membership", 3, *moves, node=node).failure is None
 
 
 def test_a_given_view_may_not_be_skipped():

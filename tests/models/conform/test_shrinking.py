@@ -5,13 +5,14 @@ import json
 
 import pytest
 
+from support.searches import searched_runs
 from vsync.check import check_file
 from vsync.check.results import Status
 from vsync.conform import Scenario, Settings, reference
-from vsync.conform.batches import Batch, each_scenario
+from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import Crash, Delay, Join, Lose, Multicast, Wait
-from vsync.conform.protocol import FEATURES, HARNESS, Packet
+from vsync.conform.protocol import HARNESS, Packet
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play, trace_file
 from vsync.conform.slicing import sliced
@@ -99,11 +100,9 @@ def test_a_run_with_the_fewest_moves_is_shrunk_to_fewer_steps(name, scenario, st
 @pytest.mark.parametrize("name", ["forwards_nothing", "orders_by_the_first_proposal"])
 def test_a_run_gets_the_result_of_its_file(name):
     """Events that go to the checker directly exercise and violate the same guarantees as their trace."""
-    drawn = []
-    each_scenario(VIEWS, FEATURES, 0, 10, drawn.append)
-    drawn.append(Scenario(3, (Crash("n1", "send", ("n2",)), Multicast("n1"), Multicast("n2", "abcast"))))
+    moves = (Crash("n1", "send", ("n2",)), Multicast("n1"), Multicast("n2", "abcast"))
     with planted(name) as nodes:
-        runs = [play(nodes, VIEWS, scenario) for scenario in drawn]
+        runs = [play(nodes, VIEWS, Scenario(3, each)) for each in (moves, ())] + searched_runs(nodes, VIEWS, 6)
     assert {run.check_result.accepted for run in runs} == {True, False}
     for run in runs:
         of_file = result_of_file(run)

@@ -180,20 +180,20 @@ def test_no_process_is_left_if_the_harness_is_stopped(program, number):
 STOPPED_FROM_WITHIN = """
 import gc, os, signal, sys
 from vsync.cli import main
-from vsync.conform.strategies import Choices
+from hypothesis.internal.conjecture.data import ConjectureData
 
-pick, stop = Choices.pick, "lambda *_: os.kill(os.getpid(), signal.SIGTERM) or gc.callbacks.pop()"
+draw, stop = ConjectureData.draw_bytes, "lambda *_: os.kill(os.getpid(), signal.SIGTERM) or gc.callbacks.pop()"
 
-def in_a_draw(self, options):
+def in_a_draw(*arguments, **keywords):
     os.kill(os.getpid(), signal.SIGTERM)
 
-def in_a_collection(self, options):
-    Choices.pick = pick
+def in_a_collection(*arguments, **keywords):
+    ConjectureData.draw_bytes = draw
     gc.callbacks.append(eval(stop, {**globals(), "__name__": "hypothesis.internal"}))  # as the one of Hypothesis
     gc.collect()
-    return pick(self, options)
+    return draw(*arguments, **keywords)
 
-Choices.pick = globals()[sys.argv.pop(1)]
+ConjectureData.draw_bytes = globals()[sys.argv.pop(1)]
 sys.exit(main())
 """
 

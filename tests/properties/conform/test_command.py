@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -121,6 +122,8 @@ def test_a_lack_of_progress_is_told_and_explain_does_not_deny_it(vsync, program)
 def test_a_pass_says_what_was_exercised_and_what_it_cost(vsync, program):
     assert vsync("conform", "--level", "fifo", "--runs", "10", "--junit", "report.xml", "--", *program()) == 0
     assert "NoDuplication (" in vsync.out
+    not_tried = r"Not tried: faults longer than .* ms, more than \d+ multicasts in a run, more than \d nodes,.* crash"
+    assert re.search(not_tried, unwrapped(vsync.out))
     assert "reference cbcast 3 3 1 1" in unwrapped(vsync.out)
     suites = ElementTree.parse("report.xml").getroot()
     assert (suites.get("tests"), suites.get("failures")) == ("6", "0")
@@ -188,7 +191,7 @@ def assert_a_cancelled_batch_ends(client, program):
 def test_the_same_seeds_give_the_same_runs_on_cores_and_on_a_cluster(program):
     from distributed import Client, LocalCluster
 
-    command, settings = program(), Settings(level="fifo", nodes=2, faults=["delay"])
+    command, settings = program(), Settings(level="fifo", nodes=2, faults=["delay"], patience_ms=100)
     here = check_program(command, settings, runs=110)
     on_cores = check_program(command, settings, runs=110, cores=2)
     with LocalCluster(n_workers=1, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
@@ -231,12 +234,11 @@ def test_a_seed_gives_the_same_runs_whatever_the_caller_has_imported(tmp_path):
     (tmp_path / "mine.py").write_text(f"LITERALS = {[*literals, *range(123456700, 123456800)]}")
     script = """
 from hypothesis import find, settings, strategies
-from vsync.conform import Settings
-from vsync.conform.batches import each_scenario
+from vsync.conform.batches import each_draw
 before, after = [], []
-each_scenario(Settings(level="fifo"), (), 1, 100, before.append)
+each_draw(1, 100, before.append)
 import mine
-each_scenario(Settings(level="fifo"), (), 1, 100, after.append)
+each_draw(1, 100, after.append)
 assert len(before) > 50 and after == before
 options = settings(max_examples=2000, derandomize=True)
 find(strategies.integers(10**8, 10**9), lambda n: n // 100 == 1234567, settings=options)

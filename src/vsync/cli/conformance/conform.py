@@ -1,8 +1,10 @@
 """`vsync conform`: tests a program in any language against the guarantees (`vsync.conform`).
 
 JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `seconds`; `exercised` (for each
-guarantee and rule, in how many runs); `costs` (objects with `operation`, `packets`, `delays`, `reference_packets`,
-`reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two runs differ);
+guarantee and rule, in how many runs); `longest_fault_ms`, `most_messages` and `most_nodes` (of any run) and
+`absent_faults` (those that never occurred); `costs` (objects with `operation`, `packets`, `delays`,
+`reference_packets`, `reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two
+runs differ);
 `failure`, null or an object with `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`,
 `details`, `nodes`, `moves`, `steps` (those that the failure depends on), `steps_left_out`, `explanations` (as in
 `vsync explain`), `moves_found`, `shrink_runs` and `files`.

@@ -17,6 +17,7 @@ from vsync.cli.traces.junit import TestCase, junit_text
 from vsync.conform.application import RULES
 from vsync.conform.cost import COST_NODES
 from vsync.conform.evidence import explained, told_moves
+from vsync.conform.extent import Extent
 from vsync.conform.levels import LEVELS
 from vsync.conform.results import PROTOCOL_RULE, RunResult
 from vsync.conform.search import Report
@@ -85,6 +86,10 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
         "steps": report.steps,
         "seconds": round(report.seconds, 3),
         "exercised": dict(report.exercised),
+        "longest_fault_ms": report.extent.fault_ms,
+        "most_messages": report.extent.messages,
+        "most_nodes": report.extent.nodes,
+        "absent_faults": report.extent.absent_faults,
         "costs": [attrs.asdict(cost) for cost in report.costs],
         "deterministic": None if settings.real_time else not report.nondeterminism,
         "nondeterminism": report.nondeterminism or None,
@@ -134,12 +139,19 @@ def _coverage(report: Report, columns: int) -> Iterator[Text]:
         "Features": report.features or [f"none{advice}"],
         "Exercised (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
+        "Not tried": _not_tried(report.extent),
     }
     for heading, names in parts.items():
         lines = textwrap.wrap(
             ", ".join(names), columns, initial_indent=f"{heading + ':':18}", subsequent_indent=" " * 18
         )
         yield from (Text(line.replace("\N{NO-BREAK SPACE}", " ")) for line in lines)
+
+
+def _not_tried(extent: Extent) -> list[str]:
+    longer = [f"faults longer than {extent.fault_ms:,} ms"] if extent.fault_ms else []
+    more = [f"more than {counted(extent.messages, 'multicast')} in a run", f"more than {extent.nodes} nodes"]
+    return [*longer, *more, *extent.absent_faults]
 
 
 def _costs(report: Report) -> Table:

@@ -1,0 +1,41 @@
+"""How far runs went, so that a pass can say what it did not try."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import attrs
+
+from vsync.conform.levels import FAULTS
+
+RESTART: Final = "restart"
+
+
+@attrs.frozen(kw_only=True)
+class Extent:
+    """The most that any one of some runs had.
+
+    Attributes:
+        fault_ms: The longest fault that had an effect, in milliseconds.
+        messages: The most multicasts.
+        nodes: The most nodes, with those that joined.
+        faults: The faults that had an effect in any of the runs, and `"restart"` if a node has restarted.
+    """
+
+    fault_ms: int = 0
+    messages: int = 0
+    nodes: int = 0
+    faults: frozenset[str] = frozenset()
+
+    @property
+    def absent_faults(self) -> tuple[str, ...]:
+        """The faults that never occurred, whether or not the settings allowed them."""
+        return tuple(name for name in (*FAULTS, RESTART) if name not in self.faults)
+
+    def __or__(self, other: Extent) -> Extent:
+        return Extent(
+            fault_ms=max(self.fault_ms, other.fault_ms),
+            messages=max(self.messages, other.messages),
+            nodes=max(self.nodes, other.nodes),
+            faults=self.faults | other.faults,
+        )

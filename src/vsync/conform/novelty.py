@@ -1,0 +1,154 @@
+"""What the search learns from the runs that have passed: the program's kinds of steps, its timeouts, and its cost.
+
+The harness knows nothing of a program's protocol. It tells steps apart by their *signature*: the kind of the input, and
+the kinds of the outputs. Faults are aimed at each signature about equally often, however rare it is, and a run that
+has shown a rare one is the beginning of later runs.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Hashable
+from random import Random
+from typing import Final
+
+import attrs
+
+from vsync.conform.moves import Scenario
+from vsync.conform.protocol import Packet, SetTimer, kind_of
+from vsync.conform.run import Step
+
+USUAL_TIMER_MS: Final = 20
+"""For a program that sets no timers."""
+COSTLY_SHARE: Final = 0.25
+"""The share of all steps that goes to runs with a large burst or a very long fault."""
+FIRST_RUNS: Final = 6
+"""So many runs only learn: they have neither of those, and continue no other run."""
+
+TO_SEVERAL: Final = "to several nodes"
+IN_REPLY: Final = "in reply"
+
+_OPAQUE: Final = re.compile(rb"[A-Za-z0-9+/]{24}")
+_DIGITS: Final = re.compile(r"\d+")
+
+Signature = tuple[str, frozenset[str]]
+
+
+def signature_of(step: Step) -> Signature | None:
+    """Return the signature of a step; None if it has no output at which a fault could aim."""
+    outputs, dests = step.moments, set[str]()
+    for each in step.outputs:
+        if type(each) is Packet:
+            # An encoded packet has no words, so its size must stand in for them.
+            outputs.add(f"{each.kind} {min(len(each.body) // 24, 12)}" if _OPAQUE.search(each.body) else each.kind)
+            dests.add(each.dest)
+    if len(dests) > 1:
+        outputs.add(TO_SEVERAL)
+    elif dests and step.line.startswith(b'{"src":"%b"' % dests.pop().encode()):
+        outputs.add(IN_REPLY)
+    return (kind_of(step.line), frozenset(outputs)) if outputs else None
+
+
+@attrs.define
+class Observations:
+    """What one run has shown.
+
+    Attributes:
+        behaviours: Its signatures, and the pairs of them that followed each other at a node. Each has the scenario
+            that leads up to it, if it was rare, and the number of steps up to there.
+        aimed_at: The signatures at which faults were aimed.
+        silences: For signatures that a timer causes, how long nothing new had happened before.
+        origin: The behaviour from which the run has continued an earlier one.
+        expense: "burst" or "long fault", if the run has one.
+    """
+
+    behaviours: dict[Hashable, tuple[Scenario, int] | None] = attrs.field(factory=dict)
+    aimed_at: list[Signature] = attrs.field(factory=list)
+    silences: dict[Signature, int] = attrs.field(factory=dict)
+    origin: Hashable = None
+    expense: str = ""
+
+
+class Knowledge:
+    """The sum of the observations of a batch. It changes only between runs, so the same draw gives the same run.
+
+    Args:
+        first: The steps of a first run, which has a few multicasts.
+
+    Attributes:
+        usual_steps: How many those are.
+    """
+
+    def __init__(self, first: list[Step]) -> None:
+        self.usual_steps = len(first)
+        self._runs = self._steps = 0
+        self._periods: dict[str, int] = {}
+        self._silences: dict[Signature, list[int]] = {}
+        self._aims = Counter[Signature]()
+        self._mean_aims = 0.0  # how often the signature of an average aim was hit
+        self._seen = Counter[Hashable]()
+        self._ways: dict[Hashable, tuple[Scenario, int]] = {}
+        self._spent = Counter[str]()
+        self._expenses = ["burst", "long fault"]
+        self.learn(first, Observations())
+
+    def learn(self, steps: list[Step], observed: Observations) -> None:
+        """Add a run that has passed."""
+        self._runs += 1
+        self._steps += len(steps)
+        self._spent[observed.expense] += len(steps)
+        for timer in {each for step in steps for each in step.outputs if type(each) is SetTimer}:
+            name = _DIGITS.sub("", timer.timer)
+            self._periods[name] = min(timer.after_ms, self._periods.get(name, timer.after_ms))
+        self._aims.update(observed.aimed_at)
+        self._mean_aims = sum(count**2 for count in self._aims.values()) / max(self._aims.total(), 1)
+        self._seen.update([*observed.behaviours, observed.origin])
+        if not observed.expense:
+            for signature, ms in observed.silences.items():
+                self._silences.setdefault(signature, []).append(ms)
+            for behaviour, way in observed.behaviours.items():
+                if way and way[1] < self._ways.get(behaviour, (None, 2 * self._steps / self._runs))[1]:
+                    self._ways[behaviour] = way
+
+    def timeouts_ms(self) -> list[int]:
+        """Return the times after which the program acts by itself, in ascending order.
+
+        Those are its timers and, since it may count their ticks, the usual silences before the steps that they cause.
+        """
+        usual = [sorted(each)[len(each) // 2] for each in self._silences.values() if 8 * len(each) > self._runs]
+        return sorted(ms for ms in {*self._periods.values(), *usual} if ms > 5) or [USUAL_TIMER_MS]
+
+    def worth(self, signature: Signature) -> float:
+        """Return how much a step is worth a fault, on average about 1.
+
+        A step whose effect can be partial is worth more than a mere reply, and one that faults have seldom hit more
+        than the others.
+        """
+        outputs = signature[1]
+        has_effect = not outputs.isdisjoint(("deliver", "store"))
+        weight = 1 if TO_SEVERAL in outputs or "install" in outputs else 0.7 if has_effect else 0.5
+        weight /= 2 if IN_REPLY in outputs and weight < 0.7 else 1
+        return weight * min(max((self._mean_aims + 1) / (self._aims[signature] + 1), 0.5), 1.6)
+
+    def is_rare(self, behaviour: Hashable) -> bool:
+        """Return whether few runs have shown a behaviour."""
+        return 4 * self._seen[behaviour] <= self._runs
+
+    def rare_way(self, chance: Random) -> tuple[Hashable, Scenario] | None:
+        """Choose a behaviour, the rarer the likelier, with the moves that lead up to its step."""
+        if self._runs < FIRST_RUNS or not self._ways:
+            return None
+        weights = [1 / (self._seen[each] * (20 + steps)) for each, (_, steps) in self._ways.items()]
+        (behaviour,) = chance.choices([*self._ways], weights)
+        return behaviour, self._ways[behaviour][0]
+
+    def affordable(self) -> str:
+        """Return the expense whose turn it is, if there are steps to spare for it."""
+        if self._runs < FIRST_RUNS or self._steps - self._spent[""] > COSTLY_SHARE * self._steps:
+            return ""
+        return min(self._expenses, key=lambda name: self._spent[name] * (1 if name == "burst" else 3), default="")
+
+    def give_up(self, expense: str) -> None:
+        """Note that the program exceeds the limits of a run with this expense."""
+        self._expenses.remove(expense)

@@ -1,0 +1,103 @@
+"""The search follows the program: its steps, its timers and its sizes."""
+
+import pytest
+
+from support.gossip_node import gossip_node
+from support.searches import searched_runs
+from vsync.conform import Extent, Scenario, Settings, protocol
+from vsync.conform.batches import Batch
+from vsync.conform.cost import ReferenceNodes
+from vsync.conform.moves import Burst, Delay, Lose, Multicast, Restart, Until, Wait
+from vsync.conform.novelty import Knowledge, Observations
+from vsync.conform.reference import ReferenceNode, Speaker
+from vsync.conform.results import play
+
+pytestmark = pytest.mark.slow
+
+FIFO = Settings(level="fifo")
+
+
+def repeater(*, period_ms=20, tries=10**9, buffer=10**9):
+    """Return a node that sends its unacknowledged messages again and again; the limits are mistakes."""
+
+    class Node(Speaker):
+        def step(self, source, body):
+            if body["type"] == "init":
+                self.own, self.peers = [], [name for name in body["node_ids"] if name != self.name]
+                self.had, self.acknowledged, self.tried = (dict.fromkeys(self.peers, 0) for _ in range(3))
+            elif body["type"] == "multicast":
+                self.own.append(body["message"])
+                self.tell("multicast_ok", message=body["message"])
+                self.tell("deliver", message=body["message"], sender=self.name)
+                self.tell("set_timer", timer="send", after_ms=1)
+            elif body["type"] == "timer":
+                for peer in self.peers:
+                    if self.acknowledged[peer] < len(self.own) and self.tried[peer] < tries:
+                        self.tried[peer] += 1
+                        self.send(peer, "data", end=len(self.own), last=self.own[self.acknowledged[peer] :][-buffer:])
+                        self.tell("set_timer", timer="repeat", after_ms=period_ms)
+            elif body["type"] == "data":
+                for message in body["last"][max(0, self.had[source] - body["end"] + len(body["last"])) :]:
+                    self.tell("deliver", message=message, sender=source)
+                self.had[source] = max(self.had[source], body["end"])
+                self.send(source, "ack", count=self.had[source])
+            else:
+                self.acknowledged[source], self.tried[source] = max(self.acknowledged[source], body["count"]), 0
+
+    return Node
+
+
+def search(node, settings=FIFO, runs=100):
+    nodes = ReferenceNodes(node)
+    first = play(nodes, settings, Scenario(3, (Multicast("n1"),)))
+    return Batch(nodes, first, is_repeatable=True, on_run=lambda _: None).search(0, runs)
+
+
+@pytest.mark.parametrize(
+    ("node", "needed"),
+    [
+        (repeater(tries=100), Lose),
+        (repeater(period_ms=2_000, tries=2), Lose),
+        (repeater(buffer=60), Burst),
+        (gossip_node("delivers again"), Restart),
+    ],
+)
+def test_a_mistake_that_needs_a_long_fault_a_burst_or_a_restart_is_found(node, needed):
+    moves = [made.move for made in search(node).failed.made]
+    assert len(moves) <= 4
+    assert any(isinstance(move, needed | Delay if needed is Lose else needed) for move in moves)
+
+
+@pytest.mark.parametrize(("node", "level"), [(ReferenceNode, "state"), (gossip_node(), "causal")])
+def test_the_recorded_moves_repeat_a_run_without_the_search(node, level):
+    nodes, settings = ReferenceNodes(node), Settings(level=level, patience_ms=1_000)
+    runs = searched_runs(nodes, settings, 6)
+    assert any(isinstance(move, Until) for run in runs for move in run.scenario.moves)
+    assert [run.failure for run in runs if run.failure] == []
+    assert all(play(nodes, settings, run.scenario).steps == run.steps for run in runs)
+
+
+def test_a_run_ends_with_a_multicast_of_each_member():
+    for run in searched_runs(ReferenceNodes(repeater()), FIFO, 5):
+        last = run.scenario.moves[-run.scenario.nodes :]
+        assert [move.node for move in last if isinstance(move, Multicast)] == [f"n{n + 1}" for n in range(len(last))]
+
+
+def test_the_timeouts_are_the_programs_own():
+    run = play(ReferenceNodes(repeater(period_ms=700)), FIFO, Scenario(2, (Multicast("n1"),)))
+    knowledge = Knowledge(run.steps)
+    knowledge.learn([], Observations(silences={("timer tick", frozenset({"vote"})): 1_500}))
+    assert knowledge.timeouts_ms() == [700, 1_500]
+
+
+def test_a_burst_that_exceeds_the_limits_of_a_run_does_not_fail_the_program(monkeypatch):
+    monkeypatch.setattr(protocol, "RUN_STEPS_MAX", 400)
+    tally = search(repeater(), Settings(level="fifo", nodes=2), runs=40)
+    assert (tally.failed, tally.runs) == (None, 40)
+
+
+def test_only_faults_that_had_an_effect_count_as_tried():
+    moves = (Lose("n1", "n2", 50), Delay("n2", "n1", 9), Wait(10), Burst("n1", 3))
+    extent = play(ReferenceNodes(repeater()), FIFO, Scenario(3, moves)).extent
+    assert extent == Extent(fault_ms=50, messages=3, nodes=3, faults=frozenset({"loss"}))
+    assert extent.absent_faults == ("delay", "reorder", "duplicate", "partition", "crash", "suspicion", "restart")

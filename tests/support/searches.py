@@ -1,0 +1,21 @@
+"""The runs that the search of `vsync conform` makes, for tests that look at each of them."""
+
+from vsync.conform import Scenario
+from vsync.conform.batches import each_draw
+from vsync.conform.moves import Multicast
+from vsync.conform.novelty import Knowledge
+from vsync.conform.results import play
+from vsync.conform.strategies import Adversary
+
+
+def searched_runs(nodes, settings, count):
+    first = play(nodes, settings, Scenario(3, (Multicast("n1"),)))
+    knowledge, runs = Knowledge(first.steps), []
+
+    def make(draw):
+        adversary = Adversary(settings, first.features, knowledge, draw)
+        runs.append(play(nodes, settings, adversary.beginning, adversary.continue_run))
+        knowledge.learn(runs[-1].steps, adversary.observed)
+
+    each_draw(0, count, make)
+    return runs
