@@ -9,6 +9,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
+from vsync.testing import Cluster, simulate
 from vsync.tools.data import hosted
 from vsync.tools.data.map_data import Put
 
@@ -211,7 +212,7 @@ async def test_a_member_keeps_only_the_present_lifetime_of_a_key(live: Live) -> 
     await asyncio.gather(*(a.tool.put(key, 1, ttl=1000) for key in "abc" * 20))
     await a.tool.delete("a")
     await a.tool.put("b", 2)
-    assert [key for _, key, _ in a.tool._hosted.data.lifetimes.keys] == ["c"]
+    assert [key for _, key, _ in a.tool._hosted.data.lifetimes.in_order] == ["c"]
 
 
 @cluster_test(worlds=("virtual",))
@@ -348,3 +349,30 @@ async def test_the_cursor_of_a_watch_passes_other_keys_but_no_unread_change(live
         cursor = changes.revision
     await a.tool.transact({}, {"p/1": 1, "p/2": 2})
     assert (cursor, await anext(changes), changes.revision) == (50, ("p/1", 1, 51), 51)
+
+
+def test_a_lifetime_does_not_run_while_a_hung_member_holds_up_the_renewal() -> None:
+    """The key ends when its owner stops renewing it."""
+    ends = []
+
+    async def main(node: vsync.Node) -> None:
+        await asyncio.sleep(node.number / 5)
+        map, now = build(service := tools.Service(node, "s")), asyncio.get_running_loop().time
+        async with service:
+            for _ in range(10 * (node.number == 1)):
+                await map.put("k", 1, ttl=1)
+                renewed = now()
+                await asyncio.sleep(0.4)
+            if node.number == 1:
+                async for record in map.watch(after=0):
+                    ends.extend([(record.revision, round(now() - renewed))] * (record.value is None))
+            await service.serve()
+
+    async def hang(cluster: Cluster) -> None:
+        await asyncio.sleep(2)
+        cluster.pause(2, only="application")
+        await asyncio.sleep(4)
+        cluster.resume(2, only="application")
+
+    simulate(main, nodes=2, daemons=True, faults=hang, seconds=12)
+    assert ends == [(11, 1)]

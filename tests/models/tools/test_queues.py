@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 
 import pytest
 
@@ -9,6 +10,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
+from vsync.testing import simulate
 
 
 def build(service: tools.Service) -> tools.Queue:
@@ -81,7 +83,7 @@ async def test_a_job_is_handed_on_after_its_worker_has_stopped(live: Live) -> No
         task.cancel()
     await asyncio.gather(*waiting, return_exceptions=True)
     other.abort()
-    assert (await finish(a.tool), await a.tool.counts()) == (("job", id, 3), (0, 0, 0))
+    assert (await finish(a.tool), await a.tool.counts()) == (("job", id, 2), (0, 0, 0))
 
 
 @cluster_test(worlds=("virtual",), remember=True)
@@ -110,7 +112,7 @@ async def test_workers_continue_while_the_service_restarts_from_its_logs(live: L
     assert not tasks[0].done()
     members = [serving(each.node, logged) for each in members]
     await tasks[0]
-    assert {await waiting, await finish(queue)} == {("back", 2, 2), ("orphan", 3, 2)}
+    assert {await waiting, await finish(queue)} == {("back", 2, 1), ("orphan", 3, 2)}
     assert await queue.counts() == (0, 0, 0)
     with pytest.raises(vsync.Excluded):
         await tasks[2]
@@ -148,3 +150,59 @@ async def test_a_job_of_another_type_blocks_no_other(live: Live) -> None:
     with pytest.raises(vsync.Refused, match="another type"):
         await finish(queue)
     assert (await finish(queue), await a.tool.failed()) == ((5, 2, 1), [("text", 1, 1)])
+
+
+async def fail(queue: tools.Queue, **options) -> tools.Job:
+    with contextlib.suppress(ConnectionError):
+        async with queue.take(**options) as job:
+            raise ConnectionError
+    return job
+
+
+@cluster_test(1, worlds=("virtual",), seconds=60)
+async def test_delays_double_and_pass_to_a_joiner(live: Live) -> None:
+    """So do a remembered key, and the tokens of attempts that do not count."""
+    (old,), client = await services(live, build, 1)
+    queue, now = tools.Queue(client, "q", str), asyncio.get_running_loop().time
+    id, times = await queue.put("mail", attempts=3, key="k", delay=1.5, remember=20), [now()]
+    for _ in range(3):
+        job = await fail(queue)
+        times.append(now())
+    assert [round((b - a) * 2) / 2 for a, b in itertools.pairwise(times)] == [1.5, 1, 2]
+    assert (job.key, await queue.put("other", key="k", remember=0, delay=3)) == ("k", id + 7)
+    assert [await queue.retry(id), await queue.retry(id)] == [True, False]
+    joiner = serving(await client.node.spawn().__aenter__(), build)
+    await until(lambda: joiner.is_open)
+    old.stop()
+    assert (again := await finish(queue), again.token) == (("mail", id, 1), job.token + 1)
+    assert (await queue.put("third", key="k"), (await finish(queue)).body) == (id + 7, "other")
+    assert await queue.put("mail", key="k") == id
+    await asyncio.sleep(15)
+    assert await queue.put("mail", key="k") > id
+    for wrong in (queue.put("", delay=-1), queue.put("", key="k", remember=None), fail(queue, backoff=float("nan"))):
+        with pytest.raises(vsync.Refused, match="seconds"):
+            await wrong
+
+
+def test_a_job_is_given_back_before_the_only_member_leaves() -> None:
+    """Its worker is a member, and is cancelled as in a deployment."""
+    jobs = []
+
+    async def run(node: vsync.Node) -> None:
+        queue = build(service := tools.Service(node, "s"))
+        tools.Recovery(service)
+        async with service:
+            for body in ("first", "second"):
+                await queue.put(body, attempts=1, key=body)
+            async with queue.take() as job:
+                jobs.append((job.body, job.attempt, job.token))
+                await asyncio.Event().wait()
+
+    async def main(node: vsync.Node) -> None:
+        for _ in range(3):
+            with contextlib.suppress(TimeoutError):
+                async with node.spawn() as process, asyncio.timeout(2):
+                    await run(process)
+
+    simulate(main, nodes=1, directories=True)
+    assert jobs == [("first", 1, token) for token in (1, 2, 3)]

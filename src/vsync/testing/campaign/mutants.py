@@ -20,9 +20,9 @@ from vsync.node.site.holders import Holders
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.testing import virtual_loop
 from vsync.tools.coordination import elections
-from vsync.tools.data import boards, map_upkeep, queues
+from vsync.tools.data import boards, queues
 from vsync.tools.data.counters import Counter
-from vsync.tools.data.map_data import MapData, Row
+from vsync.tools.data.map_data import MapData
 from vsync.tools.data.queue_data import QueueData
 from vsync.tools.data.replicated import Replicated
 from vsync.tools.locking.semaphores import Semaphores
@@ -30,6 +30,7 @@ from vsync.tools.logs import restart
 from vsync.tools.logs.marks import Mark
 from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.service import Service
+from vsync.tools.members.service_clock import Deadlines
 from vsync.tools.rpc import caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.envelopes import Ask
@@ -177,19 +178,18 @@ def works_without_a_lease(plant: Planting) -> None:
 def a_job_ends_with_its_worker(plant: Planting) -> None:
     """The job of a worker that has failed counts as done."""
     settle = QueueData._settle
-    plant.setattr(QueueData, "_settle", lambda self, ticket, outcome: settle(self, ticket, outcome or "done"))
+    plant.setattr(QueueData, "_settle", lambda self, ticket, how, *more: settle(self, ticket, how or "done", *more))
 
 
 @_mutant("A tool loses data", "lifetime of keys")
 def a_replaced_lifetime_counts(plant: Planting) -> None:
     """A key of a map that is set again keeps the length of its first lifetime."""
-    begin = map_upkeep.Due.begin
+    begin = Deadlines.begin
 
-    def no_later(self: map_upkeep.Due, row: Row) -> None:
-        ttls = vars(self).setdefault("ttls", {})
-        begin(self, replace(row, ttl=ttls.setdefault(row.key, row.ttl)))
+    def no_later(self: Deadlines, key: str, version: int, seconds: float) -> None:
+        begin(self, key, version, min(seconds, vars(self).setdefault("ttls", {}).setdefault(key, seconds)))
 
-    plant.setattr(map_upkeep.Due, "begin", no_later)
+    plant.setattr(Deadlines, "begin", no_later)
 
 
 @_mutant("A tool loses data", "completeness of watches")

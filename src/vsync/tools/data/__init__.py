@@ -10,18 +10,19 @@ its transactions are in ``vsync.tools.locking``.
   reads.
 - ``hosted``: what maps, queues and the scheduler add to an item: waiting for a change, which for a client is a long
   poll; removing what a failed process owned; the size of pages.
+- ``lifetimes``: how the members end a key with a ``ttl``, or the delay of a job.
 - ``values``: values are stored as bytes: what callers and members check, and when two values are equal.
 - ``upgrades``: a change that an earlier release of vsync does not know is applied only when no member runs that one.
 - ``maps``: the handle ``Map``: put, compare-and-set, transactions and paged scans.
 - ``map_watches``: ``Watch``. It keeps its revision at the reader, and resumes from it, or raises ``Compacted``.
 - ``map_data``: the map's state machine: revisions, the comparison of a compare-and-set, and the deletion of keys that
   have expired or lost their owner.
-- ``map_upkeep``: the timers of a map: it decides when a key's lifetime (``ttl``) ends, and when the history is trimmed.
+- ``map_upkeep``: when the history is trimmed.
 - ``map_history``: the recent changes that watches read, and how many of them are kept.
 - ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
 - ``queues``: the handle ``Queue``: a worker waits for a job, works on it under a lease, and reports how it ended.
 - ``queue_data``: the queue's state machine: which job goes to which worker, how attempts count, and where a failed job
-  goes: back into the queue, or after its last attempt to the failed jobs (the dead letters).
+  goes: back into the queue after a delay, or after its last attempt to the dead letters.
 - ``counters``: ``Counter``.
 - ``boards``: ``Board``, and the table of values that boards and stores are made of.
 

@@ -16,16 +16,18 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Generic, Protocol, TypeVar, cast
 
 from vsync.node import Excluded, Refused
 from vsync.node.values.bodies import encoded
+from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Replicated, item_of_tool
 from vsync.tools.data.upgrades import UpgradedMembers
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.presence import until_gone
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
+from vsync.tools.members.service_clock import Deadlines, ServiceClock
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.replies import CallFailed
 from vsync.tools.rpc.request import Request
@@ -130,6 +132,11 @@ class Hosted(Generic[W]):
             upgraded = self.service._member.share(UpgradedMembers)
             self.check_updates(check)
 
+    def expire(self, deadlines: Callable[[W], object], expire: Expiry) -> None:
+        """Have an update sent for the lifetimes that are over. The data keeps them in ``new_deadlines``."""
+        if self.service:
+            LifetimeKeeper(self.service, self.name, lambda: cast("Deadlines", deadlines(self.data)), expire)
+
     def reap(self, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]) -> None:
         """Have a change sent for each owner that is gone. The data announces new owners to ``signals.on_owner``."""
         if service := self.service:
@@ -188,6 +195,12 @@ class Hosted(Generic[W]):
             self.signals.on_owner = lambda owner: None
             for task in watched.values():
                 task.cancel()
+
+
+def new_deadlines(service: Client) -> Deadlines:
+    """Return empty deadlines for a new replica. Only a member makes replicas."""
+    assert isinstance(service, Service)
+    return Deadlines(service._member.share(ServiceClock))
 
 
 def page_of(rows: Iterable[R], size: Callable[[R], int]) -> tuple[list[R], bool]:

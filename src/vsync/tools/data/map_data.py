@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
 from itertools import chain, takewhile
-from typing import Any, Final, Protocol, assert_never
+from typing import Any, Final, assert_never
 
 from msgspec import Raw, Struct
 from sortedcontainers import SortedDict
@@ -18,6 +18,7 @@ from sortedcontainers import SortedDict
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.eras import first_count
 from vsync.tools.data.hosted import ROW_BYTES, Signals, chunks_of, page_of
+from vsync.tools.data.lifetimes import Lifetimes
 from vsync.tools.data.map_history import HISTORY_BYTES_MAX, History
 from vsync.tools.data.values import are_equal
 from vsync.tools.members.replica import Snapshot
@@ -130,14 +131,6 @@ class Page(Struct, array_like=True):
         return self.revision if self.is_last or not self.rows else self.rows[-1].revision
 
 
-class Lifetimes(Protocol):
-    """Is told of each row with a lifetime: when it is set or loaded, and when it is replaced or deleted."""
-
-    def begin(self, row: Row) -> None: ...
-
-    def end(self, row: Row) -> None: ...
-
-
 class MapData:
     """Its ``lifetimes`` are not replicated."""
 
@@ -233,7 +226,7 @@ class MapData:
             if not self.owners[old.owner]:
                 del self.owners[old.owner]
         if old and old.ttl:
-            self.lifetimes.end(old)
+            self.lifetimes.end(key)
         self.revision += 1
         row = Row(key, value, self.revision, owner, ttl)
         if value is None:
@@ -254,7 +247,7 @@ class MapData:
             self.owners.setdefault(row.owner, set()).add(row.key)
             self._signals.on_owner(row.owner)
         if row.ttl:
-            self.lifetimes.begin(row)
+            self.lifetimes.begin(row.key, row.revision, row.ttl)
 
     def _keys(self, prefix: str, after: str | None = None) -> Iterator[str]:
         sorted_rows: Any = self.rows

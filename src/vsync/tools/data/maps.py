@@ -14,10 +14,11 @@ from vsync.errors import VsyncError
 from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
-from vsync.tools.data.hosted import Hosted, Signals
+from vsync.tools.data.hosted import Hosted, new_deadlines
 from vsync.tools.data.map_data import (
     Condition,
     DeletePrefix,
+    Expire,
     Get,
     MapData,
     Page,
@@ -30,7 +31,7 @@ from vsync.tools.data.map_data import (
     holds,
 )
 from vsync.tools.data.map_epochs import Epochs
-from vsync.tools.data.map_upkeep import Due, Upkeep
+from vsync.tools.data.map_upkeep import keep_trimming
 from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.upgrades import update_if_upgraded
 from vsync.tools.data.values import check_encoded, checked_value, decoded, reads_as
@@ -102,13 +103,15 @@ class Map(Generic[T]):
         self.name = name
         self._decode: Callable[[Any], T] = decoder_of(values)
         self._epochs = Epochs()
-        earlier = Signals()
-        self._hosted = hosted = Hosted(client, f"map {name}", lambda signals: MapData(signals, history, Due(earlier)))
+        self._hosted = hosted = Hosted(
+            client, f"map {name}", lambda signals: MapData(signals, history, new_deadlines(client))
+        )
+        hosted.expire(lambda data: data.lifetimes, lambda keys: hosted.item.update(Expire(keys)))
         hosted.check_updates(_check)
         hosted.require_upgrade(Transact, DeletePrefix)
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
-            Upkeep(service, hosted, earlier)
+            service._member.background.append(lambda: keep_trimming(service, hosted))
 
     async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool = False) -> int:
         """Set the value of a key. That also replaces its lifetime and its owner.
@@ -116,7 +119,8 @@ class Map(Generic[T]):
         Args:
             key: The key, of at most 1,024 characters.
             value: The value.
-            ttl: The key is deleted after so many seconds, and never earlier, unless it is set again.
+            ttl: The key is deleted after so many seconds, and never earlier, unless it is set again. Time does not
+                count while the service cannot complete a write.
             ephemeral: The key is deleted when this process ends or is excluded.
 
         Returns:

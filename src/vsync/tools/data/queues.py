@@ -7,17 +7,33 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 from collections import OrderedDict, defaultdict
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
-from vsync.node import Refused
+from vsync.node import Excluded, Refused
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
-from vsync.tools.data.hosted import Hosted
-from vsync.tools.data.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take, Taken
+from vsync.tools.data.hosted import Hosted, new_deadlines
+from vsync.tools.data.queue_data import (
+    Discard,
+    Expire,
+    Fail,
+    GiveBack,
+    Put,
+    QueueData,
+    Reap,
+    Retry,
+    Settle,
+    Stored,
+    Take,
+    Taken,
+    TimedPut,
+)
 from vsync.tools.data.replicated import Item
+from vsync.tools.data.upgrades import NotUpgraded, update_if_upgraded
 from vsync.tools.data.values import check_encoded, checked_value, decoded
 from vsync.tools.members.presence import presence_of, while_present
 from vsync.tools.rpc.background import RETRY_SECONDS
@@ -29,6 +45,9 @@ if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
 KEY_CHARACTERS_MAX: Final = 1024
+BACKOFF_SECONDS_MAX: Final = 300
+GIVE_BACK_SECONDS: Final = 2
+"""How long a worker that is cancelled waits for the members to take its job back, since its process may end next."""
 
 
 class _JobFields(NamedTuple, Generic[T]):
@@ -43,21 +62,23 @@ class Job(_JobFields[T]):
     Attributes:
         body: What was put.
         id: The number that ``put`` returned. It is the same in each attempt, so it serves as an idempotency key.
-        attempt: The number of this attempt, from 1. It only grows, unless a restore or a forced start undoes attempts.
-        token: The fencing token of this attempt, which grows even then. It is 0 in the result of ``failed``.
+        attempt: The number of this attempt, from 1. One that was given back does not count.
+        token: The fencing token of this attempt, which only grows. It is 0 in the result of ``failed``.
+        key: The ``key`` that was passed to ``put``.
     """
 
     body: T
     id: int
     attempt: int
     token: int = 0
+    key: str = ""
 
 
 class JobCounts(NamedTuple):
     """How many jobs a ``Queue`` has.
 
     Attributes:
-        ready: Those that wait for a worker.
+        ready: Those that wait for a worker, or for the end of a delay.
         taken: Those that a worker has.
         failed: Those that have used up their attempts.
     """
@@ -85,11 +106,24 @@ class Queue(Generic[T]):
     def __init__(self, client: Client, name: str, jobs: TypeForm[T] = ANY) -> None:
         self.name = name
         self._decode: Callable[[bytes], T] = decoder_of(jobs)
-        self._hosted = Hosted(client, f"queue {name}", QueueData)
-        self._hosted.check_updates(self._check)
-        self._hosted.reap(lambda data: data.owners, Reap)
+        self._hosted = hosted = Hosted(
+            client, f"queue {name}", lambda signals: QueueData(signals, new_deadlines(client))
+        )
+        hosted.check_updates(_check)
+        hosted.require_upgrade(TimedPut, GiveBack, Fail, Retry, Expire)
+        hosted.expire(lambda data: data.lifetimes, lambda keys: update_if_upgraded(hosted.item, Expire(keys), ANY))
+        hosted.reap(lambda data: data.owners, Reap)
 
-    async def put(self, job: T, *, priority: int = 0, attempts: int | None = None, key: str = "") -> int:
+    async def put(
+        self,
+        job: T,
+        *,
+        priority: int = 0,
+        attempts: int | None = None,
+        key: str = "",
+        delay: float = 0,
+        remember: float = 300,
+    ) -> int:
         """Add a job, and wait until all members have it, and have logged it if they have logs.
 
         Args:
@@ -97,27 +131,43 @@ class Queue(Generic[T]):
             priority: Jobs with a greater one come first.
             attempts: After so many attempts have failed, the job is set aside; see ``failed``. By default it never is.
             key: If a job with this key is ready or taken, nothing is added. Pass one to retry after ``CallFailed``.
+            delay: No worker gets the job before so many seconds have passed.
+            remember: For so many seconds, a put of the same job with the same key adds nothing even if that has ended.
 
         Returns:
             The id of the job, or of the one that has the key.
 
         Raises:
-            Refused: Nothing was sent: an argument is invalid, or the service has no such queue.
+            Refused: Nothing was sent: an argument is invalid, the service has no such queue, or there is a ``delay``
+                and a member's release of vsync lacks that.
         """
         if type(priority) is not int or not (attempts is None or (type(attempts) is int and attempts > 0)):
             raise Refused(f"priority={priority!r} or attempts={attempts!r} is invalid: pass integers, attempts from 1")
-        self._check(change := Put(checked_value("the job", job, self._decode), priority, attempts or 0, key))
+        fields = checked_value("the job", job, self._decode), priority, attempts or 0, key
+        _check(timed := TimedPut(*fields, delay, remember if key else 0))
         await self._after_settling()
-        return await self._hosted.item.update(change, returns=int)
+        if timed.delay or timed.remember:
+            try:
+                return await update_if_upgraded(self._hosted.item, timed, int)
+            except NotUpgraded:
+                if delay:
+                    raise
+        return await self._hosted.item.update(Put(*fields), returns=int)
 
     @contextlib.asynccontextmanager
-    async def take(self) -> AsyncIterator[Job[T]]:
+    async def take(self, *, backoff: float = 1) -> AsyncIterator[Job[T]]:
         """Wait for a job, and work on it for the duration of an ``async with`` block.
 
-        If the block ends without an error, the job is done; the end waits until the members know that. If it raises or
-        is cancelled, the job goes to the back of the queue. If this process fails, the job keeps its place and goes to
-        the next worker. Workers are served in the order in which they came. A client waits while the service has no
-        members, and continues its job meanwhile.
+        If the block ends without an error, the job is *done*; the end waits until the members know that. If it raises,
+        the attempt has *failed*. If it is cancelled, or ends with ``Excluded``, the job is *given back*: that costs it
+        neither an attempt nor its place. If this process fails, the job loses an attempt, but keeps its place.
+
+        Workers are served in the order in which they came. A client waits while the service has no members, and
+        continues its job meanwhile.
+
+        Args:
+            backoff: A job whose first attempt fails is delayed by so many seconds. That doubles with each further
+                attempt, up to five minutes.
 
         Yields:
             The job.
@@ -126,23 +176,34 @@ class Queue(Generic[T]):
             LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another worker can
                 get the job.
             Refused: The service has no such queue, or the job has another type than this handle. That counts as a
-                failed attempt, so the job goes to the back of the queue.
+                failed attempt.
             Excluded: This process has failed. If the block had ended, the job may or may not be done.
         """
+        _check_seconds("backoff", backoff)
         caller = await self._after_settling()
         owner = await presence_of(caller.process)
-        claim = Take(f"{owner}#{next(caller.tickets)}.", owner)
-        outcome: Outcome = "unused"
+        claim = Take(ticket := f"{owner}#{next(caller.tickets)}.", owner)
+        end: Settle | GiveBack | Fail = Settle(ticket, "unused")
         try:
             stored = await self._claim(caller, claim)
             async with while_present(caller.process, f"work on the job {stored.id} of {self.name!r}"):
-                outcome = "failed"
-                job = self._job(stored)
-                job.token = stored.token or stored.attempts
-                yield job
-            outcome = "done"
-        finally:
-            settling = self._settle(caller, Settle(claim.ticket, outcome))
+                end = GiveBack(ticket)
+                try:
+                    job = self._job(stored)
+                    job.token = stored.token or stored.attempts
+                    yield job
+                except Exception as error:
+                    if not isinstance(error, Excluded):
+                        end = Fail(ticket, _delay(backoff, stored.attempts))
+                    raise
+            end = Settle(ticket, "done")
+        except BaseException as error:
+            self._settle(caller, end)
+            if isinstance(error, asyncio.CancelledError) and isinstance(end, GiveBack) and caller.process.has_majority:
+                with contextlib.suppress(TimeoutError):
+                    await asyncio.wait_for(self._returns(caller).wait_for_earlier(), GIVE_BACK_SECONDS)
+            raise
+        settling = self._settle(caller, end)
         await asyncio.wait([settling])
         settling.result()
 
@@ -156,7 +217,7 @@ class Queue(Generic[T]):
         return await self._hosted.item.read(returns=JobCounts, linearizable=True)
 
     async def failed(self) -> list[Job[T]]:
-        """List the jobs that have used up their attempts. They stay until you ``discard`` them.
+        """List the jobs that have used up their attempts. They stay until you ``retry`` or ``discard`` them.
 
         Returns:
             The jobs, by id.
@@ -170,6 +231,21 @@ class Queue(Generic[T]):
             jobs += map(self._job, page)
         return jobs
 
+    async def retry(self, id: int) -> bool:
+        """Put a job that has used up its attempts at the back of the queue. It keeps its id, and has all its attempts.
+
+        Args:
+            id: The id of the job.
+
+        Returns:
+            Whether it was among the ``failed``.
+
+        Raises:
+            Refused: The id is not an integer, or a member's release of vsync lacks this call.
+        """
+        await self._after_settling()
+        return await update_if_upgraded(self._hosted.item, Retry(_checked_id(id)), ANY) is not None
+
     async def discard(self, id: int) -> bool:
         """Forget a job that has used up its attempts.
 
@@ -182,10 +258,8 @@ class Queue(Generic[T]):
         Raises:
             Refused: The id is not an integer.
         """
-        if type(id) is not int:
-            raise Refused(f"{id!r:.60} is not the id of a job: pass job.id")
         await self._after_settling()
-        return await self._hosted.item.update(Discard(id)) is not None
+        return await self._hosted.item.update(Discard(_checked_id(id))) is not None
 
     async def _after_settling(self) -> Caller:
         """Wait until the members know of the blocks of this process that have ended, unless there are no members."""
@@ -210,22 +284,23 @@ class Queue(Generic[T]):
             except Unanswered:
                 await asyncio.sleep(RETRY_SECONDS)
 
-    def _settle(self, caller: Caller, change: Settle) -> asyncio.Task[None]:
+    def _settle(self, caller: Caller, change: Settle | GiveBack | Fail) -> asyncio.Task[None]:
         """The claim lasts as long as the process. So this persists, even if the task or its service has ended."""
         client, returns = self._hosted.client, self._returns(caller)
         item: Item[Any] = Item(_ClientOfProcess(client, caller), self._hosted.name)
-        number = 0 if change.outcome == "done" else returns.begin()  # for a job that is done, its task waits
+        outcome = change.outcome if isinstance(change, Settle) else None
+        number = 0 if outcome == "done" else returns.begin()  # for a job that is done, its task waits
 
         async def persist() -> None:
             while True:
                 try:
                     caller.process.raise_if_ended()
-                    await item.update(change)
+                    await _send_end(item, change)
                     return
                 except Unanswered:
                     pass
                 except (Refused, EntryFailed):
-                    if change.outcome != "unused":  # else the claim was refused for the same reason
+                    if outcome != "unused":  # else the claim was refused for the same reason
                         raise
                     return
                 finally:
@@ -236,13 +311,46 @@ class Queue(Generic[T]):
 
     def _job(self, stored: Stored) -> Job[T]:
         body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, self._decode)
-        return Job(body, stored.id, stored.attempts)
+        job = Job(body, stored.id, stored.attempts)
+        job.key = stored.key
+        return job
 
-    def _check(self, change: object) -> None:
-        if isinstance(change, Put):
-            if not isinstance(change.key, str) or len(change.key) > KEY_CHARACTERS_MAX:
-                raise Refused(f"the key of a job must be a str of at most {KEY_CHARACTERS_MAX} characters")
-            check_encoded("the job", change.body)
+
+async def _send_end(item: Item[Any], change: Settle | GiveBack | Fail) -> None:
+    """Members of release 8f337303 know only one way in which a job that was begun comes back: as failed, at once."""
+    if isinstance(change, Settle):
+        await item.update(change)
+        return
+    try:
+        await update_if_upgraded(item, change, ANY)
+    except NotUpgraded:
+        await item.update(Settle(change.ticket, "failed"))
+
+
+def _delay(backoff: float, attempt: int) -> float:
+    return max(backoff, min(backoff * 2.0 ** min(attempt - 1, 64), BACKOFF_SECONDS_MAX))
+
+
+def _check(change: object) -> None:
+    if isinstance(change, Put):
+        if not isinstance(change.key, str) or len(change.key) > KEY_CHARACTERS_MAX:
+            raise Refused(f"the key of a job must be a str of at most {KEY_CHARACTERS_MAX} characters")
+        check_encoded("the job", change.body)
+    if isinstance(change, TimedPut | Fail):
+        _check_seconds("delay", change.delay)
+    if isinstance(change, TimedPut):
+        _check_seconds("remember", change.remember)
+
+
+def _check_seconds(name: str, seconds: float) -> None:
+    if type(seconds) not in (int, float) or not 0 <= seconds < math.inf:
+        raise Refused(f"{name}={seconds!r} is invalid: pass a number of seconds, at least 0")
+
+
+def _checked_id(id: int) -> int:
+    if type(id) is not int:
+        raise Refused(f"{id!r:.60} is not the id of a job: pass job.id")
+    return id
 
 
 class _Returns:

@@ -18,6 +18,7 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``divergence``: a member at which an update raises finds out whether it succeeded elsewhere, and if so leaves.
 - ``presence``: how members learn that a client which owns a lock, a key or a job has failed; and how a block that works
   on a job or leads an election is interrupted when its node loses the lease.
+- ``service_clock``: the clock of lifetimes and timeouts, which stands still while no renewal could be accepted.
 - ``tokens``: where the fencing tokens of semaphores and elections continue after a restart or a forced quorum.
 - ``departure``: ``LockLost``, and why a member that ends with it stays until another one has the state.
 - ``protection``: access control: ``check_joins`` and ``check_senders``.

@@ -32,12 +32,12 @@ class Queues(Hosting[tools.Queue[str]]):
     async def step(self, session: Session, tool: tools.Queue[str]) -> None:
         worker, done = f"{session.name} {session.unique()}", None
         with contextlib.suppress(tools.LockLost, _GivenUp):
-            async with tool.take() as job:
+            async with tool.take(backoff=0.05) as job:
                 if (steps := session.chance.choice((1, 4, LONG_STEPS))) == LONG_STEPS:
                     session.moment("holding")
                 action = "acquire"  # recorded late, because the worker may have been paused since its grant
                 async for _ in work_timely(session, steps):
-                    self.history.record(worker, action, key=job.body, result=job.attempt)
+                    self.history.record(worker, action, key=job.body, result=job.token)
                     action = "use"
                 if session.chance.random() < 0.15:
                     raise _GivenUp
