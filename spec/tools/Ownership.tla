@@ -1,45 +1,67 @@
 ------------------------------ MODULE Ownership ------------------------------
 (****************************************************************************)
-(* A service grants something to a client, and hands it on when that fails: *)
-(* a job of a work queue, or a key that ends with its owner.                *)
+(* Sessions: a service grants something to a holder, and hands it on when   *)
+(* the holder's session is over. That is a job here; an ephemeral key, a    *)
+(* lock and a leadership are held in the same way.                          *)
 (*                                                                          *)
-(* A process shows its presence by a group of its own, which ends only      *)
-(* after its lease (Lease). The oldest member watches the groups of all     *)
-(* owners, and reaps one that is gone by an ordered update. Updates are     *)
-(* applied in one order and logged later (Recovery). A total failure of the *)
-(* service loses those that are not logged, so a worker begins only when    *)
-(* its grant is. This is one job; its attempts are numbered.                *)
+(* A session is a group whose only member is the holder's process. The      *)
+(* group ends only after the lease of that process (Lease). The holder's    *)
+(* next process may join it again, and renew the session at the service.    *)
+(* The oldest member times the absence, and when that reaches the timeout,  *)
+(* reaps the session by an ordered update. The holder counts from the loss  *)
+(* of its lease, which is earlier, so it stops first. With a timeout of 0,  *)
+(* the session is that of one process. Clocks run at the same rate.         *)
 (*                                                                          *)
-(* Python: src/vsync/tools/members/presence.py,                             *)
-(* src/vsync/tools/data/hosted.py and queues.py                             *)
+(* Updates are applied in one order and logged later (Recovery). A total    *)
+(* failure of the service loses those that are not logged, so a worker      *)
+(* begins only when its grant is. The attempts at the job are numbered.     *)
+(*                                                                          *)
+(* Python: src/vsync/tools/members/sessions.py, session_expiry.py and       *)
+(* service_clock.py; src/vsync/tools/data/queue_claims.py                   *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 
-CONSTANTS Worker, Nobody
+CONSTANTS
+    Worker,        \* the holders, each with one session
+    Nobody,        \* no worker
+    Patient,       \* the workers whose sessions have a timeout other than 0
+    Ticks          \* that timeout
 
 VARIABLES
-    status,        \* of each worker: "leased", "unleased" or "gone"
+    status,        \* of each worker: "leased", "unleased", "gone" or "rejoined"
     work,          \* the attempt at which each worker works, or 0
+    doubt,         \* for how long each worker has not been leased, up to its timeout
     applied,       \* the job as the members have it: holder, attempt, isDone
     logged,        \* the same, in their logs
+    absence,       \* how long the oldest member has timed each absence, or Untimed
     reaps,         \* the owners whose reaping is in flight
-    begun          \* history: the attempts that were begun
+    begun,         \* history: the attempts that were begun
+    missed         \* history: as doubt, but only the time in which the service was serving
 
-vars == <<status, work, applied, logged, reaps, begun>>
+holders == <<status, work, doubt, missed>>
+members == <<applied, logged, absence, reaps>>
+vars    == <<holders, members, begun>>
 
 Job == [holder : Worker \cup {Nobody}, attempt : Nat, isDone : BOOLEAN]
+Untimed == -1
 
 OwnershipTypeOK ==
-    /\ status \in [Worker -> {"leased", "unleased", "gone"}] /\ work \in [Worker -> Nat]
+    /\ status \in [Worker -> {"leased", "unleased", "gone", "rejoined"}] /\ work \in [Worker -> Nat]
+    /\ doubt \in [Worker -> 0..Ticks] /\ missed \in [Worker -> 0..Ticks] /\ absence \in [Worker -> Untimed..Ticks]
     /\ applied \in Job /\ logged \in Job /\ reaps \subseteq Worker /\ begun \subseteq Nat
 
 (****************************************************************************)
 (* Decisions                                                                *)
 (****************************************************************************)
+Timeout(p)        == IF p \in Patient THEN Ticks ELSE 0
+Later(p, t)       == IF t < Timeout(p) THEN t + 1 ELSE t
 IsAcknowledged    == applied = logged
 IsGone(p)         == status[p] = "gone"
-Interrupted(p)    == [work EXCEPT ![p] = 0]
+IsCounted(serves) == serves
+Interrupted(p)    == 0
+WorkAfter(p, t)   == IF t = Timeout(p) THEN Interrupted(p) ELSE work[p]
 Released(p)       == IF applied.holder = p THEN [applied EXCEPT !.holder = Nobody] ELSE applied
+Renewed(p)        == [absence EXCEPT ![p] = Untimed]
 Watches(p)        == applied.holder = p
 
 (****************************************************************************)
@@ -47,60 +69,92 @@ Watches(p)        == applied.holder = p
 (****************************************************************************)
 OwnershipInit ==
     /\ status = [p \in Worker |-> "leased"] /\ work = [p \in Worker |-> 0]
+    /\ doubt = [p \in Worker |-> 0] /\ missed = doubt /\ absence = [p \in Worker |-> Untimed]
     /\ applied = [holder |-> Nobody, attempt |-> 0, isDone |-> FALSE] /\ logged = applied
     /\ reaps = {} /\ begun = {}
 
 Take(p) ==
-    /\ ~ IsGone(p) /\ work[p] = 0 /\ applied.holder = Nobody /\ ~ applied.isDone
+    /\ status[p] \in {"leased", "unleased"} /\ work[p] = 0 /\ applied.holder = Nobody /\ ~ applied.isDone
     /\ applied' = [applied EXCEPT !.holder = p, !.attempt = @ + 1]
-    /\ UNCHANGED <<status, work, logged, reaps, begun>>
+    /\ UNCHANGED <<holders, logged, absence, reaps, begun>>
 
 (* An interrupted worker does not resume: it releases the job.              *)
 Begin(p) ==
     /\ status[p] = "leased" /\ applied.holder = p /\ IsAcknowledged
     /\ applied.attempt \notin begun
     /\ work' = [work EXCEPT ![p] = applied.attempt] /\ begun' = begun \cup {applied.attempt}
-    /\ UNCHANGED <<status, applied, logged, reaps>>
+    /\ UNCHANGED <<status, doubt, missed, members>>
 
 (* The worker has stopped, and says whether it has finished the job.        *)
 Settle(p, isDone) ==
-    /\ ~ IsGone(p) /\ applied.holder = p /\ (isDone => work[p] # 0)
+    /\ status[p] \in {"leased", "unleased"} /\ applied.holder = p /\ (isDone => work[p] # 0)
     /\ work' = [work EXCEPT ![p] = 0]
     /\ applied' = [Released(p) EXCEPT !.isDone = isDone]
-    /\ UNCHANGED <<status, logged, reaps, begun>>
+    /\ UNCHANGED <<status, doubt, missed, logged, absence, reaps, begun>>
 
 LoseLease(p) ==
     /\ status[p] = "leased"
-    /\ status' = [status EXCEPT ![p] = "unleased"] /\ work' = Interrupted(p)
-    /\ UNCHANGED <<applied, logged, reaps, begun>>
+    /\ status' = [status EXCEPT ![p] = "unleased"] /\ work' = [work EXCEPT ![p] = WorkAfter(p, 0)]
+    /\ UNCHANGED <<doubt, missed, members, begun>>
+
+Trust(p) ==
+    /\ status' = [status EXCEPT ![p] = "leased"]
+    /\ doubt' = [doubt EXCEPT ![p] = 0] /\ missed' = [missed EXCEPT ![p] = 0]
 
 RegainLease(p) ==
-    /\ status[p] = "unleased" /\ status' = [status EXCEPT ![p] = "leased"]
-    /\ UNCHANGED <<work, applied, logged, reaps, begun>>
+    /\ status[p] = "unleased" /\ Trust(p)
+    /\ UNCHANGED <<work, members, begun>>
 
 (* The others exclude a process, which may still run. A crash is the same.  *)
 Fail(p) ==
-    /\ status[p] = "unleased" /\ status' = [status EXCEPT ![p] = "gone"]
+    /\ status[p] \in {"unleased", "rejoined"} /\ status' = [status EXCEPT ![p] = "gone"]
+    /\ UNCHANGED <<work, doubt, missed, members, begun>>
+
+(* The oldest member may not see this before the process fails again. So    *)
+(* the worker's doubt ends only with the renewal.                           *)
+Rejoin(p) ==
+    /\ IsGone(p) /\ p \in Patient /\ status' = [status EXCEPT ![p] = "rejoined"]
+    /\ UNCHANGED <<work, doubt, missed, members, begun>>
+
+(* After its timeout, a session continues only if it has not been reaped.   *)
+Renew(p) ==
+    /\ status[p] = "rejoined"
+    /\ doubt[p] < Timeout(p) \/ (applied.holder = p /\ p \notin reaps)
+    /\ Trust(p) /\ absence' = Renewed(p)
     /\ UNCHANGED <<work, applied, logged, reaps, begun>>
+
+(* Time passes. A worker counts all of it, and the members only that in     *)
+(* which the service serves: no member hangs, and there is a majority.      *)
+Tick(serves) ==
+    /\ doubt' = [p \in Worker |-> IF status[p] = "leased" THEN 0 ELSE Later(p, doubt[p])]
+    /\ work' = [p \in Worker |-> IF status[p] = "leased" THEN work[p] ELSE WorkAfter(p, doubt'[p])]
+    /\ absence' = [p \in Worker |->
+                    IF absence[p] # Untimed /\ IsCounted(serves) THEN Later(p, absence[p]) ELSE absence[p]]
+    /\ missed' = [p \in Worker |-> IF status[p] # "leased" /\ serves THEN Later(p, missed[p]) ELSE missed[p]]
+    /\ UNCHANGED <<status, applied, logged, reaps, begun>>
 
 (* Whoever is the oldest member does this, from the state alone.            *)
 Notice(p) ==
-    /\ Watches(p) /\ IsGone(p) /\ reaps' = reaps \cup {p}
-    /\ UNCHANGED <<status, work, applied, logged, begun>>
+    /\ Watches(p) /\ IsGone(p) /\ absence[p] = Untimed /\ absence' = [absence EXCEPT ![p] = 0]
+    /\ UNCHANGED <<holders, applied, logged, reaps, begun>>
+
+Expire(p) ==
+    /\ absence[p] = Timeout(p) /\ reaps' = reaps \cup {p} /\ absence' = [absence EXCEPT ![p] = Untimed]
+    /\ UNCHANGED <<holders, applied, logged, begun>>
 
 (* Two members that were the oldest in turn may both have sent one.         *)
 Reap(p) ==
     /\ p \in reaps /\ reaps' \in {reaps \ {p}, reaps} /\ applied' = Released(p)
-    /\ UNCHANGED <<status, work, logged, begun>>
+    /\ UNCHANGED <<holders, logged, absence, begun>>
 
 Write ==
     /\ logged' = applied
-    /\ UNCHANGED <<status, work, applied, reaps, begun>>
+    /\ UNCHANGED <<holders, applied, absence, reaps, begun>>
 
 (* All members fail, and one restarts the service. The workers continue.    *)
 Restart ==
-    /\ applied' = logged /\ reaps' = {}
-    /\ UNCHANGED <<status, work, logged, begun>>
+    /\ applied' = logged /\ reaps' = {} /\ absence' = [p \in Worker |-> Untimed]
+    /\ UNCHANGED <<holders, logged, begun>>
 
 (****************************************************************************)
 (* Guarantees                                                               *)
@@ -112,19 +166,24 @@ OneWorkerInv == Cardinality({p \in Worker : work[p] # 0}) <= 1
 (* Fencing. The service never gives the number of a begun attempt again.    *)
 FencingInv == \A n \in begun : n <= applied.attempt
 
-(* Handing On. A job does not stay with a worker that is gone.              *)
-HandingOnProp == \A p \in Worker : IsGone(p) ~> (applied.holder # p /\ logged.holder # p)
+(* Patience. A session is reaped only after its holder has been away for    *)
+(* the whole timeout while the service could have accepted a renewal.       *)
+PatienceInv == \A p \in reaps : status[p] # "leased" /\ missed[p] = Timeout(p)
+
+(* Handing On. A job does not stay with a worker that stays gone.           *)
+HandingOnProp == \A p \in Worker : []IsGone(p) ~> (applied.holder # p /\ logged.holder # p)
 
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)
 OwnershipNext ==
-    \/ Write \/ Restart
+    \/ Write \/ Restart \/ \E serves \in BOOLEAN : Tick(serves)
     \/ \E p \in Worker :
         \/ Take(p) \/ Begin(p) \/ \E isDone \in BOOLEAN : Settle(p, isDone)
-        \/ LoseLease(p) \/ RegainLease(p) \/ Fail(p) \/ Notice(p) \/ Reap(p)
+        \/ LoseLease(p) \/ RegainLease(p) \/ Fail(p) \/ Rejoin(p) \/ Renew(p)
+        \/ Notice(p) \/ Expire(p) \/ Reap(p)
 
 OwnershipSpec == OwnershipInit /\ [][OwnershipNext]_vars
 
-THEOREM OwnershipSpec => [](OneWorkerInv /\ FencingInv)
+THEOREM OwnershipSpec => [](OneWorkerInv /\ FencingInv /\ PatienceInv)
 =============================================================================

@@ -9,7 +9,13 @@ EXTENDS MCOwnership
 BeginsUnlogged == TRUE
 
 (* A worker continues without a lease.                                      *)
-NeverInterrupted(p) == work
+NeverInterrupted(p) == work[p]
+
+(* The members count time in which no renewal could be accepted.            *)
+CountsStalls(serves) == TRUE
+
+(* The oldest member goes on timing an absence that has ended.              *)
+IgnoresRenewal(p) == absence
 
 (* A late reaping releases the job, whoever holds it by then.               *)
 ReleasesAnyHolder(p) == [applied EXCEPT !.holder = Nobody]
