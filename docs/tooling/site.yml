@@ -97,6 +97,7 @@ nav:
       - guides/elections.md
       - guides/maps.md
       - guides/queues.md
+      - guides/sessions.md
       - guides/rpc.md
       - guides/blocking.md
       - guides/coordinator-cohort.md

@@ -5,6 +5,7 @@ import asyncio
 import vsync
 from support.node_clusters import Live, until
 from vsync.tools import Client, Recovery, Service
+from vsync.tools.members import presence, upgrades
 
 VIRTUAL = ("virtual", "virtual daemons")
 
@@ -15,6 +16,12 @@ def serving(node: vsync.Node, build, **named) -> Service:
     service.tool, service.task = build(service), asyncio.create_task(service.serve())
     service.task.add_done_callback(lambda task: task.cancelled() or task.exception())
     return service
+
+
+def as_released(service: Service) -> None:
+    """Take away the entries that release 8f337303 does not have."""
+    for entry in (upgrades.CONFIRM, presence.RENEW):
+        del service._member.entries.required[entry]
 
 
 async def services(live: Live, build, how_many: int = 3) -> tuple[list[Service], Client]:

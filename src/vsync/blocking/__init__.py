@@ -15,7 +15,7 @@ for its result or for the timeout. The modules are internal; begin with ``node``
 - ``node_thread``: the thread and its event loop, and the calls in it.
 - ``threads``: how threads wait for each other, also across a fork and under gevent.
 - ``calls``: ``Client`` and ``Item``, which call a service.
-- ``recipes``: ``Election``, ``Map`` with its ``Watch``, ``Counter`` and ``Queue``.
+- ``recipes``: ``Election``, ``Session``, ``Map`` with its ``Watch``, ``Counter`` and ``Queue``.
 - ``locks``: ``Semaphores``.
 - ``service``: ``Service``, a member that serves in the background and joins again after an exclusion.
 
@@ -28,7 +28,7 @@ same reason, nothing could tell a child that a lock is lost. So in a child, all 
 from vsync.blocking.calls import Client, Item
 from vsync.blocking.locks import Semaphores
 from vsync.blocking.node import Node
-from vsync.blocking.recipes import Counter, Election, Map, Queue, Watch
+from vsync.blocking.recipes import Counter, Election, Map, Queue, Session, Watch
 from vsync.blocking.service import Service
 
-__all__ = ["Client", "Counter", "Election", "Item", "Map", "Node", "Queue", "Semaphores", "Service", "Watch"]
+__all__ = ["Client", "Counter", "Election", "Item", "Map", "Node", "Queue", "Semaphores", "Service", "Session", "Watch"]

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import AbstractAsyncContextManager
-from typing import TYPE_CHECKING, Any, Self, Unpack, overload
+from typing import TYPE_CHECKING, Any, Protocol, Self, Unpack, overload
 
 from msgspec.structs import replace
 
@@ -40,6 +40,16 @@ if TYPE_CHECKING:
 
 Destinations = str | Address | Iterable[str | Address]
 """The destinations of a multicast: group names and process addresses, one or several."""
+
+
+class Sessions(Protocol):
+    """A hook for ``vsync.tools``: the sessions that outlast the processes of a node, but not the node."""
+
+    def restarted(self) -> None: ...
+
+    async def close(self) -> None: ...
+
+    def abort(self) -> None: ...
 
 
 class Node:
@@ -84,6 +94,8 @@ class Node:
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told
         self._timer: asyncio.TimerHandle | None = None
+        self._sessions: Sessions | None = None
+        self._restart_application: Callable[[Excluded], object] = lambda error: None  # ``vsync.run`` sets this
 
     @property
     def number(self) -> int:
@@ -108,6 +120,8 @@ class Node:
 
     async def __aexit__(self, error: type[BaseException] | None, *_: object) -> None:
         try:
+            if self._sessions:
+                await self._sessions.close()
             if (process := self._process) and not process.is_flushed:
                 process.outbox.send()
                 if error is None:
@@ -120,6 +134,9 @@ class Node:
         """Stop at once without telling anybody. To the other nodes, this is a crash."""
         if self._timer:
             self._timer.cancel()
+        if sessions := self._sessions:
+            self._sessions = None
+            sessions.abort()
         self._access.abort()
 
     # -- Groups ---------------------------------------------------------------------------------

@@ -3,7 +3,8 @@
 A ``Service`` is a member of a group that serves requests, and a ``Client`` calls it. Add the same tools to the service
 at every member before it joins:
 
-- ``Map``, ``Counter`` and ``Queue`` are ready-made linearizable structures, for members and clients.
+- ``Map``, ``Counter`` and ``Queue`` are ready-made linearizable structures, for members and clients. A
+  ``Session`` owns ephemeral keys and taken jobs.
 - ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold replicated data; ``Recovery`` makes all but the
   last durable. ``backup`` copies them from a running cluster, and ``restore`` starts a new one from that.
 - ``coordinated`` and ``external`` let one member act, with failover.
@@ -20,7 +21,7 @@ further protocol. A subpackage imports only those listed before it, and its docs
 - ``rpc``: one call, from ``Client`` to the handler and back; when it is complete; batching; filters.
 - ``logs``: the log file and the backup file, and the rules that decide whose log restarts a service.
 - ``members``: a ``Service`` as one member runs it: joining and state transfer, coordinator-cohort, diverged replicas,
-  adding a tool in a rolling upgrade, access control, and noticing that a client has failed.
+  adding a tool in a rolling upgrade, access control, and sessions.
 - ``data``: replicated items and their reads; ``Map`` with its watches and lifetimes, ``Queue``, ``Counter``, ``Board``.
 - ``durability``: what a member does with its log: writing before it replies, checkpoints, restarting; backup and
   restore.
@@ -57,6 +58,7 @@ from vsync.tools.members.departure import LockLost
 from vsync.tools.members.protection import check_joins, check_senders
 from vsync.tools.members.replica import Snapshot
 from vsync.tools.members.service import Service
+from vsync.tools.members.sessions import Session
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.destinations import Destinations
 from vsync.tools.rpc.entries import Handler
@@ -110,6 +112,7 @@ __all__ = [
     "Semaphores",
     "Sensors",
     "Service",
+    "Session",
     "Snapshot",
     "StorageError",
     "Store",

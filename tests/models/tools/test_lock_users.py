@@ -10,9 +10,9 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.node.host.log import Log
-from vsync.tools.data.upgrades import CONFIRM
 from vsync.tools.locking import stores
 from vsync.tools.locking.sessions import ATTACH
+from vsync.tools.members.upgrades import CONFIRM
 
 ONE_WORLD = ("virtual",)
 

@@ -110,6 +110,7 @@ def later(service):
 
 async def rolled_back(live: Live) -> list:
     """Members of the earlier release, after those of the later one have used all of its tools."""
+    live.patch.setattr("vsync.tools.members.sessions.TIMEOUT_SECONDS", 0.1)
     members, _ = await logged_services(live, later)
     made = members[0].tool
     await made["carts"].put("kept", 1)

@@ -6,15 +6,9 @@ import pytest
 
 import vsync
 from support.node_clusters import Live, cluster_test, until
-from support.services import services, serving
+from support.services import as_released, services, serving
 from vsync import tools
-from vsync.tools.data import upgrades
 from vsync.tools.data.map_data import DeletePrefix
-
-
-def as_released(service: tools.Service) -> None:
-    """Take away the entries that release 8f337303 does not have."""
-    del service._member.entries.required[upgrades.CONFIRM]
 
 
 @cluster_test(worlds=("virtual",))
@@ -74,3 +68,21 @@ async def test_a_new_change_is_applied_by_all_members_or_by_none(live: Live) -> 
         new.stop()
         await new.task
     assert await a.tool.scan() == {"b": 2, "c": 3}
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_queue_with_an_older_member_keeps_the_older_rules_and_format(live: Live) -> None:
+    """A cancelled job has failed an attempt, and a key is forgotten with its job."""
+    (new, old), client = await services(live, lambda service: tools.Queue(service, "q", str), 2)
+    as_released(old)
+    queue = tools.Queue(client, "q", str)
+    id = await queue.put("job", key="k")
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(1), queue.take():
+            await asyncio.Event().wait()
+    async with queue.take() as job:
+        assert (job, b"vsync queue 1" in new.save()) == (("job", id, 2), True)
+    assert await queue.put("job", key="k") > id
+    for call in (queue.put("later", delay=1), queue.retry(id)):
+        with pytest.raises(vsync.Refused, match="finish the upgrade"):
+            await call

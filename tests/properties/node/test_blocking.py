@@ -240,6 +240,10 @@ def test_maps_and_counters_block(socket: str) -> None:
             assert (map.get("k"), map.scan(), map.compare_and_set("k", None, 2)) == (1, {"k": 1}, False)
         assert next(map.watch(after=1)) == ("k", None, 2)
         assert (next(impatient), map.record("k"), map.delete("k")) == (("k", 1, 1), None, False)
+        with blocking.Session(node, timeout=60) as session:
+            assert map.transact({"k": None}, {"a": 1, "b": 2}, ephemeral=session)
+            assert (map.delete_prefix("a"), impatient.revision, session.lost.is_set()) == (1, 1, False)
+        assert map.scan() == {}
 
 
 def test_a_thread_works_on_jobs_and_is_told_when_it_no_longer_leads(socket: str) -> None:

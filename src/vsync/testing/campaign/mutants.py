@@ -19,8 +19,7 @@ from vsync.node.site.flow import FlowControl
 from vsync.node.site.holders import Holders
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.testing import virtual_loop
-from vsync.tools.coordination import elections
-from vsync.tools.data import boards, queues
+from vsync.tools.data import boards
 from vsync.tools.data.counters import Counter
 from vsync.tools.data.map_data import MapData
 from vsync.tools.data.queue_data import QueueData
@@ -31,6 +30,7 @@ from vsync.tools.logs.marks import Mark
 from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines
+from vsync.tools.members.sessions import SessionKeeper
 from vsync.tools.rpc import caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.envelopes import Ask
@@ -41,6 +41,16 @@ MUTANTS: dict[str, Mutant] = {}
 
 def _mutant(kind: str, killer: str) -> Callable[[Patch], Patch]:
     return mutant(kind, "nodes", killer, MUTANTS)
+
+
+def _unguarded(plant: Planting, *verbs: str) -> None:
+    """Take the guard off the blocks whose purpose begins with one of these verbs."""
+    guard = SessionKeeper.guard
+    plant.setattr(
+        SessionKeeper,
+        "guard",
+        lambda self, what: contextlib.nullcontext() if what.startswith(verbs) else guard(self, what),
+    )
 
 
 async def _nothing(*_: Any) -> None:
@@ -165,13 +175,13 @@ def watches_only_slow_readers(plant: Planting) -> None:
 @_mutant("A minority acts", "mutual exclusion")
 def leads_without_a_lease(plant: Planting) -> None:
     """A leader is not interrupted when its node loses the lease."""
-    plant.setattr(elections, "while_present", lambda *_: contextlib.nullcontext())
+    _unguarded(plant, "lead")
 
 
 @_mutant("A minority acts", "mutual exclusion")
 def works_without_a_lease(plant: Planting) -> None:
     """A worker of a queue is not interrupted when its node loses the lease."""
-    plant.setattr(queues, "while_present", lambda *_: contextlib.nullcontext())
+    _unguarded(plant, "work", "rely")
 
 
 @_mutant("A tool loses data", "delivery of jobs")

@@ -21,8 +21,8 @@ from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.data.values import checked_value, decoded
 from vsync.tools.members.departure import LockLost
-from vsync.tools.members.presence import while_present
 from vsync.tools.members.service import Service
+from vsync.tools.members.sessions import SessionKeeper
 from vsync.tools.members.tokens import last_token
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.caller import Caller
@@ -108,7 +108,7 @@ class Election(Generic[T]):
             await candidacy.is_decided.wait()
             if candidacy.error:
                 raise candidacy.error
-            async with while_present(process, f"lead {self.name!r}"), in_background(interrupt):
+            async with SessionKeeper.of_process(process).guard(f"lead {self.name!r}"), in_background(interrupt):
                 yield candidacy.token
             await process.confirm()
         except Excluded as error:

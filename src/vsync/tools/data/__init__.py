@@ -9,10 +9,9 @@ its transactions are in ``vsync.tools.locking``.
 - ``replicated``: ``Replicated`` and ``Item``: sending an update and waiting for all members, and plain and linearizable
   reads.
 - ``hosted``: what maps, queues and the scheduler add to an item: waiting for a change, which for a client is a long
-  poll; removing what a failed process owned; the size of pages.
+  poll; releasing what a session held; the size of pages.
 - ``lifetimes``: how the members end a key with a ``ttl``, or the delay of a job.
 - ``values``: values are stored as bytes: what callers and members check, and when two values are equal.
-- ``upgrades``: a change that an earlier release of vsync does not know is applied only when no member runs that one.
 - ``maps``: the handle ``Map``: put, compare-and-set, transactions and paged scans.
 - ``map_watches``: ``Watch``. It keeps its revision at the reader, and resumes from it, or raises ``Compacted``.
 - ``map_data``: the map's state machine: revisions, the comparison of a compare-and-set, and the deletion of keys that
@@ -20,7 +19,8 @@ its transactions are in ``vsync.tools.locking``.
 - ``map_upkeep``: when the history is trimmed.
 - ``map_history``: the recent changes that watches read, and how many of them are kept.
 - ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
-- ``queues``: the handle ``Queue``: a worker waits for a job, works on it under a lease, and reports how it ended.
+- ``queues``: the handle ``Queue``, and how the block of a worker ends: as done, failed or given back.
+- ``queue_claims``: a worker's messages: it waits in line, starts a job in its session, and reports the end.
 - ``queue_data``: the queue's state machine: which job goes to which worker, how attempts count, and where a failed job
   goes: back into the queue after a delay, or after its last attempt to the dead letters.
 - ``counters``: ``Counter``.
@@ -29,8 +29,7 @@ its transactions are in ``vsync.tools.locking``.
 What an update does never depends on a clock, or on who is alive. If each member deleted a key when its own timer ran
 out, a compare-and-set could arrive just before that at a and just after it at b, and the replicas would differ from
 then on. So the oldest member sends the expiry as an update, which is ordered like any other. It names the key's
-revision, so that it does not delete a value that was put meanwhile. What a failed process owned is also removed by an
-update.
+revision, so that it does not delete a value that was put meanwhile. What a session held is also released by an update.
 
 A plain read is not linearizable. The member a applies x=1 and shows it to a reader, which then asks b, where the update
 has yet to arrive, and sees x=0. So a linearizable read, after it has read, waits until all members have what it saw.

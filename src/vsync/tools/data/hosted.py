@@ -3,34 +3,35 @@
 Beyond ``Replicated``, a process can wait for a change. The data announces each change under a topic, and only those are
 woken who wait for a prefix of that topic. A client's wait is a long poll at one member.
 
-Parts of the data may have an owner, a process that is named by ``members.presence``. The oldest member watches all
-owners, and sends an update for each that is gone. It needs only the data for that, so the next one can take over at any
-time.
-
-Spec: Ownership (Notice).
+Parts of the data may belong to a session (``members.sessions``), or have a lifetime (``lifetimes``).
 """
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, Generic, Protocol, TypeVar, cast
+from collections.abc import Callable, Collection, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, cast
 
-from vsync.node import Excluded, Refused
+from vsync.node import Refused
 from vsync.node.values.bodies import encoded
 from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
-from vsync.tools.data.replicated import Replicated, item_of_tool
-from vsync.tools.data.upgrades import UpgradedMembers
+from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
-from vsync.tools.members.presence import until_gone
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
+from vsync.tools.members.session_expiry import Holdings, SessionExpiry
+from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper
+from vsync.tools.members.upgrades import NotUpgraded, UpgradedMembers, upgraded_view
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
-from vsync.tools.rpc.replies import CallFailed
+from vsync.tools.rpc.group_watches import GroupWatch
+from vsync.tools.rpc.replies import EntryFailed
 from vsync.tools.rpc.request import Request
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
 
 POLL_SECONDS: Final = 5
 """How long a member keeps the wait of a client, which may have failed or been cancelled."""
@@ -104,6 +105,7 @@ class Hosted(Generic[W]):
         self.service = service = client if isinstance(client, Service) else None
         self.item = item_of_tool(client, name, lambda: new(self.signals))
         self._is_closed = False
+        self._reaping: Callable[[str], object] = str
         if service:
             coordinated(service, name=f"wait {name}")(self._polled)
             service._member.rollout.guard(ITEM + name, f"wait {name}")
@@ -122,7 +124,7 @@ class Hosted(Generic[W]):
             self.item._replica.checks.append(lambda change, sender: check(change))
 
     def require_upgrade(self, *kinds: type) -> None:
-        """Let each member refuse changes of these kinds unless all can apply them; see ``upgrades``."""
+        """Let each member refuse changes of these kinds unless all can apply them; see ``members.upgrades``."""
 
         def check(change: object) -> None:
             if isinstance(change, kinds) and not upgraded.are_all():
@@ -137,15 +139,32 @@ class Hosted(Generic[W]):
         if self.service:
             LifetimeKeeper(self.service, self.name, lambda: cast("Deadlines", deadlines(self.data)), expire)
 
-    def reap(self, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]) -> None:
-        """Have a change sent for each owner that is gone. The data announces new owners to ``signals.on_owner``."""
-        if service := self.service:
-            service._member.background.append(lambda: self._keep_reaping(service, owners, change))
+    def reap(self, owners: Callable[[W], Collection[str]], change: Callable[[str], object]) -> None:
+        """Have a change sent for each session that ends. The data announces new owners to ``signals.on_owner``."""
+        self._reaping = change
+        if self.service:
+            expiry = self.service._member.share(SessionExpiry)
+            expiry.holdings[self.name] = Holdings(
+                lambda: owners(self.data), lambda owner: self.item.update(change(owner))
+            )
+            self.signals.on_owner = expiry.note
 
-    async def wait(self, topic: str, since: int = 0) -> tuple[bool, int]:
+    async def session(self, given: Session | None, *, is_guarded: bool) -> SessionKeeper:
+        """Return the given session or the default one, ready to hold something in this item."""
+        service = self.client.name
+        session = await NodeSessions.of(self.client.node).choose(given, service, self.name, is_guarded=is_guarded)
+        await session.use(service, self.name, lambda caller, owner: self.item_as(caller).update(self._reaping(owner)))
+        return session
+
+    def item_as(self, caller: Caller) -> Item[Any]:
+        """Return a handle that calls as one process only, and also when that is no longer a member."""
+        return Item(_ClientOfProcess(self.client, caller), self.name)
+
+    async def wait(self, topic: str, since: int = 0, *, caller: Caller | None = None) -> tuple[bool, int]:
         """Wait for a change under a topic. Return whether one came, and the revision up to which there was none."""
         if not self.service:
-            return await self.client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
+            client = _ClientOfProcess(self.client, caller) if caller else self.client
+            return await client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
         self.service._member.check_open()
         result = await self._wait_here(topic, since, None)
         await self.service.until(lambda: not self._is_closed)
@@ -170,31 +189,33 @@ class Hosted(Generic[W]):
             self._is_closed = True
             self.signals.wake_all()
 
-    async def _keep_reaping(
-        self, service: Service, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]
-    ) -> None:
-        watched: dict[str, asyncio.Task[None]] = {}
 
-        async def reap(owner: str) -> None:
-            with contextlib.suppress(Excluded, Refused, CallFailed):  # this member is leaving
-                await until_gone(service._member.process, owner)
-                del watched[owner]
-                await self.item.send(change(owner))
+class _ClientOfProcess(Client):
+    """A client that calls as one process only, and never as the node's next one."""
 
-        def watch(owner: str) -> None:
-            if owner not in watched:
-                watched[owner] = asyncio.create_task(reap(owner))
+    def __init__(self, client: Client, caller: Caller) -> None:
+        super().__init__(client.node, client.name)
+        self._own = caller
 
-        await service.until(lambda: service.group.view.rank == 0)
-        self.signals.on_owner = watch
+    async def _caller(self) -> Caller:
+        return self._own
+
+
+async def update_if_upgraded(item: Item[Any], change: object, returns: TypeForm[R]) -> R:
+    """Like ``Item.update``, for a change that only upgraded members know. Raises ``NotUpgraded``."""
+    failed: tuple[GroupWatch, int, EntryFailed] | None = None
+    while True:
+        caller, watch, _ = await item.client._resolve(item._entry)
+        if not (view := await upgraded_view(caller, watch, ask_again=bool(failed))):
+            raise NotUpgraded(f"a member of {watch.name!r} runs a vsync that lacks this call: finish the upgrade first")
+        if failed and failed[:2] == (watch, view):  # nobody has joined, so there was another reason
+            raise failed[2]
         try:
-            for owner in owners(self.data):
-                watch(owner)
-            await asyncio.Event().wait()
-        finally:
-            self.signals.on_owner = lambda owner: None
-            for task in watched.values():
-                task.cancel()
+            return await item.update(change, returns=returns)
+        except EntryFailed as error:
+            if error.replies:  # it was applied
+                raise
+            failed = watch, view, error
 
 
 def new_deadlines(service: Client) -> Deadlines:

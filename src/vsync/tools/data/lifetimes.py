@@ -11,9 +11,9 @@ import contextlib
 from collections.abc import Awaitable, Callable
 from typing import Final, Protocol
 
-from vsync.tools.data.upgrades import NotUpgraded
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
+from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import CallFailed

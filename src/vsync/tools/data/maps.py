@@ -14,7 +14,7 @@ from vsync.errors import VsyncError
 from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
-from vsync.tools.data.hosted import Hosted, new_deadlines
+from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
 from vsync.tools.data.map_data import (
     Condition,
     DeletePrefix,
@@ -33,9 +33,8 @@ from vsync.tools.data.map_data import (
 from vsync.tools.data.map_epochs import Epochs
 from vsync.tools.data.map_upkeep import keep_trimming
 from vsync.tools.data.map_watches import Watch
-from vsync.tools.data.upgrades import update_if_upgraded
 from vsync.tools.data.values import check_encoded, checked_value, decoded, reads_as
-from vsync.tools.members.presence import presence_of
+from vsync.tools.members.sessions import Session
 from vsync.tools.rpc.client import ANY, Client
 
 if TYPE_CHECKING:
@@ -113,7 +112,7 @@ class Map(Generic[T]):
         if service := hosted.service:
             service._member.background.append(lambda: keep_trimming(service, hosted))
 
-    async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool = False) -> int:
+    async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool | Session = False) -> int:
         """Set the value of a key. That also replaces its lifetime and its owner.
 
         Args:
@@ -121,7 +120,8 @@ class Map(Generic[T]):
             value: The value.
             ttl: The key is deleted after so many seconds, and never earlier, unless it is set again. Time does not
                 count while the service cannot complete a write.
-            ephemeral: The key is deleted when this process ends or is excluded.
+            ephemeral: The key is deleted when this ``Session`` ends. True stands for one with a timeout of 10 seconds,
+                which lasts as long as the node. If that one is lost, ``vsync.run`` restarts the application.
 
         Returns:
             The revision of this change.
@@ -166,7 +166,7 @@ class Map(Generic[T]):
         new: T | None,
         *,
         ttl: float | None = None,
-        ephemeral: bool = False,
+        ephemeral: bool | Session = False,
     ) -> bool:
         """Set or delete a key, if it is as expected.
 
@@ -195,7 +195,7 @@ class Map(Generic[T]):
         new: Mapping[str, T | None],
         *,
         ttl: float | None = None,
-        ephemeral: bool = False,
+        ephemeral: bool | Session = False,
     ) -> bool:
         """Set or delete several keys atomically, if several keys are as expected.
 
@@ -348,7 +348,12 @@ class Map(Generic[T]):
         return True
 
     async def _put(
-        self, key: str, data: bytes | None, ttl: float | None, ephemeral: bool, condition: Condition | None = None
+        self,
+        key: str,
+        data: bytes | None,
+        ttl: float | None,
+        ephemeral: bool | Session,
+        condition: Condition | None = None,
     ) -> int:
         revision, present = (condition.revision, condition.value) if condition else (None, None)
         change = Put(
@@ -357,8 +362,12 @@ class Map(Generic[T]):
         change.owner = await self._owner(ephemeral)
         return await self._hosted.item.update(change, returns=int)
 
-    async def _owner(self, ephemeral: bool) -> str:
-        return await presence_of((await self._hosted.client._caller()).process) if ephemeral else ""
+    async def _owner(self, ephemeral: bool | Session) -> str:
+        if not ephemeral:
+            return ""
+        await self._hosted.client._resolve(f"update {self._hosted.name}")
+        given = ephemeral if not isinstance(ephemeral, int) else None
+        return (await self._hosted.session(given, is_guarded=False)).name
 
     async def _row(self, key: str, linearizable: bool = True) -> Row | None:
         return next(iter((await self._read(Get(_checked_key(key)), linearizable)).rows or ()), None)

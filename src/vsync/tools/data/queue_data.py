@@ -104,7 +104,7 @@ class Settle(Struct, array_like=True, gc=False, tag=2):
 
 
 class Reap(Struct, array_like=True, tag=3):
-    """End the claims of a process that is gone."""
+    """End the claims of a session that is over."""
 
     owner: str
 
@@ -147,7 +147,13 @@ class Expire(Struct, array_like=True, tag=9):
     keys: list[tuple[str, int]]
 
 
-Change = Put | Take | Settle | Reap | Discard | TimedPut | GiveBack | Fail | Retry | Expire
+class TakeInSession(Take, tag=10):
+    """Like ``Take``, but once the claim has a job, it belongs to this session."""
+
+    session: str
+
+
+Change = Put | Take | Settle | Reap | Discard | TimedPut | GiveBack | Fail | Retry | Expire | TakeInSession
 
 
 class QueueData:
@@ -176,7 +182,7 @@ class QueueData:
             case Put():
                 result = self._put(change)
             case Take(ticket, owner):
-                return self._take(ticket, owner)
+                return self._take(ticket, owner, change.session if isinstance(change, TakeInSession) else "")
             case Settle(ticket, outcome):
                 self._settle(ticket, outcome)
             case GiveBack(ticket):
@@ -257,7 +263,7 @@ class QueueData:
         self._add(job, delay)
         return job.id
 
-    def _take(self, ticket: str, owner: str) -> Taken | None:
+    def _take(self, ticket: str, owner: str, session: str) -> Taken | None:
         if ticket not in self.claims:
             self._add_claim(Claim(ticket, owner))
             self._offer()
@@ -267,6 +273,10 @@ class QueueData:
             claim.job = replace(claim.job, attempts=claim.job.attempts + 1)
         if not claim.job:
             return None
+        if session:
+            self._disown(claim)
+            claim.owner = session
+            self._add_claim(claim)
         begun = claim.job.attempts + self.uncounted.get(claim.job.id, 0)
         return replace(Taken(*astuple(claim.job)), token=first_count(self._last >> COUNT_BITS) + begun)
 
@@ -275,9 +285,7 @@ class QueueData:
         if not (claim := self.claims.pop(ticket, None)):
             return
         self._waiting.pop(ticket, None)
-        del self.owners[claim.owner][ticket]
-        if not self.owners[claim.owner]:
-            del self.owners[claim.owner]
+        self._disown(claim)
         if not (job := claim.job):
             return
         self._keys.pop(job.key, None)
@@ -348,6 +356,11 @@ class QueueData:
         self._priorities[job.priority] += 1
         if job.key:
             self._keys[job.key] = job.id
+
+    def _disown(self, claim: Claim) -> None:
+        del self.owners[claim.owner][claim.ticket]
+        if not self.owners[claim.owner]:
+            del self.owners[claim.owner]
 
     def _add_claim(self, claim: Claim) -> None:
         self.claims[claim.ticket] = claim

@@ -8,15 +8,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import math
-from collections import OrderedDict, defaultdict
 from collections.abc import AsyncIterator, Callable
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple
 
 from vsync.node import Excluded, Refused
-from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import decoder_of
 from vsync.node.values.events import T
-from vsync.tools.data.hosted import Hosted, new_deadlines
+from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
+from vsync.tools.data.queue_claims import End, WorkerClaim, returns_of
 from vsync.tools.data.queue_data import (
     Discard,
     Expire,
@@ -28,18 +27,15 @@ from vsync.tools.data.queue_data import (
     Retry,
     Settle,
     Stored,
-    Take,
+    TakeInSession,
     Taken,
     TimedPut,
 )
-from vsync.tools.data.replicated import Item
-from vsync.tools.data.upgrades import NotUpgraded, update_if_upgraded
 from vsync.tools.data.values import check_encoded, checked_value, decoded
-from vsync.tools.members.presence import presence_of, while_present
-from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.members.sessions import NodeSessions, Session
+from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client
-from vsync.tools.rpc.replies import EntryFailed, Unanswered
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
@@ -110,7 +106,7 @@ class Queue(Generic[T]):
             client, f"queue {name}", lambda signals: QueueData(signals, new_deadlines(client))
         )
         hosted.check_updates(_check)
-        hosted.require_upgrade(TimedPut, GiveBack, Fail, Retry, Expire)
+        hosted.require_upgrade(TimedPut, GiveBack, Fail, Retry, Expire, TakeInSession)
         hosted.expire(lambda data: data.lifetimes, lambda keys: update_if_upgraded(hosted.item, Expire(keys), ANY))
         hosted.reap(lambda data: data.owners, Reap)
 
@@ -155,57 +151,52 @@ class Queue(Generic[T]):
         return await self._hosted.item.update(Put(*fields), returns=int)
 
     @contextlib.asynccontextmanager
-    async def take(self, *, backoff: float = 1) -> AsyncIterator[Job[T]]:
+    async def take(self, *, backoff: float = 1, session: Session | None = None) -> AsyncIterator[Job[T]]:
         """Wait for a job, and work on it for the duration of an ``async with`` block.
 
         If the block ends without an error, the job is *done*; the end waits until the members know that. If it raises,
         the attempt has *failed*. If it is cancelled, or ends with ``Excluded``, the job is *given back*: that costs it
-        neither an attempt nor its place. If this process fails, the job loses an attempt, but keeps its place.
+        neither an attempt nor its place. If its session is lost, the job loses an attempt, but keeps its place.
 
-        Workers are served in the order in which they came. A client waits while the service has no members, and
-        continues its job meanwhile.
+        Workers are served in the order in which they came. A client continues to wait or to work while the service
+        has no members, and through an interruption that its session survives.
 
         Args:
             backoff: A job whose first attempt fails is delayed by so many seconds. That doubles with each further
                 attempt, up to five minutes.
+            session: The session that holds the job. The default has a timeout of 10 seconds.
 
         Yields:
             The job.
 
         Raises:
-            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another worker can
-                get the job.
+            LockLost: The node has been without a majority for the session's timeout. This interrupts the block at its
+                next ``await``, before another worker can get the job.
             Refused: The service has no such queue, or the job has another type than this handle. That counts as a
                 failed attempt.
-            Excluded: This process has failed. If the block had ended, the job may or may not be done.
+            Excluded: The session has ended, or this member is excluded. A job whose block had ended may be done.
         """
         _check_seconds("backoff", backoff)
-        caller = await self._after_settling()
-        owner = await presence_of(caller.process)
-        claim = Take(ticket := f"{owner}#{next(caller.tickets)}.", owner)
-        end: Settle | GiveBack | Fail = Settle(ticket, "unused")
+        claim, stored = await self._claim(session)
+        end: End = Settle(claim.ticket, "unused")
         try:
-            stored = await self._claim(caller, claim)
-            async with while_present(caller.process, f"work on the job {stored.id} of {self.name!r}"):
-                end = GiveBack(ticket)
+            async with claim.session.guard(f"work on the job {stored.id} of {self.name!r}"):
+                end = GiveBack(claim.ticket)
                 try:
                     job = self._job(stored)
                     job.token = stored.token or stored.attempts
                     yield job
                 except Exception as error:
                     if not isinstance(error, Excluded):
-                        end = Fail(ticket, _delay(backoff, stored.attempts))
+                        end = Fail(claim.ticket, _delay(backoff, stored.attempts))
                     raise
-            end = Settle(ticket, "done")
         except BaseException as error:
-            self._settle(caller, end)
-            if isinstance(error, asyncio.CancelledError) and isinstance(end, GiveBack) and caller.process.has_majority:
-                with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(self._returns(caller).wait_for_earlier(), GIVE_BACK_SECONDS)
+            ending = claim.end(end)
+            if isinstance(error, asyncio.CancelledError) and not claim.session.is_in_doubt():
+                await asyncio.wait([ending], timeout=GIVE_BACK_SECONDS)
             raise
-        settling = self._settle(caller, end)
-        await asyncio.wait([settling])
-        settling.result()
+        await asyncio.wait([ending := claim.end(Settle(claim.ticket, "done"))])
+        ending.result()
 
     async def counts(self) -> JobCounts:
         """Count the jobs.
@@ -261,70 +252,29 @@ class Queue(Generic[T]):
         await self._after_settling()
         return await self._hosted.item.update(Discard(_checked_id(id))) is not None
 
-    async def _after_settling(self) -> Caller:
-        """Wait until the members know of the blocks of this process that have ended, unless there are no members."""
-        caller = await self._hosted.client._caller()
-        await self._returns(caller).wait_for_earlier()
-        return caller
+    async def _after_settling(self) -> None:
+        await returns_of(self._hosted, await self._hosted.client._caller()).wait_for_earlier()
 
-    def _returns(self, caller: Caller) -> _Returns:
-        return caller.share(_ReturnsOfProcess).by_queue[self._hosted.client.name, self.name]
-
-    async def _claim(self, caller: Caller, claim: Take) -> Taken:
-        """Spec: Ownership!Begin. The answer to an update comes when all members have logged it."""
-        hosted = self._hosted
+    async def _claim(self, session: Session | None) -> tuple[WorkerClaim, Taken]:
+        """A client whose process is excluded gets in line again. An error about its lost multicasts is left pending."""
+        client, sessions = self._hosted.client, NodeSessions.of(self._hosted.client.node)
         while True:
-            caller.process.raise_if_ended()
+            caller = await client._caller() if self._hosted.service else Caller.of(await client.node._running())
+            await returns_of(self._hosted, caller).wait_for_earlier()
+            claim = WorkerClaim(self._hosted, caller)
             try:
-                job: Taken | None = await hosted.item.update(claim, returns=Taken | None)
-                if job:
-                    return job
-                while not (await hosted.wait(claim.ticket))[0]:
-                    pass
-            except Unanswered:
-                await asyncio.sleep(RETRY_SECONDS)
-
-    def _settle(self, caller: Caller, change: Settle | GiveBack | Fail) -> asyncio.Task[None]:
-        """The claim lasts as long as the process. So this persists, even if the task or its service has ended."""
-        client, returns = self._hosted.client, self._returns(caller)
-        item: Item[Any] = Item(_ClientOfProcess(client, caller), self._hosted.name)
-        outcome = change.outcome if isinstance(change, Settle) else None
-        number = 0 if outcome == "done" else returns.begin()  # for a job that is done, its task waits
-
-        async def persist() -> None:
-            while True:
-                try:
-                    caller.process.raise_if_ended()
-                    await _send_end(item, change)
-                    return
-                except Unanswered:
-                    pass
-                except (Refused, EntryFailed):
-                    if outcome != "unused":  # else the claim was refused for the same reason
-                        raise
-                    return
-                finally:
-                    returns.end(number)
-                await asyncio.sleep(RETRY_SECONDS)
-
-        return caller.detached.start(persist())
+                return claim, await claim.wait(session)
+            except BaseException as error:
+                claim.end(Settle(claim.ticket, "unused"))
+                is_excluded = isinstance(error, Excluded) and caller.process.ended
+                if not is_excluded or self._hosted.service or sessions.is_closed:
+                    raise
 
     def _job(self, stored: Stored) -> Job[T]:
         body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, self._decode)
         job = Job(body, stored.id, stored.attempts)
         job.key = stored.key
         return job
-
-
-async def _send_end(item: Item[Any], change: Settle | GiveBack | Fail) -> None:
-    """Members of release 8f337303 know only one way in which a job that was begun comes back: as failed, at once."""
-    if isinstance(change, Settle):
-        await item.update(change)
-        return
-    try:
-        await update_if_upgraded(item, change, ANY)
-    except NotUpgraded:
-        await item.update(Settle(change.ticket, "failed"))
 
 
 def _delay(backoff: float, attempt: int) -> float:
@@ -351,43 +301,3 @@ def _checked_id(id: int) -> int:
     if type(id) is not int:
         raise Refused(f"{id!r:.60} is not the id of a job: pass job.id")
     return id
-
-
-class _Returns:
-    """The updates in flight by which one process gives jobs back to one queue, numbered from 1."""
-
-    def __init__(self) -> None:
-        self._last = 0
-        self._in_flight = OrderedDict[int, None]()
-        self._waiters = Waiters()
-
-    def begin(self) -> int:
-        self._last += 1
-        self._in_flight[self._last] = None
-        return self._last
-
-    def end(self, number: int) -> None:
-        self._in_flight.pop(number, None)
-        self._waiters.wake()
-
-    async def wait_for_earlier(self) -> None:
-        last = self._last
-        await self._waiters.until(lambda: next(iter(self._in_flight), last + 1) > last, queue=self)
-
-
-class _ReturnsOfProcess:
-    """The jobs that one process is giving back, by the names of service and queue. All its handles share this."""
-
-    def __init__(self) -> None:
-        self.by_queue: defaultdict[tuple[str, str], _Returns] = defaultdict(_Returns)
-
-
-class _ClientOfProcess(Client):
-    """A client that calls as one process only, and never as the node's next one."""
-
-    def __init__(self, client: Client, caller: Caller) -> None:
-        super().__init__(client.node, client.name)
-        self._own = caller
-
-    async def _caller(self) -> Caller:
-        return self._own

@@ -31,6 +31,7 @@ from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import Start
 from vsync.tools.members.service import Service
+from vsync.tools.members.sessions import SessionKeeper
 from vsync.tools.members.tokens import era_of, last_token, last_token_before
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.caller import Caller
@@ -253,10 +254,10 @@ class Semaphores:
         session, process, task = holder.session, holder.session.caller.process, asyncio.current_task()
         permit, cause = _Permit(name, task, holder.owner(current_actor()), is_scoped=True), ""
 
-        def majority_changed() -> None:
+        def lease_lost() -> None:
             nonlocal cause
-            if is_held and (process.ended or not process.has_majority):
-                cause = process.ended or "its node has lost the majority"
+            if is_held:
+                cause = owner.cause_of_doubt
                 permit.changed.set()
 
         async def interrupt() -> None:
@@ -266,8 +267,8 @@ class Semaphores:
         def lost() -> LockLost:
             return LockLost(f"this task may no longer hold {name!r}: {cause or session.ended or RELEASED[1]}")
 
-        is_held = False
-        with process.watching_majority(majority_changed), session.watching_end(lambda: permit.changed.set()):
+        is_held, owner = False, SessionKeeper.of_process(process)
+        with owner.watching(lease_lost), session.watching_end(lambda: permit.changed.set()):
             await self._take(holder, permit, permits, free_on_failure)
             is_held = True
             try:

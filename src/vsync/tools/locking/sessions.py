@@ -1,7 +1,7 @@
-"""Sessions: how a process uses the semaphores and stores of a service, as a member or as a client.
+"""How a process uses the semaphores and stores of a service, as a member or as a client.
 
 Both send the same ordered requests. A member finds the outcomes in its own replica. A client first *attaches*: each
-member then sends it its outcomes, and the oldest detaches it when its process has ended (see ``members.presence``).
+member then sends it its outcomes, and the oldest detaches it when its process's session ends (``members.sessions``).
 
 A member attaches too, before it sends a request that release a663a14 does not know. A member of that release answers
 an attachment with an error, and cannot join while anybody is attached. So all members compute the same locks.
@@ -21,8 +21,10 @@ from vsync.messages import Primitive
 from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.members.member import Member
-from vsync.tools.members.presence import presence_of, until_gone
+from vsync.tools.members.presence import name_of
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_expiry import Holdings, SessionExpiry
+from vsync.tools.members.sessions import SessionKeeper
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.entries import Entry, Handler, body_of
@@ -44,7 +46,8 @@ class Attachments:
         self.on_departures: list[Callable[[set[Address]], None]] = []  # called with the processes that remain
         self._member = member
         self._presences: dict[Address, str] = {}
-        self._watched: set[str] = set()
+        self._expiry = member.share(SessionExpiry)
+        self._expiry.holdings["locks"] = Holdings(lambda: set(self._presences.values()) - {""}, self._release)
         member.transient["attachments"] = self
         member.on_views.append(lambda view: self._view_changed())
         member.add_entry(ATTACH, Entry(handler=self._attach, body=str), "abcast")
@@ -84,7 +87,8 @@ class Attachments:
 
     def _attach(self, request: Request[str]) -> None:
         self._presences[request.sender] = "" if request.sender in self._member.group.view.members else request.body
-        self._watch(request.sender)
+        if presence := self._presences[request.sender]:
+            self._expiry.note(presence)
 
     def _is_attached(self, request: Request[None]) -> bool:
         request.rank = 0  # a successor that has no rank yet knows that, too
@@ -103,8 +107,6 @@ class Attachments:
             for process, presence in self._presences.items()
             if presence or process in members
         }
-        for process in self._presences:
-            self._watch(process)
         self._note_departures()
 
     def _note_departures(self) -> None:
@@ -112,18 +114,9 @@ class Attachments:
         for notify in self.on_departures:
             notify(remaining)
 
-    def _watch(self, process: Address) -> None:
-        member, presence = self._member, self._presences[process]
-
-        async def detach_when_gone() -> None:
-            await until_gone(member.process, presence)
-            self._watched.remove(presence)
-            if member.is_open:
-                member.caller.post(member.watch, DETACH, process, "abcast")
-
-        if presence and presence not in self._watched and member.group.view.rank == 0:
-            self._watched.add(presence)
-            member.caller.detached.start(detach_when_gone())
+    async def _release(self, presence: str) -> None:
+        for process in [process for process, name in self._presences.items() if name == presence]:
+            self._member.caller.post(self._member.watch, DETACH, process, "abcast")
 
 
 class Session:
@@ -214,7 +207,9 @@ class Session:
     async def _attach(self) -> None:
         caller, watch = self.caller, self.watch
         try:
-            presence = "" if self.member else await presence_of(caller.process)
+            presence = "" if self.member else name_of(caller.process)
+            if presence:
+                await SessionKeeper.of_process(caller.process).ready()
             members = set(watch.members)
             await caller.ask(watch, ATTACH, presence, "abcast", ALL)
         except (CallFailed, Refused) as error:

@@ -18,11 +18,11 @@ from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.data.boards import Table, check_change, replicated_table
 from vsync.tools.data.replicated import Replicated
-from vsync.tools.data.upgrades import UpgradedMembers
 from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
 from vsync.tools.locking.sessions import Attachments
 from vsync.tools.members.member import Member
+from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.envelopes import NOTHING, OWN
 from vsync.tools.rpc.request import Request
 from vsync.types import Address

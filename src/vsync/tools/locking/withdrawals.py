@@ -3,8 +3,8 @@
 Otherwise the request would block those behind it, and complete deadlocks in which its transaction has no part.
 
 A member of release 8f337303 cannot withdraw a request, and all members must compute the same locks. So a withdrawal
-takes effect only if all are confirmed to be upgraded (``data.upgrades``). A process has that confirmed beside its first
-request in each view, so that a withdrawal takes effect at once, before whatever the process does next.
+takes effect only if all are confirmed to be upgraded (``members.upgrades``). A process has that confirmed beside its
+first request in each view, so that a withdrawal takes effect at once, before whatever the process does next.
 
 Spec: Transactions (Withdraw).
 """
@@ -14,9 +14,9 @@ from __future__ import annotations
 import contextlib
 
 from vsync.node import Excluded, Refused
-from vsync.tools.data.upgrades import upgraded_view
 from vsync.tools.locking.sessions import Session
 from vsync.tools.locking.stores import WITHDRAW, Withdrawal
+from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.types import Address
 

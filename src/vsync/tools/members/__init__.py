@@ -16,8 +16,11 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``rollout``: a tool that is added in a rolling upgrade stays disabled until all members have it.
 - ``cohorts``: ``coordinated`` and ``external``: which one member acts on a request, and who takes over if it fails.
 - ``divergence``: a member at which an update raises finds out whether it succeeded elsewhere, and if so leaves.
-- ``presence``: how members learn that a client which owns a lock, a key or a job has failed; and how a block that works
-  on a job or leads an election is interrupted when its node loses the lease.
+- ``upgrades``: a change that an earlier release of vsync does not know is applied only when no member runs that one.
+- ``sessions``: ``Session``, the owner of keys, jobs, locks and leadership, at its holder: how it survives an exclusion,
+  and how the holder is told of its loss.
+- ``session_expiry``: how the oldest member ends the session of a holder that stays away.
+- ``presence``: the names of sessions, and of their groups.
 - ``service_clock``: the clock of lifetimes and timeouts, which stands still while no renewal could be accepted.
 - ``tokens``: where the fencing tokens of semaphores and elections continue after a restart or a forced quorum.
 - ``departure``: ``LockLost``, and why a member that ends with it stays until another one has the state.

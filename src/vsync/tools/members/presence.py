@@ -1,82 +1,36 @@
-"""Presence: how the members of a service learn that a client has failed.
+"""The names under which sessions are present in the cluster.
 
-A process that owns something at a service joins a group of its own, whose name is never used again. The group ends
-with the process, and only after the lease of its node. So owners need no heartbeats, and no timeout of their own.
-
-Spec: Ownership (Fail, Reap, LoseLease).
+What a session holds is stored with the session's name, and that includes its timeout. So a log has all that is needed
+to end it, and its format is that of release 8f337303, in which each owner was a process.
 """
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
-from collections.abc import AsyncIterator
-from typing import Any, Final
+import math
+from typing import Final
 
-from vsync.node.client.joining import join
 from vsync.node.client.process import Process
-from vsync.node.host.log import Log
-from vsync.node.values import calls
-from vsync.tools.members.departure import LockLost
-from vsync.tools.rpc.background import in_background
-from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.envelopes import OWN
-from vsync.tools.rpc.replies import Unanswered
 
 PRESENCE: Final = OWN + "presence "
-
-
-class _Presence:
-    """The one attempt of a process to join the group that ends with it."""
-
-    joining: asyncio.Task[None] | None = None
+"""The group of a session has this prefix, and its name."""
+RENEW: Final = OWN + "renew session"
 
 
 def name_of(process: Process) -> str:
-    """Return a name of the process that no other has, even after a restart of the cluster."""
+    """Return a name of the process that no other has, even after a restart of the cluster. Its session has it."""
     return f"{process.system[:12]}/{process.address}"
 
 
-async def presence_of(process: Process) -> str:
-    """Return the name under which any site can tell whether this process runs. Raises ``Excluded``."""
-    caller, name = Caller.of(process), name_of(process)
-
-    async def appear() -> None:
-        call = calls.Join(PRESENCE + name, "", True, False)
-        await anext(await join(process, call, None, Any, Log(process.settings.address)))
-
-    presence = caller.share(_Presence)
-    if presence.joining is None:
-        presence.joining = caller.detached.start(appear())
-    if not presence.joining.done():
-        await asyncio.wait([presence.joining])
-    presence.joining.result()
-    process.raise_if_ended()
-    return name
+def session_name(process: Process, number: int, timeout: float) -> str:
+    """Return the name of a further session that begins in this process."""
+    return f"{name_of(process)}~{number}~{timeout:g}"
 
 
-async def until_gone(process: Process, name: str) -> None:
-    """Wait until the process with this name, from ``presence_of``, has ended. Raises ``Excluded``."""
-    with contextlib.suppress(Unanswered):
-        await (await Caller.of(process).watches.of(PRESENCE + name)).ended.wait()
-    process.raise_if_ended()
-
-
-@contextlib.asynccontextmanager
-async def while_present(process: Process, what: str) -> AsyncIterator[None]:
-    """Run a block under a lease: interrupt it with ``LockLost`` before others can take the process for failed."""
-    lost = asyncio.Event()
-
-    def majority_changed() -> None:
-        if process.ended or not process.has_majority:
-            lost.set()
-
-    async def interrupt() -> None:
-        await lost.wait()
-        raise LockLost(f"this task may no longer {what}: {process.ended or 'its node has lost the majority'}")
-
-    with process.watching_majority(majority_changed):
-        await process.confirm()
-        lost.clear()
-        async with in_background(interrupt):
-            yield
+def timeout_of(name: str) -> float:
+    """Return the timeout of a session in seconds. It is 0 for a name that has none."""
+    try:
+        seconds = float(name.split("~")[2])
+    except (IndexError, ValueError):
+        return 0
+    return seconds if 0 < seconds < math.inf else 0

@@ -4,6 +4,8 @@ An update completes only when all members have it. So while one member hangs, or
 renew anything, and that time must not count against it. Each member measures time in *rounds* of at most a second, and
 ends each with a request that all members answer as they would an update. If the answers are late, the whole round does
 not count. Nothing is sent while there is no deadline.
+
+Spec: Ownership (Tick).
 """
 
 from __future__ import annotations

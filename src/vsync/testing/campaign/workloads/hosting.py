@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from random import Random
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar, Final, Generic, TypeVar
 
 from vsync import tools
 from vsync.testing.campaign.workloads.recovery import Logged
 from vsync.testing.campaign.workloads.workload import Session
 from vsync.tools.rpc.background import in_background
+
+TIMEOUTS: Final = (0, 0, 1.5)
+"""Those of sessions, in seconds. A run is too short for the default."""
 
 H = TypeVar("H")
 

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 from typing import Final
 
 from vsync import tools
-from vsync.testing.campaign.workloads.hosting import Hosting
+from vsync.testing.campaign.workloads.hosting import TIMEOUTS, Hosting
 from vsync.testing.campaign.workloads.workload import Session, check_agreement
 from vsync.testing.histories import REGISTER, Operation, Verdict, check_linearizable
 from vsync.testing.histories.verdict import violated
@@ -45,7 +45,7 @@ class Maps(Hosting[tools.Map[str]]):
         async def keep_owning() -> None:
             while True:
                 await self.turn(session)
-                with contextlib.suppress(tools.CallFailed):
+                with contextlib.suppress(tools.CallFailed, tools.LockLost):
                     await self._own(session)
                     await self._wait_for_the_end(session, tool)
 
@@ -64,22 +64,23 @@ class Maps(Hosting[tools.Map[str]]):
             check_linearizable(of("read", "write", "cas"), REGISTER),
             check_agreement("agreement of watches", changes),
             _check_none("completeness of watches", "a watch skips, repeats or loses a change", of("gap")),
-            _check_none("lifetime of keys", "a key ends before its time, or while its owner runs", of("early")),
+            _check_none("lifetime of keys", "a key ends before its time, or while its session lasts", of("early")),
         ]
 
     async def _own(self, session: Session) -> None:
-        """Set two keys from a process that then ends. The first lifetime of the timed key is replaced."""
+        """Set two keys in a session that then ends. The first lifetime of the timed key is replaced."""
         owned, timed = f"owned/{session.unique()}", f"timed/{session.unique()}"
-        async with session.node.spawn() as node:
-            map, owner = self.tool(tools.Client(node, self.SERVICE)), await node.ready()
-            await map.put(owned, "", ephemeral=True)
+        timeout = session.chance.choice(TIMEOUTS)
+        async with session.node.spawn() as node, tools.Session(node, timeout=timeout) as holder:
+            map = self.tool(tools.Client(node, self.SERVICE))
+            await map.put(owned, "", ephemeral=holder)
             await map.put(timed, "", ttl=TTL_SECONDS / 4)
             due = session.now() + TTL_SECONDS
             await map.put(timed, "", ttl=TTL_SECONDS)
             session.moment("holding")
             await asyncio.sleep(session.chance.uniform(0.3, 0.9))
             present = await map.scan()
-            if owned not in present and owner == await node.ready():
+            if owned not in present:
                 session.record("early", owned)
             if timed not in present and session.now() < due:
                 session.record("early", timed)

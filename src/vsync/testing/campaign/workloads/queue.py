@@ -6,7 +6,7 @@ import contextlib
 from typing import Final
 
 from vsync import tools
-from vsync.testing.campaign.workloads.hosting import Hosting
+from vsync.testing.campaign.workloads.hosting import TIMEOUTS, Hosting
 from vsync.testing.campaign.workloads.locks import LONG_STEPS, work_timely
 from vsync.testing.campaign.workloads.workload import Session
 from vsync.testing.histories import Operation, Verdict, check_mutual_exclusion
@@ -32,7 +32,10 @@ class Queues(Hosting[tools.Queue[str]]):
     async def step(self, session: Session, tool: tools.Queue[str]) -> None:
         worker, done = f"{session.name} {session.unique()}", None
         with contextlib.suppress(tools.LockLost, _GivenUp):
-            async with tool.take(backoff=0.05) as job:
+            async with (
+                tools.Session(session.node, timeout=session.chance.choice(TIMEOUTS)) as holder,
+                tool.take(backoff=0.05, session=holder) as job,
+            ):
                 if (steps := session.chance.choice((1, 4, LONG_STEPS))) == LONG_STEPS:
                     session.moment("holding")
                 action = "acquire"  # recorded late, because the worker may have been paused since its grant

@@ -5,17 +5,16 @@ excluded as diverged. So the others refuse it too, unless all members are *confi
 that with two ordered requests: all members answer the first with their view, and the second names that view. It counts
 only in that view, so a joiner is never covered, and all members decide alike on each update.
 
-Unlike ``members.rollout``, this does not shut out older members. They can join as long as they can read the state.
+Unlike ``rollout``, this does not shut out older members. They can join as long as they can read the state.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Final
 
 from vsync.node import Refused
-from vsync.tools.data.replicated import Item
 from vsync.tools.members.member import Member
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entry
@@ -25,12 +24,7 @@ from vsync.tools.rpc.replies import ALL, EntryFailed, Replies
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
-if TYPE_CHECKING:
-    from typing_extensions import TypeForm
-
 CONFIRM: Final = OWN + "confirm upgrade"
-
-R = TypeVar("R")
 
 
 class NotUpgraded(Refused):
@@ -80,23 +74,6 @@ async def upgraded_view(caller: Caller, watch: GroupWatch, *, ask_again: bool = 
             members = watch, watch.members.copy()
             finding.view, finding.members = await _confirm(caller, watch), members
         return finding.view
-
-
-async def update_if_upgraded(item: Item[Any], change: object, returns: TypeForm[R]) -> R:
-    """Like ``Item.update``, for a change that only upgraded members know. Raises ``NotUpgraded``."""
-    failed: tuple[GroupWatch, int, EntryFailed] | None = None
-    while True:
-        caller, watch, _ = await item.client._resolve(item._entry)
-        if not (view := await upgraded_view(caller, watch, ask_again=bool(failed))):
-            raise NotUpgraded(f"a member of {watch.name!r} runs a vsync that lacks this call: finish the upgrade first")
-        if failed and failed[:2] == (watch, view):  # nobody has joined, so there was another reason
-            raise failed[2]
-        try:
-            return await item.update(change, returns=returns)
-        except EntryFailed as error:
-            if error.replies:  # it was applied
-                raise
-            failed = watch, view, error
 
 
 async def _confirm(caller: Caller, watch: GroupWatch) -> int:

@@ -1,0 +1,124 @@
+"""A worker's side of one claim on a job: it waits in line, starts the job, and reports how that ended.
+
+The place in line belongs to the worker's process, so that no job is offered to a worker that has failed. The job passes
+to a session when it starts, and so survives an interruption.
+
+Spec: Ownership (Take, Begin, Settle).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import OrderedDict, defaultdict
+
+from vsync.node import Excluded, Refused
+from vsync.node.host.waiters import Waiters
+from vsync.tools.data.hosted import Hosted, update_if_upgraded
+from vsync.tools.data.queue_data import Fail, GiveBack, QueueData, Settle, Take, TakeInSession, Taken
+from vsync.tools.members.presence import name_of
+from vsync.tools.members.sessions import Session, SessionKeeper
+from vsync.tools.members.upgrades import NotUpgraded
+from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import ANY
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
+
+End = Settle | GiveBack | Fail
+
+
+class WorkerClaim:
+    """One claim of a process. ``session`` is the one that holds it."""
+
+    def __init__(self, hosted: Hosted[QueueData], caller: Caller) -> None:
+        self.ticket = f"{name_of(caller.process)}#{next(caller.tickets)}."
+        self.session = self._of_process = SessionKeeper.of_process(caller.process)
+        self._hosted, self._caller = hosted, caller
+
+    async def wait(self, session: Session | None) -> Taken:
+        """Wait for a job. The answer to an update comes when all members have logged it."""
+        await self._of_process.ready()
+        while True:
+            self._caller.process.raise_if_ended()
+            try:
+                if job := await self._take(session):
+                    return job
+                while not (await self._hosted.wait(self.ticket, caller=self._caller))[0]:
+                    pass
+            except Unanswered:
+                await asyncio.sleep(RETRY_SECONDS)
+
+    def end(self, change: End) -> asyncio.Task[None]:
+        """Report the end. This persists as long as the claim may last, even if the task or its service has ended."""
+        returns, outcome = returns_of(self._hosted, self._caller), isinstance(change, Settle) and change.outcome
+        number = 0 if outcome == "done" else returns.begin()  # for a job that is done, its task waits
+
+        async def persist() -> None:
+            while True:
+                if self._caller.process.ended:
+                    returns.end(number)
+                    self._caller = await self.session.ready()
+                try:
+                    await self._send(change)
+                    return
+                except (Unanswered, Excluded):
+                    pass
+                except (Refused, EntryFailed):
+                    if outcome != "unused":  # else the claim was refused for the same reason
+                        raise
+                    return
+                finally:
+                    returns.end(number)
+                await asyncio.sleep(0 if self._caller.process.ended else RETRY_SECONDS)
+
+        return self.session.start(persist())
+
+    async def _take(self, session: Session | None) -> Taken | None:
+        hosted, owner = self._hosted, self._of_process.name
+        item = hosted.item if hosted.service else hosted.item_as(self._caller)
+        self.session = await hosted.session(session, is_guarded=True)
+        try:
+            return await update_if_upgraded(item, TakeInSession(self.ticket, owner, self.session.name), Taken | None)
+        except NotUpgraded:
+            self.session = self._of_process
+            return await item.update(Take(self.ticket, owner), returns=Taken | None)
+
+    async def _send(self, change: End) -> None:
+        """Members of release 8f337303 know only one way in which a job that was begun comes back: failed, at once."""
+        item = self._hosted.item_as(self._caller)
+        try:
+            await (item.update(change) if isinstance(change, Settle) else update_if_upgraded(item, change, ANY))
+        except NotUpgraded:
+            await item.update(Settle(self.ticket, "failed"))
+
+
+class Returns:
+    """The updates in flight by which one process returns jobs to one queue, numbered from 1."""
+
+    def __init__(self) -> None:
+        self._last = 0
+        self._in_flight = OrderedDict[int, None]()
+        self._waiters = Waiters()
+
+    def begin(self) -> int:
+        self._last += 1
+        self._in_flight[self._last] = None
+        return self._last
+
+    def end(self, number: int) -> None:
+        self._in_flight.pop(number, None)
+        self._waiters.wake()
+
+    async def wait_for_earlier(self) -> None:
+        """Wait until the members know of the blocks that have ended, unless there are no members."""
+        last = self._last
+        await self._waiters.until(lambda: next(iter(self._in_flight), last + 1) > last, queue=self)
+
+
+class _ReturnsOfProcess(defaultdict[tuple[str, str], Returns]):
+    def __init__(self) -> None:
+        super().__init__(Returns)
+
+
+def returns_of(hosted: Hosted[QueueData], caller: Caller) -> Returns:
+    """Return those of one process and queue. All its handles share them."""
+    return caller.share(_ReturnsOfProcess)[hosted.client.name, hosted.name]

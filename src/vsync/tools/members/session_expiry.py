@@ -1,0 +1,105 @@
+"""The members' side of sessions: the oldest member times the absence of each holder, and has its holdings released.
+
+It needs only the replicated state for that, so the next member can take over at any time; a timeout then begins again.
+
+Spec: Ownership (Notice, Renew, Expire).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable, Collection
+from typing import NamedTuple
+
+from vsync.node import Excluded, Refused
+from vsync.tools.members.member import Member
+from vsync.tools.members.presence import PRESENCE, RENEW, timeout_of
+from vsync.tools.members.service_clock import Deadlines, ServiceClock
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.replies import CallFailed, Unanswered
+from vsync.tools.rpc.request import Request
+
+
+class Holdings(NamedTuple):
+    """What sessions hold in one tool: the names of the ``owners``, and how to send the update that releases one."""
+
+    owners: Callable[[], Collection[str]]
+    release: Callable[[str], Awaitable[object]]
+
+
+class SessionExpiry:
+    """The sessions that hold something at one member. Each tool adds its ``holdings``, and reports each new owner."""
+
+    def __init__(self, member: Member) -> None:
+        self.holdings: dict[str, Holdings] = {}
+        self._member = member
+        self._is_watching = False
+        self._watched: dict[str, asyncio.Task[None]] = {}  # each waits until its group is gone
+        self._releasing: dict[asyncio.Task[None], str] = {}
+        self._absences = Deadlines(clock := member.share(ServiceClock))
+        clock.deadlines.append(lambda: self._absences)
+        member.add_entry(RENEW, Entry(handler=self._renew, body=str), None)
+        member.background.append(self._keep_expiring)
+
+    def note(self, owner: str) -> None:
+        """Note that a session has got something."""
+        if self._is_watching and owner not in self._watched:
+            self._watched[owner] = asyncio.create_task(self._notice(owner))
+
+    async def _keep_expiring(self) -> None:
+        await self._member.until(lambda: self._member.group.view.rank == 0)
+        self._is_watching = True
+        try:
+            for each in self.holdings.values():
+                for owner in each.owners():
+                    self.note(owner)
+            while True:
+                for owner, _ in await self._absences.due(1):
+                    self._expire(owner)
+        finally:
+            self._is_watching = False
+            for task in (*self._watched.values(), *self._releasing):
+                task.cancel()
+
+    async def _notice(self, owner: str) -> None:
+        """Look again after the group has ended, since that may have been before a renewal."""
+        member = self._member
+        with contextlib.suppress(Excluded):
+            with contextlib.suppress(Unanswered):
+                while True:
+                    await (await member.caller.watches.of(PRESENCE + owner)).ended.wait()
+                    member.process.raise_if_ended()
+            if (seconds := timeout_of(owner)) and self._items_of(owner):
+                self._absences.begin(owner, 0, seconds)
+            else:
+                self._expire(owner)
+
+    def _renew(self, request: Request[str]) -> list[str] | None:
+        """Reply with the items in which the session holds something."""
+        owner, request.rank = request.body, 0  # a successor that has no rank yet may be the oldest
+        if self._member.group.view.rank:
+            return None
+        if owner in self._releasing.values():
+            raise Refused("it has expired")
+        if owner in self._watched:
+            self._forget(owner).cancel()
+            self.note(owner)
+        return self._items_of(owner)
+
+    def _expire(self, owner: str) -> None:
+        self._forget(owner)
+        for item in self._items_of(owner):
+            self._releasing[task := asyncio.create_task(self._release(item, owner))] = owner
+            task.add_done_callback(self._releasing.pop)
+
+    async def _release(self, item: str, owner: str) -> None:
+        with contextlib.suppress(Excluded, Refused, CallFailed):  # this member is leaving
+            await self.holdings[item].release(owner)
+
+    def _forget(self, owner: str) -> asyncio.Task[None]:
+        self._absences.end(owner)
+        return self._watched.pop(owner)
+
+    def _items_of(self, owner: str) -> list[str]:
+        return [item for item, each in self.holdings.items() if owner in each.owners()]

@@ -1,0 +1,378 @@
+"""Sessions: the one owner of all that is held: ephemeral keys, taken jobs, locks and leadership. This is the holder.
+
+A session is a group whose name is never used for another, and whose only member is the holder's process. The group ends
+with the process, and only after the lease of its node, so a session needs no heartbeats of its own. When the process is
+excluded, the node's next one joins the group again, and renews the session at each service where it holds something.
+There the oldest member has been timing its absence (``session_expiry``).
+
+The holder counts the same timeout from the last moment at which it had a lease, which is earlier. So a block that works
+on something exclusive (``guard``) is interrupted before anybody else can get that.
+
+Each process also has a session with the timeout 0, which ends with it. Locks, leadership, and a worker's place in line
+belong to that one, and so does everything that a client of release 8f337303 holds.
+
+Spec: Ownership.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from typing import Any, Final, Self
+
+from vsync.errors import VsyncError
+from vsync.node import Excluded, Node, Refused
+from vsync.node.client.joining import join
+from vsync.node.client.process import Process
+from vsync.node.host.log import Log
+from vsync.node.host.waiters import Waiters
+from vsync.node.values import calls
+from vsync.tools.members.departure import LockLost
+from vsync.tools.members.presence import PRESENCE, RENEW, name_of, session_name
+from vsync.tools.members.upgrades import upgraded_view
+from vsync.tools.rpc.background import RETRY_SECONDS, DetachedTasks, in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
+
+TIMEOUT_SECONDS: Final = 10
+CHECKS_PER_TIMEOUT: Final = 20
+"""How often a holder notes that it has a lease. One that was paused cannot tell when that ended."""
+TRUSTED_PART: Final = 0.98
+"""The part of the timeout on which a holder relies, since its clock may be slower than that of a member."""
+CLOSE_SECONDS: Final = 2
+"""How long a holder that ends its session waits for the members to release what it held."""
+
+Release = Callable[[Caller, str], Awaitable[object]]
+"""Has the members release what the session with this name holds in one item."""
+
+
+class SessionKeeper:
+    """One session at its holder. ``ended`` is empty while it lasts, and then says why it has ended."""
+
+    def __init__(self, process: Process, node: Node | None = None, timeout: float = 0) -> None:
+        self.name = session_name(process, next(Caller.of(process).tickets), timeout) if node else name_of(process)
+        self.process = process  # the last one whose membership all services know of
+        self.ended = ""
+        self.on_loss: Callable[[], object] = lambda: None
+        self._node, self._timeout = node, timeout
+        self._deadline = -math.inf  # no member ends the session before this
+        self._has_joined = False
+        self._holdings: dict[str, dict[str, Release]] = {}  # by service and item
+        self._with_older_members: set[str] = set()  # services that would not wait for it
+        self._guards: dict[Callable[[], object], None] = {}
+        self._watching_lease = contextlib.ExitStack()
+        self._timer: asyncio.TimerHandle | None = None
+        self._keeping: asyncio.Task[None] | None = None
+        self._tasks = DetachedTasks()
+        self._unfinished: set[asyncio.Task[None]] = set()
+        self._waiters = Waiters()
+
+    @classmethod
+    def of_process(cls, process: Process) -> SessionKeeper:
+        """Return the session that ends with a process."""
+        own = Caller.of(process).share(_SessionOfProcess)
+        own.session = own.session or cls(process)
+        return own.session
+
+    async def ready(self) -> Caller:
+        """Wait until the members can see the session, and return the caller of its process. Raises ``Excluded``."""
+        self._keeping = self._keeping or self._tasks.start(self._keep())
+        await self._waiters.until(lambda: self.ended or (self._has_joined and not self.process.ended))
+        if self.ended:
+            raise Excluded(self.ended)
+        return Caller.of(self.process)
+
+    async def use(self, service: str, item: str, release: Release) -> None:
+        """Prepare to hold something in an item. Raises as a call does."""
+        await self._look_for_older_members(await self.ready(), service)
+        self._holdings.setdefault(service, {})[item] = release
+
+    @contextlib.asynccontextmanager
+    async def guard(self, what: str) -> AsyncIterator[None]:
+        """Run a block, and interrupt it with ``LockLost`` before the members can end the session."""
+        is_lost = asyncio.Event()
+
+        async def interrupt() -> None:
+            await is_lost.wait()
+            raise LockLost(f"this task may no longer {what}: {self.cause_of_doubt}")
+
+        with self.watching(is_lost.set):
+            await self.process.confirm()
+            is_lost.clear()
+            self._review()
+            if is_lost.is_set():
+                await interrupt()
+            async with in_background(interrupt):
+                yield
+
+    @contextlib.contextmanager
+    def watching(self, on_loss: Callable[[], object]) -> Iterator[None]:
+        """During the block, call a function before the members can end the session. Confirm the lease inside it."""
+        if not self._guards and not self._timeout:  # with a timeout, the lease is watched all the time
+            self._watching_lease.enter_context(self.process.watching_majority(self._review))
+        self._guards[on_loss] = None
+        try:
+            yield
+        finally:
+            del self._guards[on_loss]
+            if not self._guards:
+                self._watching_lease.close()
+
+    @property
+    def cause_of_doubt(self) -> str:
+        """Why a block is interrupted."""
+        return self.ended or self.process.ended or "its node has lost the majority"
+
+    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run work that no cancellation may interrupt, and for which ``close`` waits."""
+        self._unfinished.add(task := self._tasks.start(work))
+        task.add_done_callback(self._unfinished.remove)
+        return task
+
+    async def close(self) -> None:
+        """End the session, and have what it holds released at once. If that fails, its timeout does it."""
+        try:
+            if not self.ended and not self.is_in_doubt():
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(CLOSE_SECONDS):
+                        await self._release()
+        finally:
+            self.end("the session was closed")
+
+    def end(self, reason: str) -> None:
+        """Stop keeping the session. The members release what it holds after its timeout."""
+        if not self.ended:
+            self.ended = reason
+            if self._keeping:
+                self._keeping.cancel()
+            self._review()
+
+    # -- Keeping it -----------------------------------------------------------------------------
+
+    async def _keep(self) -> None:
+        process = self.process
+        try:
+            while True:
+                with contextlib.suppress(Excluded):
+                    await self._keep_with(process)
+                if not self._node or not self._timeout:
+                    raise Excluded(process.ended)
+                process = await self._node._running()
+        except VsyncError as error:
+            self.end(str(error))
+            self.on_loss()
+
+    async def _keep_with(self, process: Process) -> None:
+        """Keep the session until this process ends.  Spec: Ownership!Rejoin."""
+        group, time = PRESENCE + self.name, asyncio.get_running_loop().time
+        began = time()
+        membership = await join(process, calls.Join(group, "", True, False), None, Any, Log(process.settings.address))
+        try:
+            await anext(membership)
+            if process is not self.process:
+                await self._renew(Caller.of(process))
+            self.process, self._has_joined = process, True
+            self._trust(began)
+            await (self._keep_trusting() if self._timeout else process.until(lambda: False, topic=self))
+        finally:
+            with contextlib.suppress(Excluded):
+                process.abandon_group(group)
+
+    async def _keep_trusting(self) -> None:
+        process, time = self.process, asyncio.get_running_loop().time
+        with process.watching_majority(self._review):
+            while True:
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(self._timeout / CHECKS_PER_TIMEOUT):
+                        await process.until(lambda: not process.has_majority, topic=self)
+                await process.until(lambda: process.has_majority, topic=self)
+                asked = time()
+                await process.confirm()
+                self._trust(asked)
+                for service in list(self._holdings):
+                    with contextlib.suppress(Unanswered):
+                        await self._look_for_older_members(Caller.of(process), service)
+
+    async def _renew(self, caller: Caller) -> None:
+        """Raise ``_Expired`` unless the session continues at all services.  Spec: Ownership!Renew."""
+        held = {service: await self._renew_at(caller, service) for service in list(self._holdings)}
+        for service, items in held.items():
+            while items is None and self._is_overdue():
+                await asyncio.sleep(RETRY_SECONDS)
+                items = await self._renew_at(caller, service)
+            if self._is_overdue() and self._holdings[service].keys() - (items or ()):
+                raise _Expired(f"the session has expired at {service!r}")
+
+    async def _renew_at(self, caller: Caller, service: str) -> list[str] | None:
+        """Return the items in which it holds something, or None if there are no members."""
+        while True:
+            try:
+                watch = await caller.watches.of(service)
+            except Unanswered:
+                return None  # a later member sees the group
+            try:
+                items: list[str] = (await caller.ask(watch, RENEW, self.name, "cbcast", 1, list[str]))[0].body
+            except Unanswered:
+                continue  # the oldest member has failed
+            except EntryFailed as error:
+                raise _Expired(f"the session was not renewed: {error}") from None
+            return items
+
+    async def _look_for_older_members(self, caller: Caller, service: str) -> None:
+        if await upgraded_view(caller, await caller.watches.of(service)):
+            self._with_older_members.discard(service)
+        else:
+            self._with_older_members.add(service)
+
+    async def _release(self) -> None:
+        if self._unfinished:
+            await asyncio.wait(self._unfinished)
+        self._interrupt()
+        for release in [each for items in self._holdings.values() for each in items.values()]:
+            with contextlib.suppress(VsyncError):
+                await release(Caller.of(self.process), self.name)
+
+    # -- Decisions ------------------------------------------------------------------------------
+
+    def is_in_doubt(self) -> bool:
+        """Whether its process has ended, or has no lease."""
+        return bool(self.process.ended) or not self.process.has_majority
+
+    def _is_overdue(self) -> bool:
+        """Whether a member may have ended the session, if it has been in doubt until now."""
+        return bool(self._with_older_members) or asyncio.get_running_loop().time() + 1e-6 >= self._deadline
+
+    def _trust(self, leased: float) -> None:
+        """Note that the process was in the group at this time, or later."""
+        self._deadline = leased + self._timeout * TRUSTED_PART
+        self._review()
+
+    def _review(self) -> None:
+        """Interrupt the guarded blocks if that is due, or plan it.  Spec: Ownership!LoseLease, Tick."""
+        if self._timer:
+            self._timer.cancel()
+        if self.ended or (self.is_in_doubt() and self._is_overdue()):
+            self._interrupt()
+        elif self.is_in_doubt():
+            self._timer = asyncio.get_running_loop().call_at(self._deadline, self._review)
+        self._waiters.wake()
+
+    def _interrupt(self) -> None:
+        for on_loss in self._guards:
+            on_loss()
+
+
+class _Expired(VsyncError):
+    """The members have released what a session held, or may have."""
+
+
+class _SessionOfProcess:
+    session: SessionKeeper | None = None
+
+
+class Session:
+    """The owner of ephemeral keys and taken jobs, for the duration of an ``async with`` block.
+
+    A session survives an interruption that is shorter than its timeout, also if its process is excluded meanwhile. The
+    end of the block releases what it holds. If its holder fails, that happens after the timeout.
+
+    Args:
+        node: An open node.
+        timeout: The timeout in seconds. With 0, the session ends with the node's lease.
+
+    Raises:
+        LockLost: From the block: the node has been without a majority for the timeout. This interrupts the block at its
+            next ``await``, before anything is released.
+        Refused: An argument is invalid, or the session was used before.
+    """
+
+    def __init__(self, node: Node, *, timeout: float = TIMEOUT_SECONDS) -> None:
+        if not isinstance(node, Node):
+            raise Refused(f"a session takes a vsync.Node, not a {type(node).__name__}")
+        if type(timeout) not in (int, float) or not (timeout == 0 or 0.1 <= timeout <= 1e6):
+            raise Refused(f"timeout={timeout!r} is invalid: pass 0, or a number of seconds from 0.1 to a million")
+        self.node = node
+        self.timeout = timeout
+        self._keeper: SessionKeeper | None = None
+        self._block = contextlib.AsyncExitStack()
+
+    async def __aenter__(self) -> Self:
+        if self._keeper:
+            raise Refused("this session has been used before: make a new one")
+        await self._block.enter_async_context(self._running())
+        return self
+
+    async def __aexit__(self, *error: Any) -> None:
+        await self._block.__aexit__(*error)
+
+    @contextlib.asynccontextmanager
+    async def _running(self) -> AsyncIterator[None]:
+        sessions = NodeSessions.of(self.node)
+        self._keeper = keeper = sessions.open[self] = SessionKeeper(await self.node._running(), self.node, self.timeout)
+        try:
+            await keeper.ready()
+            async with keeper.guard("rely on its session"):
+                yield
+        finally:
+            sessions.open.pop(self, None)
+            await keeper.close()
+
+
+class NodeSessions:
+    """The sessions of one node, which the node ends when it closes. Those that no block owns are *default* sessions.
+
+    There is one for each item, so that its loss concerns no other. That of a map's keys belongs to one run of the
+    application: its loss restarts that, and a restart ends it.
+    """
+
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.open: dict[Session | tuple[str, str], SessionKeeper] = {}
+        self.is_closed = False
+        self._of_this_run: set[tuple[str, str]] = set()
+
+    @classmethod
+    def of(cls, node: Node) -> NodeSessions:
+        """Return the sessions of a node."""
+        if not isinstance(node._sessions, NodeSessions):
+            node._sessions = cls(node)
+        return node._sessions
+
+    async def choose(self, given: Session | None, service: str, item: str, *, is_guarded: bool) -> SessionKeeper:
+        """Return the session that a caller has passed, or else the default one. Raises ``Refused``."""
+        if given is not None:
+            if not isinstance(given, Session) or not given._keeper or _site_of(given.node) != _site_of(self.node):
+                raise Refused("this call needs a session of its own node: use `async with Session(node) as session`")
+            return given._keeper
+        process = await self.node._running()
+        if not (keeper := self.open.get(key := (service, item))) or keeper.ended:
+            keeper = self.open[key] = SessionKeeper(process, self.node, TIMEOUT_SECONDS)
+            if not is_guarded:
+                keeper.on_loss = lambda: self._report(f"the ephemeral keys in the {item} are lost: {keeper.ended}")
+                self._of_this_run.add(key)
+        return keeper
+
+    def restarted(self) -> None:
+        """The keys stay for the timeout, so that the next run can put them again without a gap."""
+        while self._of_this_run:
+            self.open.pop(self._of_this_run.pop()).end("the application has restarted")
+
+    async def close(self) -> None:
+        if lasting := [each for each in self.open.values() if not each.ended]:
+            await asyncio.gather(*(each.close() for each in lasting))
+
+    def abort(self) -> None:
+        self.is_closed = True
+        for each in self.open.values():
+            each.end("the node is closed")
+
+    def _report(self, reason: str) -> None:
+        Log(self.node.settings.address or self.node.settings.socket).warning("a session has ended", reason=reason)
+        self.node._restart_application(LockLost(reason))
+
+
+def _site_of(node: Node) -> tuple[str, str]:
+    """What a node has in common with those that it spawns."""
+    return node.settings.address, node.settings.socket

@@ -1,0 +1,194 @@
+"""Sessions: what a holder keeps through an interruption, when it loses that, and how it is told."""
+
+import asyncio
+import contextlib
+
+import attrs
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL, as_released, services
+from vsync import tools
+from vsync.testing import Cluster, simulate
+from vsync.tools.members import presence
+
+
+def build(service: tools.Client) -> tuple[tools.Map, tools.Queue]:
+    return tools.Map(service, "m", int), tools.Queue(service, "q", str)
+
+
+def now() -> float:
+    return asyncio.get_running_loop().time()
+
+
+def holding(node: vsync.Node, events: list, timeout: float) -> asyncio.Task:
+    """Hold a key in a session until that is lost."""
+
+    async def hold() -> None:
+        with contextlib.suppress(tools.LockLost):
+            async with tools.Session(node, timeout=timeout) as session:
+                await build(tools.Client(node, "s"))[0].put("k", 1, ephemeral=session)
+                events.append(("put", now()))
+                await asyncio.Event().wait()
+        events.append(("told", now()))
+
+    return asyncio.create_task(hold())
+
+
+async def interrupt(live: Live, seconds: float) -> None:
+    """Partition node 3 until its process is excluded, and wait for the next one."""
+    before = await live.nodes[3].ready()
+    live.cut(3)
+    await asyncio.sleep(seconds)
+    live.cuts.clear()
+    while await live.nodes[3].ready() == before:
+        await asyncio.sleep(0.05)
+
+
+@cluster_test(worlds=VIRTUAL, seconds=120)
+async def test_keys_jobs_and_waiting_workers_survive_interruptions(live: Live) -> None:
+    """Also several, which together last longer than the timeout. A node that closes releases its keys at once."""
+    (a, _), client = await services(live, build, 2)
+    async with client.node.spawn() as node:
+        (map, queue), gate, jobs = build(tools.Client(node, "s")), asyncio.Event(), []
+
+        async def work() -> None:
+            async with queue.take() as job:
+                jobs.append(job)
+                await gate.wait()
+
+        revision = await map.put("k", 1, ephemeral=True)
+        await queue.put("first")
+        workers = asyncio.gather(work(), work())
+        for _ in range(3):
+            await asyncio.sleep(0.5)
+            await interrupt(live, 4)
+        await a.tool[1].put("second")
+        gate.set()
+        await workers
+        assert [(job.body, job.attempt) for job in jobs] == [("first", 1), ("second", 1)]
+        assert (await a.tool[0].record("k"), await a.tool[1].counts()) == (("k", 1, revision), (0, 0, 0))
+    assert await a.tool[0].get("k") is None
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_holder_is_told_after_the_timeout_and_before_its_key_is_deleted(live: Live) -> None:
+    """The oldest member changes meanwhile."""
+    (a, b), client = await services(live, build, 2)
+    holder = holding(client.node, events := [], timeout := 3)
+    await until(lambda: events)
+    await asyncio.sleep(1)
+    a.stop()
+    live.cut(3)
+    cut = now()
+    assert await anext(b.tool[0].watch(after=1)) == ("k", None, 2)
+    assert holder.done()
+    assert cut + 0.9 * timeout < events[1][1] < now() < cut + timeout + 3
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_holder_that_is_back_without_a_renewal_still_counts(live: Live) -> None:
+    """The renewal is held up, and so the oldest member does not learn of the return."""
+    (a,), client = await services(live, build, 1)
+    holder = holding(client.node, events := [], 5)
+    await until(lambda: events)
+    entries = a._member.entries
+    entries._entries[presence.RENEW] = attrs.evolve(entries._entries[presence.RENEW], handler=tools.Request.defer)
+    await interrupt(live, 2)
+    assert await anext(a.tool[0].watch(after=1)) == ("k", None, 2)
+    assert holder.done()
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_member_of_the_last_release_leaves_a_session_no_timeout(live: Live) -> None:
+    """It would not wait for the holder. Once it has left, the session has its timeout."""
+    (old, new), client = await services(live, build, 2)
+    as_released(old)
+    holder = holding(client.node, events := [], 10)
+    await until(lambda: events)
+    await interrupt(live, 2)
+    assert holder.done()
+    await client.node.acknowledge_exclusion()
+    holder = holding(client.node, events := [], 10)
+    await until(lambda: events)
+    old.stop()
+    await asyncio.sleep(1)
+    await interrupt(live, 2)
+    await asyncio.sleep(11)
+    assert (holder.done(), await new.tool[0].get("k")) == (False, 1)
+
+
+@cluster_test(2, worlds=("virtual",))
+async def test_the_end_of_a_session_releases_what_it_holds_and_nothing_else(live: Live) -> None:
+    """A session is used once, inside its block, and with its own node."""
+    (a,), client = await services(live, build, 1)
+    map, queue = build(client)
+    await queue.put("job")
+    async with tools.Session(client.node) as other:
+        async with (session := tools.Session(client.node)):
+            await map.transact({}, {"a": 1, "b": 1}, ephemeral=session)
+            await map.put("c", 1, ephemeral=other)
+            with pytest.raises(ConnectionError):
+                async with queue.take(session=session, backoff=0):
+                    raise ConnectionError
+        assert (await map.scan(), await queue.counts()) == ({"c": 1}, (1, 0, 0))
+        for wrong in (tools.Session(client.node), "text"):
+            with pytest.raises(vsync.Refused, match="needs a session"):
+                await map.put("d", 1, ephemeral=wrong)
+        with pytest.raises(vsync.Refused, match="own node"):
+            await a.tool[0].put("d", 1, ephemeral=other)
+    for call in (map.put("d", 1, ephemeral=session), queue.take(session=session).__aenter__()):
+        with pytest.raises(vsync.Excluded, match="closed"):
+            await call
+    with pytest.raises(vsync.Refused, match="used before"):
+        await session.__aenter__()
+    for node, timeout in ((client, 1), (client.node, -1), (client.node, None), (client.node, float("nan"))):
+        with pytest.raises(vsync.Refused):
+            tools.Session(node, timeout=timeout)
+
+
+@pytest.mark.parametrize(("nodes", "expected"), [((3,), [1, None, 2]), ((1, 2, 3), [1])])
+def test_an_application_restarts_if_and_only_if_it_has_lost_its_keys(nodes: tuple, expected: list) -> None:
+    """While no node has a majority, the timeout does not run at the members, even for a holder that is excluded."""
+    starts, seen = [], []
+
+    async def main(node: vsync.Node) -> None:
+        if node.number == 1:
+            map, _ = build(service := tools.Service(node, "s"))
+            async with service:
+                async for record in map.watch(after=0):
+                    seen.append(record.value)
+        if node.number == 3:
+            await asyncio.sleep(1)
+            starts.append(now())
+            await build(tools.Client(node, "s"))[0].put("k", len(starts), ephemeral=True)
+            await asyncio.Event().wait()
+
+    async def partition(cluster: Cluster) -> None:
+        for node in reversed(nodes):
+            await asyncio.sleep(2)
+            cluster.cut(node)
+        await asyncio.sleep(14)
+        cluster.heal()
+
+    simulate(main, faults=partition, seconds=32)
+    assert seen == expected
+
+
+def test_the_keys_of_a_run_end_after_the_application_has_restarted() -> None:
+    """So the next run can claim them again."""
+    claims = []
+
+    async def main(node: vsync.Node) -> None:
+        map, _ = build(service := tools.Service(node, "s"))
+        tools.Recovery(service)
+        async with service:
+            while not await map.compare_and_set("k", None, 1, ephemeral=True):
+                await asyncio.sleep(0.5)
+            claims.append(now())
+            if len(claims) == 1:
+                raise tools.LockLost("for another reason")
+
+    simulate(main, nodes=1, directories=True)
+    assert 10 <= claims[1] - claims[0] < 12
