@@ -37,6 +37,8 @@ class Withdrawals:
 
     def prepare(self) -> None:
         """Begin to confirm the present members, unless that has been done."""
+        if self._session.caller.process.line.version < 2:  # a journal of release a663a14 has no answer to that
+            return
         if self._members != self._session.watch.members:
             self._members, self._has_older = self._session.watch.members.copy(), False
             self._session.caller.detached.start(self._confirm())
