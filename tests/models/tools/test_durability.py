@@ -77,6 +77,25 @@ def test_a_majority_restarts_after_a_removal_that_it_has_accepted_but_not_instal
     assert len(state._voters) < nodes
 
 
+def test_a_learner_gets_no_vote_before_it_has_the_log() -> None:
+    """The only other copy of the last update is on a disk that hangs."""
+    with DurabilitySearch() as state:
+        state.replace_node(1, then=0.3)
+        state.stop([1, 3])
+        state.hang_disk(2)
+    assert state._voters == [2, 3]
+
+
+def test_a_restart_does_not_take_the_number_with_which_another_member_has_begun_the_era() -> None:
+    with DurabilitySearch() as state:
+        state.reseed(non_voter=True)
+        state.damage_disk(1, then=0.02)
+        state.hang_disk(2, then=0)
+        state.back_up()
+        state.force_quorum(3)
+        assert 3 in state._serving()
+
+
 def test_a_quorum_may_be_forced_after_the_majority_has_continued_without_that_node() -> None:
     """The logs of the two sides then contradict each other, which is no fault of vsync."""
     with DurabilitySearch() as state:

@@ -151,11 +151,25 @@ class NodeChanges:
                 self._peers.log.warning(
                     "staying a learner", remedy=f"half of the voters are down: start or remove {absent}"
                 )
+        elif settings.voting and settings.directory and self._awaits_a_log(driver):
+            return
         elif settings.directory or not settings.voting or not me.added:  # a founder has voted before
             promoted = replace(me, role="voter" if settings.voting else "non-voter")
             _ask_for(with_changed(self._roster.listed, promoted), driver)
         elif self._ready_seconds == PROMOTION_SECONDS:
             self._peers.log.warning("staying a learner", remedy="a new voter needs a data directory: set directory")
+
+    def _awaits_a_log(self, driver: Driver) -> bool:
+        """Whether a member here has the state of a logged service only in memory, as while another's disk hangs.
+
+        That wait ends with the deadline for disks, because the service may no longer have a log at all.
+        """
+        hello, seconds = self._peers.hello, self._roster.settings.disk_seconds_max + 2 * PROMOTION_SECONDS
+        return self._ready_seconds < seconds and any(
+            client.is_serving(name) and hello.logs.get(name, 0) < hello.watermarks[VIEW + name]
+            for name in logged_services(hello.watermarks)
+            for client in driver.clients.values()
+        )
 
     def _absent_half(self, driver: Driver) -> str:
         """Name the voters that are down, if they are half of those of a cluster with a logged service.

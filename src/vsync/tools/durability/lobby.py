@@ -104,7 +104,8 @@ class Lobby:
             await process.raise_watermark(STARTS + self._name, known.starts + 1)
         starts_over = is_forced or mark.is_restored
         may_repeat = mark.starts and not known.is_trusted  # an absent log may have a start that nobody remembers
-        number = max(next_era(last, clock) if starts_over or may_repeat else last + 1, known.era, self._holders.era)
+        last = max(last, self._holders.era)  # members that ran at a forced quorum have used its era as their start
+        number = max(next_era(last, clock) if starts_over or may_repeat else last + 1, known.era)
         begins_era = starts_over or mark.starts < self._holders.era
         return Start(number, view, known.is_trusted and not is_forced, begins_era, tuple(sorted(holders)))
 
