@@ -19,7 +19,7 @@ def test_random_runs_agree_with_the_model(machine) -> None:
 
 def test_the_model_notices_a_request_that_is_not_withdrawn(monkeypatch) -> None:
     """It blocks the reader behind it."""
-    monkeypatch.setattr(Withdrawals, "withdraw", lambda *_: None)
+    monkeypatch.setattr(Withdrawals, "start", lambda *_: None)
     with pytest.raises(AssertionError, match="d was told"), TransactionsMachine() as state:  # noqa: PT012
         for name, writes in (("a", False), ("c", True), ("d", False)):
             state.access(name, "x", writes)

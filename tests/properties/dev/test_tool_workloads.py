@@ -50,10 +50,10 @@ async def withdraws_a_request(node) -> None:
     store = tools.Store(service := tools.Service(node, "s"), "store")
 
     async def use(writes: bool, seconds: float) -> None:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds), store.transaction() as transaction:
-                await transaction.get("k", for_update=writes)
-                await asyncio.sleep(seconds + 1)
+        async with store.transaction() as transaction:
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(transaction.get("k", for_update=writes), seconds)
+            await asyncio.sleep(2)
 
     async with service:
         await asyncio.gather(use(False, 2), use(True, 1), use(False, 2))

@@ -216,6 +216,7 @@ class Store(Generic[T]):
             is_plain = (
                 self._name == family.home and not is_prefix and not (family.age and await session.try_to_attach())
             )
+            await Withdrawals.of(session).finished()
             transaction._check_usable()
             if is_plain:
                 number = session.post(lock_entry(self._name), (work.path, key, writes))
@@ -249,7 +250,6 @@ class Store(Generic[T]):
 async def _outcome(work: _Work, number: int) -> int | None:
     """Wait for the outcome of a request; None if its transaction or session ends first."""
     session = work.family.session
-    (withdrawals := Withdrawals.of(session)).prepare()
     outcome: asyncio.Future[int | None] = asyncio.get_running_loop().create_future()
 
     def tell(told: int | None = None) -> None:
@@ -261,7 +261,7 @@ async def _outcome(work: _Work, number: int) -> int | None:
         with session.watching_end(tell):
             return await outcome
     except asyncio.CancelledError:
-        withdrawals.withdraw(Withdrawal(work.family.home, work.path, number))
+        Withdrawals.of(session).start(Withdrawal(work.family.home, work.path, number), lambda: work.has_ended)
         raise
     finally:
         del work.waiting[outcome], session.caller.listeners[number]

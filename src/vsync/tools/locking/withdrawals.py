@@ -3,22 +3,22 @@
 Otherwise the request would block those behind it, and complete deadlocks in which its transaction has no part.
 
 A member of release 8f337303 cannot withdraw a request, and all members must compute the same locks. So a withdrawal
-takes effect only if all are confirmed to be upgraded (``members.upgrades``). A process has that confirmed beside its
-first request in each view, so that a withdrawal takes effect at once, before whatever the process does next.
+takes effect only if all are confirmed to be upgraded (``members.upgrades``). The later requests of the process wait for
+that, so that they cannot deadlock with the one that is being withdrawn.
 
 Spec: Transactions (Withdraw).
 """
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+from collections.abc import Callable
 
-from vsync.node import Excluded, Refused
 from vsync.tools.locking.sessions import Session
 from vsync.tools.locking.stores import WITHDRAW, Withdrawal
 from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.replies import ALL, CallFailed
-from vsync.types import Address
 
 
 class Withdrawals:
@@ -26,8 +26,7 @@ class Withdrawals:
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._members: list[Address] = []  # at the last ``prepare``
-        self._has_older = False  # whether one of them is older; it would log each withdrawal as an error
+        self._in_flight: set[asyncio.Task[None]] = set()
 
     @classmethod
     def of(cls, session: Session) -> Withdrawals:
@@ -35,29 +34,22 @@ class Withdrawals:
         withdrawals: Withdrawals = session.shared.get(cls) or session.shared.setdefault(cls, cls(session))
         return withdrawals
 
-    def prepare(self) -> None:
-        """Begin to confirm the present members, unless that has been done."""
-        if self._session.caller.process.line.version < 2:  # a journal of release a663a14 has no answer to that
-            return
-        if self._members != self._session.watch.members:
-            self._members, self._has_older = self._session.watch.members.copy(), False
-            self._session.caller.detached.start(self._confirm())
+    def start(self, request: Withdrawal, has_ended: Callable[[], bool]) -> None:
+        """Withdraw a request, unless its transaction ends at once. If it has been granted, the lock stays."""
+        self._in_flight.add(task := self._session.caller.detached.start(self._withdraw(request, has_ended)))
+        task.add_done_callback(self._in_flight.remove)
 
-    def withdraw(self, request: Withdrawal) -> None:
-        """Withdraw a request, without waiting. If it has been granted, the lock stays."""
-        with contextlib.suppress(Refused, Excluded, CallFailed):
-            if not self._has_older or self._members != self._session.watch.members:
-                self._session.post(WITHDRAW, request)
-                self._session.caller.detached.start(self._repeat(request))
+    async def finished(self) -> None:
+        """Wait for the withdrawals so far."""
+        if self._in_flight:
+            await asyncio.wait(self._in_flight)
 
-    async def _confirm(self) -> None:
+    async def _withdraw(self, request: Withdrawal, has_ended: Callable[[], bool]) -> None:
+        """Repeat it if a member has joined since the confirmation, and give up if one is older."""
+        caller, watch, has_failed = self._session.caller, self._session.watch, False
         with contextlib.suppress(CallFailed):
-            self._has_older = not await upgraded_view(self._session.caller, self._session.watch)
-
-    async def _repeat(self, request: Withdrawal) -> None:
-        """A member may have joined since the confirmation. Give up if one is older."""
-        caller, watch = self._session.caller, self._session.watch
-        with contextlib.suppress(CallFailed):
-            while not all((await caller.ask(watch, WITHDRAW, request, "abcast", ALL, bool)).bodies):
-                if not await upgraded_view(caller, watch, ask_again=True):
+            while not has_ended() and await upgraded_view(caller, watch, ask_again=has_failed):
+                replies = await caller.ask(watch, WITHDRAW, request, "abcast", ALL, bool)
+                if all(replies.bodies):
                     return
+                has_failed = True
