@@ -37,6 +37,10 @@ from vsync.version import __version__
 
 FORMAT: Final = "vsync-trace"
 VERSION: Final = 1
+_OTHER_FORMATS: Final = {
+    "vsync-recording": ("this is a recording, not a trace", "`vsync replay -o FILE` writes its trace"),
+    "vsync-history": ("this is a client history, not a trace", "check it with `vsync check --model NAME`"),
+}
 _SHORTEST_HEADER: Final = f'{{"format":"{FORMAT}","version":{VERSION}}}'
 PROTOCOLS: Final = 2
 """The version of the protocols: their steps in traces of other versions cannot be checked or compared."""
@@ -392,6 +396,8 @@ class TraceReader(JsonLines):
 
     def _header(self, fields: dict[str, Any]) -> Header:
         fields = _without_null(fields)
+        if other := _OTHER_FORMATS.get(str(fields.get("format"))):
+            self._refuse(*other)
         if fields.get("format") != FORMAT:
             self._refuse(f"{_json(fields)} is not a header", f"put {_SHORTEST_HEADER} before the first event")
         version = self._take(fields, "version", int, "an integer")

@@ -12,12 +12,14 @@ import pytest
 
 from support.command_line import HEADER
 from vsync.errors import InputError
-from vsync.node.site.recording_format import FIRST_LINE, FRAME_BYTES_MAX, framed, read
+from vsync.messages import JoinRequest, StateBlock
+from vsync.node.site.recording_format import FIRST_LINE, FRAME_BYTES_MAX, Entry, framed, read
 from vsync.node.site.replay import ClusterReplay
 from vsync.node.storage.append_file import _append
 from vsync.protocols.flush import FlushMachine
 from vsync.testing import simulate
 from vsync.traces.format import open_trace
+from vsync.types import Address
 
 
 async def main(node) -> None:
@@ -110,6 +112,9 @@ def test_stepping_stopping_and_drawing(vsync, logs, tmp_path) -> None:
     assert vsync("replay", logs, "--step", "--variables", "--until", "installs", "-o", trace, "--page", page) == 0
     assert "Flush!" in vsync.out
     assert page.exists()
+    for wrong in logs, logs / "site-1.1.recording":
+        assert vsync("check", wrong) == 2
+        assert "vsync replay -o" in " ".join((vsync.out + vsync.err).split())
     assert vsync("replay", logs, "--until", "dances") == 2
     assert vsync("replay", trace) == 2
     assert "installs view 1" in vsync.out
@@ -128,6 +133,7 @@ def test_changed_code_departs_in_the_flush(vsync, logs, monkeypatch) -> None:
         (Path.unlink, "no log of site 2.1"),
         (lambda path: path.write_bytes(path.read_bytes()[:-2]), "is cut off in"),
         (lambda path: rewrite(path, lambda entries: entries[:50]), "received more"),
+        (lambda path: rewrite(path, lambda entries: []), "before its first input"),
     ],
 )
 def test_incomplete_input_is_undecided(vsync, logs, lose, cause) -> None:
@@ -164,6 +170,18 @@ def test_no_damage_goes_unnoticed(logs) -> None:
         list(read(path)[1])
     with pytest.raises(InputError, match="same site"):
         ClusterReplay([logs / "site-2.1.recording"] * 2)
+
+
+def test_the_arguments_of_rare_inputs_are_read_back(logs) -> None:
+    """Short runs have neither a request to join from a restarted node, nor a state in a bulk channel."""
+    site, process, group = Address.of_site(2), Address.parse("2.1.1"), Address.parse("g1.1.1")
+    block = StateBlock(group=group, view=1, joiner=process, number=1, total=2, origin=0, data=b"state")
+    entries = [
+        Entry(1, "site.received", (), {"source": site, "payload": JoinRequest(), "now_ms": 5}, 0),
+        Entry(2, "site.bulk_received", (), {"block": block}, 0),
+    ]
+    rewrite(path := logs / "site-1.1.recording", lambda _: entries)
+    assert list(read(path)[1]) == entries
 
 
 def test_a_compressed_recording_is_read(vsync, logs) -> None:

@@ -110,12 +110,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     from vsync.cli.simulation.replay_recordings import replay_recordings
 
+    _check_name_of_page(arguments.page)
     with TemporaryDirectory() as folder:
         if arguments.page:
             arguments.output = arguments.output or str(Path(folder, "run.jsonl"))
         outcome = replay_recordings(arguments, terminal, _pager(arguments))
         if arguments.page:
-            _write_page(arguments.output, arguments.page, terminal)
+            _write_page(arguments.output, arguments.page, terminal, with_packets=False)
     return outcome
 
 
@@ -124,6 +125,7 @@ def _replay_trace(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.until or arguments.output:
         raise InputError(f"{arguments.file} is not a recording, so leave out --until and --output")
     if arguments.page:
+        _check_name_of_page(arguments.page)
         _write_page(arguments.file, arguments.page, terminal)
     pager = _pager(arguments)
     steps: list[dict[str, Any]] = []
@@ -184,16 +186,19 @@ def _replay_saved_run(file: str, terminal: Terminal) -> Outcome:
     )
 
 
-def _write_page(file: str, page: str, terminal: Terminal) -> None:
+def _check_name_of_page(page: str | None) -> None:
+    if page and not page.endswith((".html", ".htm")):
+        raise InputError(f"{page}: the name of the page must end in .html")
+
+
+def _write_page(file: str, page: str, terminal: Terminal, *, with_packets: bool = True) -> None:
     """Write the page of `vsync show`: with the packets if the run can be repeated exactly, and else without."""
     from vsync.cli.traces import show
     from vsync.sim.replaying.recorded_mechanism import NoPackets
 
-    if not page.endswith((".html", ".htm")):
-        raise InputError(f"{page}: the name of the page must end in .html")
     show.add_arguments(parser := argparse.ArgumentParser())
     try:
-        show.run(parser.parse_args([f"--output={page}", "--packets", "--", file]), terminal)
+        show.run(parser.parse_args([f"--output={page}", *["--packets"] * with_packets, "--", file]), terminal)
     except NoPackets as problem:
         terminal.show(Text(f"{problem.reason}: the page has only the events."))
         show.run(parser.parse_args([f"--output={page}", "--", file]), terminal)

@@ -220,6 +220,8 @@ def _expand(word: str, of_histories: bool) -> list[Path]:
     elif path.is_dir():
         found = sorted(filter(is_trace, path.rglob("*")))
         problem = "there are no traces (.jsonl) in this directory"
+        if any(path.rglob("*.recording*")):
+            problem += ". For its recordings, `vsync replay -o FILE` writes one"
     elif not path.exists() and glob.has_magic(word):
         found = sorted(Path(each) for each in glob.glob(word, recursive=True) if Path(each).is_file())
         problem = "no file matches this pattern"

@@ -34,7 +34,7 @@ SUFFIX: Final = ".recording"
 VERSION: Final = 1
 MAGIC: Final = b'{"format":"vsync-recording",'
 FIRST_LINE: Final = MAGIC + b'"version":%d,"contains":"message bodies, states and group credentials"}\n' % VERSION
-FRAME_BYTES_MAX: Final = 1 << 28
+FRAME_BYTES_MAX: Final = 1 << 25
 RAISED: Final = -1
 """The checksum of an input that raised an exception."""
 

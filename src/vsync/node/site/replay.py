@@ -46,6 +46,8 @@ class SiteReplay(SiteTrace):
         self.linked = new_site(start.site, start.bootstrap_view, start.failure_ms, with_actions=with_actions)
         self.cut_off = ""
         self.next = self._read()
+        if not self.next and not self.cut_off:
+            self.cut_off = f"{path} is cut off before its first input"
         self._number = 0
         self._with_actions = with_actions
         leases = LeaseMachine(start.site, start.lease_ms, recording=with_actions)
