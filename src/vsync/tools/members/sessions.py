@@ -331,7 +331,7 @@ class NodeSessions:
         self.node = node
         self.open: dict[Session | tuple[str, str], SessionKeeper] = {}
         self.is_closed = False
-        self._of_this_run: set[tuple[str, str]] = set()
+        self._of_this_run: dict[tuple[str, str], None] = {}
 
     @classmethod
     def of(cls, node: Node) -> NodeSessions:
@@ -351,13 +351,13 @@ class NodeSessions:
             keeper = self.open[key] = SessionKeeper(process, self.node, TIMEOUT_SECONDS)
             if not is_guarded:
                 keeper.on_loss = lambda: self._report(f"the ephemeral keys in the {item} are lost: {keeper.ended}")
-                self._of_this_run.add(key)
+                self._of_this_run[key] = None
         return keeper
 
     def restarted(self) -> None:
         """The keys stay for the timeout, so that the next run can put them again without a gap."""
-        while self._of_this_run:
-            self.open.pop(self._of_this_run.pop()).end("the application has restarted")
+        for key in self._of_this_run:
+            self.open[key].end("the application has restarted")
 
     async def close(self) -> None:
         if lasting := [each for each in self.open.values() if not each.ended]:

@@ -4,7 +4,7 @@
 - Seeded runs of the simulator, as in a campaign.
 - The tests of the protocols and the site. A test that runs a Hypothesis state machine is cut into short numbered runs.
   Tests that compare the code with its indexed twin, or that plant bugs themselves, take no part.
-- For leases, watermarks, the lifecycle and the access checks, only their ``OWN_TESTS``.
+- For leases, watermarks, the lifecycle, the access checks and sessions, only their ``OWN_TESTS``.
 
 A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Another
 exception in vsync's own code is an error. A scenario that cannot be followed, and an exception in the code of a test,
@@ -47,6 +47,7 @@ OWN_TESTS: Final = {
         "models/node/test_lifecycle_lists.py",
         "models/node/test_lifecycle_records.py",
     ),
+    "Ownership": ("models/tools/test_session_rules.py", "models/tools/test_sessions.py"),
     "Access": ("models/tools/test_protection.py", "models/tools/test_callback_errors.py"),
 }
 """The only checks of the protocols that nodes run, and the simulator of sites does not."""

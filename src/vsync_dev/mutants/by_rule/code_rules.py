@@ -29,6 +29,7 @@ ELSEWHERE: Final = {
     "Lease": ("node/site/leases.py",),
     "Watermarks": ("node/site/watermarks.py",),
     "Lifecycle": ("node/lifecycle/*.py",),
+    "Ownership": ("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
     "Access": (
         "node/client/user_code.py",
         "tools/rpc/access.py",
