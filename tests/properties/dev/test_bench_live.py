@@ -70,7 +70,7 @@ def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch
             members.processes[3].send_signal(signal.SIGCONT)
         return await ask(members, command, *numbers)
 
-    monkeypatch.setattr(transfer, "_ask", stop_the_third_first)
+    monkeypatch.setattr(transfer, "ask", stop_the_third_first)
     assert asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False)).exclusions >= 1
 
 
@@ -93,7 +93,7 @@ def test_pairs_cancel_the_drift_of_the_host(
 
     monkeypatch.setattr(speed.System, "running", running)
     monkeypatch.setattr(paired, "_burst", burst)
-    for name in ("_answers", "_flood"):
+    for name in ("answers_of", "_flood"):
         monkeypatch.setattr(paired, name, lambda *_: asyncio.sleep(0))
     monkeypatch.setattr(speed.System, "throughput", lambda *_: 1.0)
     monkeypatch.setattr(speed.System, "latency", lambda *_: (1, 2))

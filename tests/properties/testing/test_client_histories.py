@@ -222,6 +222,14 @@ def test_a_violation_in_a_long_history_names_few_operations():
     assert [each.argument for each in register(history).operations] == [700, 701, 1999, None]
 
 
+@pytest.mark.parametrize("kind", [str, list])
+def test_the_orders_of_appends_that_nobody_reads_are_one_state(kind):
+    """Ten concurrent appends have millions of orders, and the read tells which one it was."""
+    appends = [(0, 1, "a", "append", kind(digit), None) for digit in "0123456789"]
+    for seen, status in ("3170925486", "holds"), ("317092548", "violated"):
+        assert key_value(history_of(*appends, (2, 3, "b", "get", None, kind(seen))), budget=20_000).status == status
+
+
 def test_a_small_budget_gives_undecided():
     """A search that is cut short never says that the property holds; nor does a run that nobody read back."""
     adds = [(number, 100, number, "add", 2**number, UNKNOWN) for number in range(12)]
