@@ -70,7 +70,7 @@ def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch
             members.processes[3].send_signal(signal.SIGCONT)
         return await ask(members, command, *numbers)
 
-    monkeypatch.setattr(transfer, "ask", stop_the_third_first)
+    monkeypatch.setattr(transfer, "_ask", stop_the_third_first)
     assert asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False)).exclusions >= 1
 
 
