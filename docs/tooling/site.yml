@@ -34,15 +34,71 @@ plugins:
   - search
   - redirects:
       redirect_maps:  # the former addresses of pages
+        compatibility.md: operations/limits.md#compatibility
+        concepts/composition.md: concepts/specification.md#the-composed-specification
+        concepts/lifecycle.md: concepts/specification.md#the-lifecycle-of-a-node
+        concepts/liveness.md: concepts/guarantees.md#liveness
+        concepts/partitions.md: concepts/model.md#partitions-and-leases
+        concepts/proofs.md: concepts/verification.md#proofs
+        contributing/add-a-guarantee.md: contributing/architecture.md#add-a-guarantee
+        contributing/add-a-packet-field.md: contributing/architecture.md#add-a-field-to-a-packet
+        contributing/benchmarks.md: contributing/dev-tools.md#benchmarks
+        contributing/campaigns.md: contributing/dev-tools.md#campaigns
+        contributing/manual.md: contributing/index.md#the-manual
+        contributing/message-path.md: contributing/architecture.md#the-path-of-a-message
+        contributing/mutants.md: contributing/dev-tools.md#planted-bugs
+        contributing/real-faults.md: contributing/dev-tools.md#faults-of-real-processes
+        contributing/tests.md: contributing/index.md#tests
+        guides/access-control.md: guides/isis-tools.md#access-control
+        guides/boards-and-news.md: guides/isis-tools.md#configuration-boards-and-news
+        guides/callback-applications.md: guides/isis-tools.md#callback-applications
+        guides/clocks.md: guides/isis-tools.md#clocks-and-sensors
+        guides/coordinator-cohort.md: guides/isis-tools.md#coordinator-cohort
+        guides/elections.md: guides/coordination.md#leader-election
+        guides/histories.md: guides/simulation.md#checking-client-histories
+        guides/launcher.md: guides/isis-tools.md#remote-execution
+        guides/locks.md: guides/coordination.md#locks-and-fencing-tokens
+        guides/maps.md: guides/coordination.md#maps-and-counters
+        guides/migration.md: guides/isis-tools.md#migration
+        guides/models.md: start/model-checking.md#working-with-models
+        guides/queues.md: guides/coordination.md#work-queues
+        guides/recovery.md: guides/tools.md#logs-and-recovery
+        guides/replicated-data.md: guides/tools.md#replicated-data
+        guides/rpc.md: guides/tools.md#group-rpc
+        guides/sessions.md: guides/coordination.md#sessions
+        guides/state-transfer.md: guides/groups.md#state-transfer
+        guides/transactions.md: guides/coordination.md#transactions
+        operations/backups.md: operations/recovery.md#backup-and-restore
+        operations/daemon.md: operations/deploy.md#run-a-daemon
+        operations/debugging.md: operations/monitoring.md#traces-recordings-and-journals
+        operations/evict.md: operations/change-nodes.md#evict-a-hung-process
+        operations/kubernetes.md: operations/deploy.md#run-on-kubernetes
         operations/lost-logs.md: operations/recovery.md#5-force-a-recovery
         operations/lost-quorum.md: operations/recovery.md#4-force-a-quorum
+        operations/restart.md: operations/change-nodes.md#restarts-and-failover
+        operations/tls.md: operations/deploy.md#tls-and-key-rotation
+        operations/upgrade.md: operations/change-nodes.md#upgrade-vsync
+        reference/api/callbacks.md: reference/api.md#callback-applications
+        reference/api/conform.md: reference/api.md#conformance
+        reference/api/nodes.md: reference/api.md#nodes-and-groups
+        reference/api/protocols.md: reference/api.md#protocol-state-machines
+        reference/api/testing.md: reference/api.md#testing
+        reference/api/tools.md: reference/api.md#tools
+        reference/api/traces.md: reference/api.md#checker-and-simulator
+        reference/history-format.md: reference/trace-format.md#history-format
+        reference/models.md: start/model-checking.md#choosing-models
+        reference/paper.md: concepts/specification.md#the-isis-paper
+        reference/recording-format.md: reference/trace-format.md#recording-format
+        reference/scenario-format.md: guides/protocol-simulator.md#scenario-format
+        start/fault-testing.md: start/replicated-service.md#test-it-under-faults
+        start/install.md: index.md#install
   - mkdocstrings:
       handlers:
         python:
           options:
             docstring_options: {warn_unknown_params: false, warn_missing_types: false}  # it cannot see attrs fields
             docstring_section_style: list
-            heading_level: 2
+            heading_level: 3
             members_order: source
             merge_init_into_class: true
             separate_signature: true
@@ -69,110 +125,55 @@ validation:
 nav:
   - Start:
       - index.md
-      - start/install.md
       - start/model-checking.md
       - start/conform.md
       - start/check-a-log.md
       - start/replay.md
       - start/teaching.md
       - start/replicated-service.md
-      - start/fault-testing.md
   - Concepts:
       - concepts/model.md
       - concepts/guarantees.md
       - concepts/consistency.md
-      - concepts/partitions.md
-      - concepts/liveness.md
-      - concepts/comparison.md
       - concepts/specification.md
-      - concepts/composition.md
-      - concepts/lifecycle.md
       - concepts/verification.md
-      - concepts/proofs.md
+      - concepts/comparison.md
       - concepts/glossary.md
-  - Guides:
-      - guides/groups.md
-      - guides/state-transfer.md
-      - guides/tools.md
-      - guides/elections.md
-      - guides/maps.md
-      - guides/queues.md
-      - guides/sessions.md
-      - guides/rpc.md
-      - guides/blocking.md
-      - guides/coordinator-cohort.md
-      - guides/replicated-data.md
-      - guides/recovery.md
-      - guides/locks.md
-      - guides/transactions.md
-      - guides/boards-and-news.md
-      - guides/access-control.md
-      - guides/migration.md
-      - guides/launcher.md
-      - guides/clocks.md
-      - guides/simulation.md
-      - guides/histories.md
-      - guides/callback-applications.md
+  - Testing:
       - guides/checking-traces.md
       - guides/other-systems.md
       - guides/conformance.md
       - guides/protocol-simulator.md
-      - guides/models.md
+      - guides/simulation.md
   - Course:
       - course/teachers.md
       - course/students.md
-      - course/causal.md
-      - course/total.md
-      - course/flush.md
-      - course/store.md
+  - Services:
+      - guides/groups.md
+      - guides/tools.md
+      - guides/coordination.md
+      - guides/isis-tools.md
+      - guides/blocking.md
   - Operations:
       - operations/deploy.md
-      - operations/daemon.md
-      - operations/kubernetes.md
-      - operations/tls.md
       - operations/monitoring.md
-      - operations/restart.md
-      - operations/upgrade.md
       - operations/change-nodes.md
-      - operations/backups.md
       - operations/recovery.md
-      - operations/evict.md
-      - operations/debugging.md
       - operations/troubleshooting.md
       - operations/limits.md
   - Reference:
-      - reference/api/nodes.md
-      - reference/api/tools.md
-      - reference/api/testing.md
-      - reference/api/traces.md
-      - reference/api/conform.md
-      - reference/api/callbacks.md
-      - reference/api/protocols.md
       - reference/commands.md
       - reference/settings.md
+      - reference/api.md
       - reference/trace-format.md
-      - reference/recording-format.md
       - reference/pattern-format.md
       - reference/conform-protocol.md
-      - reference/history-format.md
-      - reference/scenario-format.md
-      - reference/lesson-format.md
       - reference/daemon-protocol.md
       - reference/wire-format.md
-      - reference/models.md
-      - reference/paper.md
-  - Performance: performance.md
-  - Compatibility: compatibility.md
+      - reference/lesson-format.md
+      - performance.md
+      - changelog.md
   - Contributing:
       - contributing/index.md
       - contributing/architecture.md
-      - contributing/message-path.md
-      - contributing/tests.md
-      - contributing/add-a-packet-field.md
-      - contributing/add-a-guarantee.md
       - contributing/dev-tools.md
-      - contributing/campaigns.md
-      - contributing/real-faults.md
-      - contributing/mutants.md
-      - contributing/benchmarks.md
-      - contributing/manual.md

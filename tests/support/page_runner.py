@@ -1,4 +1,4 @@
-"""Runs the code blocks of a page as a reader would. `docs/contributing/manual.md` describes the rules."""
+"""Runs the code blocks of a page as a reader would. `docs/contributing/index.md` describes the rules."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import Any
 
 import yaml
 
-from support.pages import Block, Page
+from support.pages import Block, Example
 from support.paths import ROOT
 from vsync.cli.parser import load_command
 from vsync.locate import examples_directory
@@ -26,6 +26,8 @@ from vsync.node.host.metrics import http_response
 from vsync.testing.local import free_addresses
 
 COMMAND_SECONDS_MAX = 120
+NUMBER = r"\d+(?:[.,]\d+)*"
+DURATION = rf"\b(?:\d+ min )?{NUMBER} ?(?:ms|s|seconds?)\b(?: \(\d+:\d\d:\d\d\))?"
 
 
 class Shell:
@@ -98,21 +100,21 @@ def check_manifest(text: str) -> None:
 
 
 class PageRunner:
-    """Runs a page in the current directory."""
+    """Runs an example of a page in the current directory."""
 
-    def __init__(self, page: Page, shell: Shell) -> None:
-        self.page, self.shell = page, shell
+    def __init__(self, example: Example, shell: Shell) -> None:
+        self.example, self.shell = example, shell
         self.names: dict[str, Any] = {"__name__": "page"}
         self._ports = sorted(int(address.rpartition(":")[2]) for address in free_addresses(9))
 
     def run(self) -> None:
         """Run all blocks. Raises AssertionError if one fails, or is of a kind that cannot be tested."""
         self._prepare_folder()
-        for index, block in enumerate(self.page.blocks):
-            self._run(block, self.page.blocks[index + 1 :])
+        for index, block in enumerate(self.example.blocks):
+            self._run(block, self.example.blocks[index + 1 :])
 
     def _prepare_folder(self) -> None:
-        if "<!-- in a copy of the checkout -->" in self.page.text:
+        if self.example.needs_checkout:
             for folder in ("docs", "spec", "src", "tests", "traces"):
                 shutil.copytree(ROOT / folder, folder)
             shutil.copy(ROOT / "pyproject.toml", ".")
@@ -121,10 +123,6 @@ class PageRunner:
         for folder in ("spec", "traces"):
             Path(folder).symlink_to(ROOT / folder)
         shutil.copy(examples_directory() / "cars.py", ".")
-        for name in re.findall(r"<!-- files from: (\S+) -->", self.page.text):
-            for block in Page(self.page.path.parent / name).blocks:
-                if block.title:
-                    self._write(block)
 
     def _run(self, block: Block, later: list[Block]) -> None:
         kind, _, argument = block.comment.partition(": ")
@@ -142,23 +140,29 @@ class PageRunner:
             assert used, f"no later block uses {block.title}"
             self._write(block)
         elif block.language == "python":
-            exec(compile(self._with_free_ports(block.text), str(self.page), "exec"), self.names)
+            exec(compile(self._with_free_ports(block.text), self.example.name, "exec"), self.names)
         elif block.language in ("sh", "console"):
-            for line, expected in block.commands():
-                self._run_command(line, expected)
+            self._run_commands(block)
         elif block.language == "ini":
             check_unit(block.text)
         elif block.language == "yaml":
             check_manifest(block.text)
         else:
-            raise AssertionError(f"this block is not tested; see docs/contributing/manual.md:\n{block.text}")
+            raise AssertionError(f"this block is not tested; see docs/contributing/index.md:\n{block.text}")
 
-    def _run_command(self, line: str, expected: str | None) -> None:
-        code, output = self.shell.run(self._with_free_ports(line))
-        stated = re.search(r"#.*exit code (\d)", line)
-        assert code == (int(stated[1]) if stated else 0), f"{line!r} exits with {code}:\n{output}{self.shell.errors()}"
-        if expected is not None:
-            assert matches(self._with_free_ports(expected), output), f"{line!r} prints:\n{output}"
+    def _run_commands(self, block: Block) -> None:
+        commands, directives = list(block.commands()), block.directives
+        assert directives.keys() <= {"exit codes", "numbers vary", "varies"}, f"unknown directive: {block.comment}"
+        codes = directives.get("exit codes", "0 " * len(commands)).split()
+        assert len(codes) == len(commands), f"give one exit code for each command of:\n{block.text}"
+        varying = [directives["varies"]] if "varies" in directives else []
+        if "numbers vary" in directives:
+            varying.append(NUMBER)
+        for (line, expected), stated in zip(commands, codes, strict=True):
+            code, output = self.shell.run(self._with_free_ports(line))
+            assert code == int(stated), f"{line!r} exits with {code}:\n{output}{self.shell.errors()}"
+            if expected is not None:
+                assert matches(self._with_free_ports(expected), output, *varying), f"{line!r} prints:\n{output}"
 
     def _write(self, block: Block) -> None:
         Path(block.title).parent.mkdir(parents=True, exist_ok=True)
@@ -175,7 +179,14 @@ class PageRunner:
         return re.sub(r"(?<=127\.0\.0\.1:)700([1-9])", lambda port: str(self._ports[int(port[1]) - 1]), text)
 
 
-def matches(expected: str, output: str) -> bool:
-    """Return whether a command's output is as a page shows it. `...` stands for any text, and spacing is ignored."""
-    pattern = ".*".join(re.escape(" ".join(part.split())) for part in expected.split("..."))
-    return bool(re.fullmatch(pattern, " ".join(output.split())))
+def matches(expected: str, output: str, *varying: str) -> bool:
+    """Return whether a command's output is as a page shows it, where `...` stands for what the page leaves out.
+
+    Spacing is ignored. A duration matches any duration, and likewise for each regular expression in `varying`.
+    """
+
+    def masked(text: str) -> str:
+        text = " ".join(text.split())
+        return re.sub("|".join([DURATION, *varying]), "\0", text)
+
+    return bool(re.fullmatch(".*".join(re.escape(masked(part)) for part in expected.split("...")), masked(output)))

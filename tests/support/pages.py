@@ -16,6 +16,7 @@ from vsync_dev.manual.filling import MARKER, filled
 
 DOCS = ROOT / "docs"
 FENCE = re.compile(r'^(?:<!-- ([^\n]*) -->\n)?```(\w*)(?: title="([^"]+)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
+NEW_FOLDER = re.compile(r"^<!-- in a (new folder|copy of the checkout) -->\n", re.MULTILINE)
 GENERATED = re.compile(r"<!-- generated: .*?<!-- end -->", re.DOTALL)
 
 
@@ -28,6 +29,11 @@ class Block:
     title: str
     text: str
 
+    @property
+    def directives(self) -> dict[str, str]:
+        """What the comment tells the tests, in the form `NAME: ARGUMENT; NAME`."""
+        return dict(each.partition(": ")[::2] for each in self.comment.split("; ") if each)
+
     def commands(self) -> Iterator[tuple[str, str | None]]:
         """Yield the command lines of a shell block; those of a `console` block come with their output."""
         text = self.text.replace("\\\n", " ")
@@ -36,6 +42,15 @@ class Block:
         elif self.language == "console":
             assert text.startswith("$ "), "a console block begins with a command"
             yield from re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", text, re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Example:
+    """The blocks of a page that run one after the other in one folder."""
+
+    name: str
+    blocks: list[Block]
+    needs_checkout: bool
 
 
 @dataclass(frozen=True)
@@ -66,7 +81,17 @@ class Page:
     @cached_property
     def blocks(self) -> list[Block]:
         """The code blocks that are not generated."""
-        return [Block(*found) for found in FENCE.findall(MARKER.sub("", self.source))]
+        return [block for example in self.examples for block in example.blocks]
+
+    @cached_property
+    def examples(self) -> list[Example]:
+        """The parts of the page that have code. The first is named like the page, and the others get a number."""
+        parts, examples = ["new folder", *NEW_FOLDER.split(MARKER.sub("", self.source))], []
+        for folder, text in zip(parts[::2], parts[1::2], strict=True):
+            if blocks := [Block(*found) for found in FENCE.findall(text)]:
+                name = f"{self}-{len(examples) + 1}" if examples else str(self)
+                examples.append(Example(name, blocks, needs_checkout=folder != "new folder"))
+        return examples
 
     @cached_property
     def anchors(self) -> set[str]:

@@ -1,4 +1,4 @@
-"""Generates the parts of the manual that repeat what the source says: tables of commands, settings, models and so on.
+"""Generates the parts of the manual that repeat what the source says: tables of commands, settings, proofs and so on.
 
 Git does not store these parts, so a change of a help text or a state count changes no page. A page has only a marker,
 `<!-- generated: NAME ARGUMENTS -->`, and below it a quoted line that tells a reader of the bare Markdown how to get the
@@ -11,7 +11,7 @@ The parts are in several modules, each imported on demand, because the small ins
 its table of settings.
 
 - `reference`: settings, metrics, guarantees and packets. `commands`: the command reference. `api`: the public names.
-- `models`, `evidence` and `mutants`: what is checked and proved, from the records in `spec/`. No checker is run.
-- `course`, `paper` and `contents`: the stages of assignments, the costs beside the paper's, and the list of pages.
+- `evidence` and `mutants`: what is checked and proved, from the records in `spec/`. No checker is run.
+- `course`, `paper` and `contents`: the mistakes of students, the costs beside the paper's, and the list of pages.
 - `markdown`: tables and escaping, for all of these.
 """

@@ -14,7 +14,7 @@ from vsync.locate import PACKAGE
 from vsync.public import APPLICATIONS, PROTOCOLS, public_names
 from vsync_dev.manual.markdown import first_paragraph, table
 
-API_PAGES = {
+SECTIONS = {
     "vsync.testing.callbacks": "callbacks",
     "vsync.testing": "testing",
     "vsync.conform": "conform",
@@ -25,19 +25,19 @@ API_PAGES = {
     "vsync.sim": "traces",
     "vsync": "nodes",
 }
-"""The page in `reference/api` for each public module; the first matching prefix counts."""
+"""The section of `reference/api.md` for each public module; the first matching prefix counts."""
 
 
 FIRST = ("run", "Node", "Group", "Service", "Client", "simulate", "search", "Cluster", "check_file", "Application")
 """The entry points, which precede the other names of their modules."""
 
 
-def api(page: str) -> str:
-    """The public names of one API page. The site adds the full documentation of each name (`docs/tooling/hooks.py`)."""
+def api(section: str) -> str:
+    """The public names of one section. The site adds the full documentation of each name."""
     names = public_names()
     rows: dict[tuple[str, str], tuple[str, str]] = {}
     for module in APPLICATIONS:
-        if next(API_PAGES[prefix] for prefix in API_PAGES if module.startswith(prefix)) == page:
+        if next(SECTIONS[prefix] for prefix in SECTIONS if module.startswith(prefix)) == section:
             for name in sorted(names[module], key=lambda name: FIRST.index(name) if name in FIRST else len(FIRST)):
                 if (found := _definition(module, name)) is None:
                     raise LookupError(f"the public name {module}.{name} has no definition with a docstring")

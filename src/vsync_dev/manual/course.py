@@ -1,21 +1,14 @@
-"""The generated parts of the pages of the course."""
+"""The generated part of the pages of the course."""
 
 from __future__ import annotations
 
 import tomllib
 from typing import Final
 
-from vsync.learn.course.assignments import ASSIGNMENTS
-from vsync.learn.course.stage_table import stage_table
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.markdown import table
 
 MISTAKES: Final = "properties/learn/course/solutions/mistakes.toml"
-
-
-def stages(name: str) -> str:
-    """The stages of an assignment."""
-    return stage_table(ASSIGNMENTS[name])
 
 
 def typical_mistakes() -> str:

@@ -1,7 +1,8 @@
 """Builds the manual into a site: ``python -m vsync_dev.manual.site``.
 
 The pages in ``docs/`` are plain Markdown, which can be read in a checkout. This module writes a copy of them that has
-the generated parts, the directives for the API reference, and a page for each linked source file. Zensical renders it.
+the generated parts, the directives for the API reference, the handouts of the course, and a page for each linked source
+file. Zensical renders it.
 """
 
 from __future__ import annotations
@@ -18,11 +19,14 @@ from importlib import import_module
 from pathlib import Path
 from typing import Final
 
+from vsync.learn.course.assignments import ASSIGNMENTS
+from vsync.learn.course.handouts import handout_text
 from vsync.public import has_public_constructor, public_members
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.filling import filled
 
 SOURCE_LINK: Final = re.compile(r"\]\((?!\w+:)([^)#\s]+(?:\.(?:tla|py|go|json|toml|yml|sh|story)|/README\.md))\)")
+API_TABLE: Final = re.compile(r"<!-- generated: api .*?<!-- end -->", re.DOTALL)
 API_ROW: Final = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
 
 
@@ -33,7 +37,10 @@ def write_project(docs: Path, folder: Path) -> Path:
     shutil.copytree(docs, pages, ignore=shutil.ignore_patterns("site.yml"))
     for page in sorted(docs.rglob("*.md")):
         text = _with_source_pages(filled(page.read_text(encoding="utf-8")), page, docs, pages)
+        text = text.replace("](../../src/vsync/learn/course/texts/", "](../course/")
         (pages / page.relative_to(docs)).write_text(_with_api(text), encoding="utf-8")
+    for name in ASSIGNMENTS:
+        (pages / "course" / f"{name}.md").write_text(handout_text(name), encoding="utf-8")
     return shutil.copyfile(docs / "tooling" / "site.yml", folder / "mkdocs.yml")
 
 
@@ -53,10 +60,12 @@ def _with_source_pages(text: str, page: Path, docs: Path, pages: Path) -> str:
 
 def _with_api(text: str) -> str:
     """Document each name in a table of the API below that table, and link its row there."""
-    if "<!-- generated: api " not in text:
-        return text
-    directives = [_directive(module, name) for module, name in API_ROW.findall(text)]
-    return "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", text), *directives])
+
+    def documented(table: re.Match[str]) -> str:
+        directives = [_directive(module, name) for module, name in API_ROW.findall(table[0])]
+        return "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", table[0]), *directives])
+
+    return API_TABLE.sub(documented, text)
 
 
 def _directive(module: str, name: str) -> str:

@@ -62,7 +62,7 @@ async def test_a_change_of_a_configuration_returns_only_when_all_members_have_lo
 
 
 def test_each_state_of_a_tool_is_logged_or_listed_as_ending_with_the_members() -> None:
-    """If a new tool fails here, log its state, or add it to the table in docs/guides/recovery.md."""
+    """If a new tool fails here, log its state, or add it to the table in docs/guides/tools.md."""
 
     async def main(node) -> set[str]:
         service = tools.Service(node, "s")

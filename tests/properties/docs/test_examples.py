@@ -10,44 +10,47 @@ from pathlib import Path
 import pytest
 
 from support.page_runner import PageRunner, Shell, matches
-from support.pages import Page, manual
+from support.pages import Example, Page, manual
 
 NOT_RUN = {
     "README.md": 1,
-    "docs/contributing/benchmarks.md": 1,
+    "docs/contributing/dev-tools.md": 1,
     "docs/contributing/index.md": 1,
+    "docs/guides/conformance.md": 1,
 }
 """How many blocks of each page cannot run in a test. Each of them gives its reason."""
 
 
-def with_markers(page: Page) -> object:
-    code = "".join(block.text for block in page.blocks if not block.comment)
+def with_markers(example: Example) -> object:
+    code = "".join(
+        block.text for block in example.blocks if not block.directives.keys() & {"excerpt", "diagram", "not run"}
+    )
     markers = [pytest.mark.slow]
     if re.search(r"vsync models|--spec\b", code):
         markers.append(pytest.mark.java)
     if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):
         markers.append(pytest.mark.sockets)
-    return pytest.param(page, id=str(page), marks=markers)
+    return pytest.param(example, id=example.name, marks=markers)
 
 
 @pytest.fixture
-def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[Page], None]]:
+def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[Example], None]]:
     """A function that runs a page in an empty folder. Afterwards, the page's processes and modules are gone."""
     (folder := tmp_path / "page").mkdir()
     monkeypatch.chdir(folder)
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     monkeypatch.syspath_prepend(folder)
     shell = Shell(folder, tmp_path / "transcript")
-    yield lambda page: PageRunner(page, shell).run()
+    yield lambda example: PageRunner(example, shell).run()
     shell.close()
     for path in folder.glob("*.py"):
         sys.modules.pop(path.stem, None)
 
 
-@pytest.mark.parametrize("page", [with_markers(page) for page in manual() if page.blocks])
-def test_a_page_runs(page: Page, run: Callable[[Page], None]) -> None:
+@pytest.mark.parametrize("example", [with_markers(each) for page in manual() for each in page.examples])
+def test_a_page_runs(example: Example, run: Callable[[Example], None]) -> None:
     """If the output of a command has changed, copy it from the error into the page."""
-    run(page)
+    run(example)
 
 
 def test_few_blocks_are_not_run() -> None:
@@ -66,7 +69,10 @@ def test_no_block_escapes_the_runner() -> None:
     [
         ("```python\nassert 1 == 2, 'wrong sum'\n```", "wrong sum"),
         ("```sh\nfalse\n```", "exits with 1"),
-        ("```sh\ntrue  # exit code 1\n```", "exits with 0"),
+        ("<!-- exit codes: 1 -->\n```sh\ntrue\n```", "exits with 0"),
+        ("<!-- exit codes: 0 1 -->\n```sh\ntrue\n```", "one exit code for each"),
+        ("<!-- exit: 1 -->\n```sh\ntrue\n```", "unknown directive"),
+        ("<!-- numbers vary -->\n```console\n$ echo 2 failed\n3 passed\n```", "prints"),
         ("```console\n$ echo one\ntwo\n```", "prints"),
         ("```json\n{}\n```", "not tested"),
         ('```python title="unused.py"\npass\n```', "no later block"),
@@ -74,11 +80,11 @@ def test_no_block_escapes_the_runner() -> None:
         ('```diff title="cars.py"\n-not in there\n```\n\n```sh\ntrue\n```', "exactly one"),
     ],
 )
-def test_a_wrong_page_fails(text: str, error: str, run: Callable[[Page], None], tmp_path: Path) -> None:
+def test_a_wrong_page_fails(text: str, error: str, run: Callable[[Example], None], tmp_path: Path) -> None:
     """Each kind of block can fail, and a block of an unknown kind does."""
     (path := tmp_path / "wrong.md").write_text(text + "\n", encoding="utf-8")
     with pytest.raises(AssertionError, match=error):
-        run(Page(path))
+        run(*Page(path).examples)
 
 
 def test_output_is_compared_whole() -> None:
@@ -86,3 +92,11 @@ def test_output_is_compared_whole() -> None:
     assert matches("a ... d", "a b\nc d")
     assert not matches("a ... c", "a b\nc d")
     assert not matches("", "a")
+
+
+def test_only_durations_and_what_is_declared_may_vary() -> None:
+    """What varies must still be there, and have the same form."""
+    assert matches("2 passed in 0.5s", "2 passed in 61.25s (0:01:01)")
+    assert not matches("2 passed in 0.5s", "3 passed in 0.5s")
+    assert matches("led by p1", "led by p2", r"p\d")
+    assert not matches("led by p1", "led by nobody", r"p\d")

@@ -48,7 +48,7 @@ def test_the_wire_format_has_the_system_fields_and_valid_examples() -> None:
 
 def test_the_scenario_format_has_each_step_and_fact() -> None:
     """It lists exactly the forms that the parser knows."""
-    tables = page("reference/scenario-format.md").text.partition("## Steps")[2]
+    tables = page("guides/protocol-simulator.md").text.partition("## Steps")[2]
     assert set(re.findall(r"^\| `([^`]+)` \|", tables, re.MULTILINE)) == {
         form.replace("|", "\\|") for form in (*STEPS, *FACTS)
     }
@@ -70,7 +70,7 @@ def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
 def test_each_part_of_the_paper_has_a_name_and_a_test() -> None:
     """The names, the tests and the modules of the specification exist."""
     row = r"^\| ([GTS]\d+) \|[^|]+\| `(.+)` \| `([\w`, ]+)` \| (\w*) ?\|$"
-    rows = re.findall(row, page("reference/paper.md").text, re.MULTILINE)
+    rows = re.findall(row, page("concepts/specification.md").text, re.MULTILINE)
     tests = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests").rglob("test_*.py"))
     assert [row[0] for row in rows] == [f"{of}{k + 1}" for of, n in (("G", 6), ("T", 13), ("S", 6)) for k in range(n)]
     assert [test for _, _, named, _ in rows for test in named.split("`, `") if f"def {test}(" not in tests] == []
@@ -81,7 +81,7 @@ def test_each_part_of_the_paper_has_a_name_and_a_test() -> None:
 
 def test_the_time_for_a_new_view_is_that_of_the_campaign() -> None:
     """The campaign checks the bound that the page promises."""
-    assert f"| A new view | {VIEW_SECONDS} seconds" in page("concepts/liveness.md").text
+    assert f"| A new view | {VIEW_SECONDS} seconds" in page("concepts/guarantees.md").text
 
 
 @pytest.mark.slow

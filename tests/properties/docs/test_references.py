@@ -18,12 +18,13 @@ from vsync.cli.parser import Parser, load_command
 
 def test_links_lead_to_files_and_headings() -> None:
     """Links to other hosts are not followed, because the tests use no network."""
-    pages, broken = {page.path: page for page in manual()}, []
+    others = [*ROOT.glob("src/vsync/learn/course/texts/*.md"), *ROOT.glob("spec/**/README.md")]
+    pages, broken = {page.path: page for page in (*manual(), *map(Page, others))}, []
     for page in pages.values():
         for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", page.prose):
             name, _, anchor = link.partition("#")
             target = (page.path.parent / name).resolve() if name else page.path
-            if not target.is_file() or (anchor and anchor not in pages[target].anchors):
+            if not target.exists() or (anchor and anchor not in pages[target].anchors):
                 broken.append(f"{page}: {link}")
     assert broken == []
 

@@ -18,7 +18,7 @@ from vsync_dev.manual.filling import MARKER, PARTS
 def test_no_page_stores_a_generated_part() -> None:
     """A page has only the marker, and below it a note that names the command which prints the page in full."""
     marked = [page for page in manual() if re.search(r"<!-- (generated|end)\b", page.source)]
-    assert len(marked) > 20
+    assert len(marked) > 8
     for page in marked:
         assert not re.search(r"<!-- (generated|end)\b", MARKER.sub("", page.source)), f"{page} has more than markers"
         for marker in MARKER.finditer(page.source):
@@ -49,7 +49,7 @@ print(json.dumps([filled_as_installed(text) for text in json.load(sys.stdin)]))
     assert done.returncode == 0, done.stderr
     texts = zip(manual(), json.loads(done.stdout), strict=True)
     incomplete = {page.path.name: text for page, text in texts if text != page.text}
-    assert incomplete.keys() == {"composition.md", "specification.md", "verification.md", "mutants.md", "teachers.md"}
+    assert incomplete.keys() == {"specification.md", "verification.md", "dev-tools.md", "teachers.md"}
     assert "it needs the module `z3`" in incomplete["verification.md"]
     assert "only a manual built from a checkout has it" in incomplete["teachers.md"]
 
@@ -72,6 +72,15 @@ def test_each_page_is_in_the_navigation() -> None:
 
 
 @pytest.mark.slow
+def test_former_addresses_lead_to_headings() -> None:
+    """If you rename a heading, change `redirect_maps` too."""
+    configuration = (DOCS / "tooling/site.yml").read_text(encoding="utf-8")
+    targets = re.findall(r"\.md: (\S+)#(\S+)", configuration)
+    assert targets
+    assert [(name, anchor) for name, anchor in targets if anchor not in Page(DOCS / name).anchors] == []
+
+
+@pytest.mark.slow
 def test_the_site_builds(tmp_path: Path) -> None:
     """It has all pages and the API, can be searched for the field's terms, and loads nothing from other hosts."""
     command = [sys.executable, "-m", "vsync_dev.manual.site", "--folder", tmp_path]
@@ -80,7 +89,7 @@ def test_the_site_builds(tmp_path: Path) -> None:
     site = tmp_path / "site"
     assert "recovery.html#5-force-a-recovery" in (site / "operations/lost-logs.html").read_text(encoding="utf-8")
 
-    api = (site / "reference/api/nodes.html").read_text(encoding="utf-8")
+    api = (site / "reference/api.html").read_text(encoding="utf-8")
     assert [name for name in (*vsync.__all__, "Node.join", "Group.abcast") if f'id="vsync.{name}"' not in api] == []
 
     assert "<td><code>address</code></td>" in (site / "reference/settings.html").read_text(encoding="utf-8")

@@ -3,16 +3,15 @@
 In three of them (causal order, total order and the flush) a student writes a program for `vsync.conform`. In the
 fourth, a student writes a replicated key-value store in Python, which runs on the simulated nodes of `vsync.testing`.
 Begin with `assignments`, which lists the stages of each with their points; `stages` defines what a stage can test.
-`handouts` assembles what a student gets: pages of the manual, from `docs/course`, and a program from `starters/`.
-`stage_table` makes the table of stages in those pages.
+`handouts` assembles what a student gets: a handout from `texts/`, pages of the manual, and a program from `starters/`.
+`stage_table` makes the table of stages in a handout.
 
 A submission is graded like this:
 
 1. `submissions` finds the submissions of a class, unpacks each folder, archive or file into a scratch copy, and works
    out how to build and run it.
 2. `grading` starts a worker process, which builds the program and tests each stage, and adds up the points. The worker
-itself is
-   `vsync.cli.conformance.stage_worker`.
+   itself is `vsync.cli.conformance.stage_worker`.
 3. A stage is of one of three kinds. A search makes random conformance runs, and then fixed ones from `scripted_runs`,
    so that the cases in the handout do not depend on the seed. A budget limits the packets, bytes and delays of a fixed
    run (`budgets`). For the store, `store_runs` injects faults and checks what the clients were told.

@@ -1,4 +1,4 @@
-"""The four assignments, each with its stages. The handouts in `docs/course` describe the same stages in words."""
+"""The four assignments, each with its stages. The handouts in `texts/` describe the same stages in words."""
 
 from __future__ import annotations
 

@@ -16,8 +16,6 @@ from vsync.locate import docs_directory
 
 LANGUAGES: Final = tuple(STARTERS)
 _LINK: Final = re.compile(r"\[([^\[\]]+)\]\((?!https?:|#)([^)#\s]+)(#[^)\s]*)?\)")
-_STAGES: Final = re.compile(r"^<!-- generated: stages (\w+) -->\n> .*\n", re.MULTILINE)
-"""The place of the table of stages in a handout: a marker, and a note for those who read the page without the table."""
 _COMMENT: Final = re.compile(r"^<!--.*-->\n+", re.MULTILINE)
 
 
@@ -35,6 +33,13 @@ def files_for(assignment: Assignment, language: str) -> dict[str, str]:
     }
 
 
+def handout_text(name: str) -> str:
+    """Return a handout with its table of stages. Its links are relative to `docs/course`, where the site shows it."""
+    text = (Path(__file__).with_name("texts") / f"{name}.md").read_text(encoding="utf-8")
+    text = text.replace("](../../../../../docs/", "](../")
+    return text.replace("<!-- the table of stages -->", stage_table(ASSIGNMENTS[name]))
+
+
 def _relinked(page: Path, places: Mapping[Path, str]) -> str:
     """Return a page with its links changed to these places. Of a link to anything else, only the text stays."""
 
@@ -46,5 +51,6 @@ def _relinked(page: Path, places: Mapping[Path, str]) -> str:
 
 
 def _text_of(page: Path) -> str:
-    """Return the text of a page. If it is a handout, that includes its table of stages."""
-    return _STAGES.sub(lambda marker: f"{stage_table(ASSIGNMENTS[marker[1]])}\n", page.read_text(encoding="utf-8"))
+    """Return the text of a page of the manual, or of a handout."""
+    is_handout = page.parent.name == "course" and page.stem in ASSIGNMENTS
+    return handout_text(page.stem) if is_handout else page.read_text(encoding="utf-8")

@@ -83,7 +83,7 @@ class Stage:
 
 @attrs.frozen
 class Assignment:
-    """An assignment. Its stages are numbered from 1, and its handout is the page of its name in `docs/course`."""
+    """An assignment. Its stages are numbered from 1, and its handout is the page of its name in `texts/`."""
 
     name: str
     summary: str

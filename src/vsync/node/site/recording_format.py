@@ -1,6 +1,6 @@
 """The format of a recording: all inputs of one site, each with a checksum of its effects.
 
-A line of JSON is followed by entries in MessagePack. docs/reference/recording-format.md specifies both.
+A line of JSON is followed by entries in MessagePack. docs/reference/trace-format.md specifies both.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 An ``Application`` reacts to messages and views in callbacks, and runs only in a ``SimulatedGroup``, never on a real
 node. Write new applications as ``async def main(node)``, and test them with ``vsync.testing.search``.
-docs/guides/callback-applications.md is the manual.
+docs/guides/isis-tools.md is the manual.
 
 - ``machine``: ``ApplicationMachine``, a Hypothesis state machine that searches for a failing run.
 - ``faults``: the steps of such a run, and strategies that draw them.

@@ -31,7 +31,7 @@ from vsync.wire.parts import PART_BYTES
 
 @frozen
 class Guarantee:
-    """What a liveness guarantee says, and its premise; `docs/concepts/liveness.md` explains the premises."""
+    """What a liveness guarantee says, and its premise; `docs/concepts/guarantees.md` explains the premises."""
 
     says: str
     holds_if: str
