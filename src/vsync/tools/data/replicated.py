@@ -27,7 +27,7 @@ from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import ENTRIES, OWN, raw
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import ALL, Replies, Unanswered
+from vsync.tools.rpc.replies import Replies, Unanswered
 
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all earlier updates."""
@@ -374,8 +374,14 @@ async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
 async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> None:
     del barriers[watch]
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
-    while (await caller.ask(watch, entry, body, "cbcast", ALL)).failed:
-        pass
+    while True:
+        await caller.process.wait_for_capacity((watch.address,))
+        batch = caller.batches.ask(watch, entry, body, "cbcast")  # so that a member's own reply needs no multicast
+        await batch.waiting[index := len(batch.waiting) - 1]
+        if not batch.is_over:
+            raise Excluded(caller.process.ended)
+        if batch.results or not batch.single(index, ANY).result(f"{entry!r} of {watch.name!r}").failed:
+            return
 
 
 def _differ(replies: Replies) -> bool:

@@ -33,7 +33,7 @@ from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.service import Service
 from vsync.tools.members.states import AttributeState
 from vsync.tools.rpc.background import in_background
-from vsync.tools.rpc.envelopes import Ask
+from vsync.tools.rpc.envelopes import Ask, raw
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -162,7 +162,7 @@ class LogWriter:
 
     def _reply_when_logged(self, request: Request) -> None:
         request.defer()
-        self._member.replies.add_single(request, True)
+        self._member.replies.add(request, raw(True))
         self._has_work.set()
 
     # -- Writes ---------------------------------------------------------------------------------

@@ -39,7 +39,7 @@ class ReplyBatch:
         """Hold the reply to a request."""
         is_ranked = request.rank < len(request.members)
         if not (request._ask.takes_batches and is_ranked and self.add_all(request.sender, [request._ask], [result])):
-            self.add_single(request, result)
+            self._add_single(request, result)
 
     def add_all(self, caller: Address, asks: list[Ask], results: list[Raw]) -> bool:
         """Hold the replies to requests that take batches; or return False if they do not fit into one ``Answers``."""
@@ -56,7 +56,7 @@ class ReplyBatch:
         self._next, self._size = asks[-1].number + 1, self._size + size
         return True
 
-    def add_single(self, request: Request, result: object) -> None:
+    def _add_single(self, request: Request, result: object) -> None:
         """Hold a reply that is a message of its own."""
         self._hold(partial(self._member.entries.run, lambda request: result, request, None))
 
