@@ -30,6 +30,7 @@ WORKLOADS: Final = {
     "local": ("local reads", (1,)),
     "lock": ("one lock, taken and released", (1, 32)),
     "transaction": ("logged transactions on two keys", (1, 32)),
+    "transact": ("logged transactions on two keys, without locks", (1, 32)),
 }
 """By the word that the members know: a description, and the numbers of calls in flight."""
 MEMBERS: Final = (1, 2, 3)
@@ -90,7 +91,7 @@ def other_systems(installed: Path | None, scratch: Path) -> tuple[list[System], 
         if (built := subprocess.run(command, cwd=HERE / "etcd", capture_output=True, text=True)).returncode:
             missing.append(f"the client of etcd cannot be built: {built.stderr.strip()}")
         else:
-            workloads = "put", "read", "lock", "transaction"
+            workloads = "put", "read", "lock", "transaction", "transact"
             systems.append(System("etcd", workloads, partial(_etcd, scratch / "client"), CLIENT))
     else:
         missing.append("etcd is not measured: install `etcd` and `go`")

@@ -73,6 +73,7 @@ async def main(node: Node) -> None:
     services = plain, durable, bank = [tools.Service(node, name) for name in ("plain", "durable", "bank")]
     in_memory, logged = (tools.Replicated(each, "table", ReadableTable) for each in (plain, durable))
     doors, store = tools.Semaphores(plain), tools.Store(bank, "accounts", bytes)
+    balances = tools.Map(bank, "balances", bytes)
     tools.Recovery(durable)
     tools.Recovery(bank)
 
@@ -87,6 +88,14 @@ async def main(node: Node) -> None:
                 await each.get(key, for_update=True)
                 await each.put(key, VALUE)
 
+    async def transact() -> None:
+        """The reads can be local, because the commit checks their revisions."""
+        first = int(random() * (len(KEYS) - 1))
+        while True:
+            seen = {key: await balances.record(key, linearizable=False) for key in KEYS[first : first + 2]}
+            if await balances.transact(seen, dict.fromkeys(seen, VALUE)):
+                return
+
     operations: dict[str, Operation] = {
         "put": lambda: logged.update({any_key(): VALUE}),
         "memory": lambda: in_memory.update({any_key(): VALUE}),
@@ -94,6 +103,7 @@ async def main(node: Node) -> None:
         "local": lambda: logged.read(any_key()),
         "lock": lock,
         "transaction": transaction,
+        "transact": transact,
     }
     async with plain, durable, bank:
         for service in services:

@@ -47,7 +47,7 @@ func operation(client *etcd.Client, workload string) func() {
 			must(0, mutex.Lock(forever))
 			must(0, mutex.Unlock(forever))
 		}
-	case "transaction":
+	case "transaction", "transact":
 		return func() {
 			first := rand.Intn(keys - 1)
 			must(concurrency.NewSTM(client, func(stm concurrency.STM) error {

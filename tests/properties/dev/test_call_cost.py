@@ -1,0 +1,13 @@
+"""The counts of the work of one call."""
+
+import pytest
+
+from vsync_dev.bench.call_cost import OPERATIONS, cost_of
+
+
+@pytest.mark.parametrize(("name", "packets"), [("put", 12), ("get", 4)])
+def test_a_member_multicasts_no_reply_to_itself(name, packets):
+    """The request and the replies of the two others remain. Acknowledgements add less than a packet to each call."""
+    cost = cost_of(OPERATIONS[name], times=10)
+    assert (cost.multicasts, int(cost.packets)) == (3, packets)
+    assert cost.bytecodes > cost.calls > cost.files > 0
