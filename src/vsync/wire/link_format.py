@@ -111,7 +111,7 @@ def datagram(source: Address, to: Address, number: int, fragment: Fragment | Non
         header = _HEADER.pack(VERSION, ACKNOWLEDGEMENT, 0, start, end, number, acknowledgement)
         return header + _CRC.pack(zlib.crc32(header))
     part, kind = fragment.part, LAST_FRAGMENT if fragment.last else FRAGMENT
-    version, crc32 = (VERSION, zlib.crc32) if len(part) <= FRAGMENT_BYTES_MAX else (WIDE_VERSION, _wide_crc32())
+    version, crc32 = (VERSION, zlib.crc32) if len(part) <= FRAGMENT_BYTES_MAX else (WIDE_VERSION, fast_crc32())
     header = _HEADER.pack(version, kind, len(part), start, end, number, acknowledgement)
     return header + _CRC.pack(crc32(part, crc32(header))) + part
 
@@ -134,7 +134,7 @@ def decode(data: bytes) -> LinkPacket:
         raise RemoteProtocolError(f"the datagram has version {version}, not {VERSION}")
     if length != size:
         raise RemoteProtocolError(f"{length} bytes should follow the header, not {size}")
-    part, crc32 = (memoryview(data)[HEADER_BYTES:], _wide_crc32()) if is_wide else (data[HEADER_BYTES:], zlib.crc32)
+    part, crc32 = (memoryview(data)[HEADER_BYTES:], fast_crc32()) if is_wide else (data[HEADER_BYTES:], zlib.crc32)
     if crc != (expected := crc32(part, crc32(data[:_CRC_AT]))):
         raise RemoteProtocolError(f"the CRC of this datagram is {expected:#010x}, but its header says {crc:#010x}")
     source, to = _ends(ends)
@@ -150,7 +150,7 @@ def decode(data: bytes) -> LinkPacket:
 
 
 @cache
-def _wide_crc32() -> Callable[..., int]:
+def fast_crc32() -> Callable[..., int]:
     """The same CRC-32 from a faster library, if that is installed. It is not available in a browser."""
     try:
         from zlib_ng import zlib_ng

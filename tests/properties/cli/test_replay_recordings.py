@@ -219,3 +219,13 @@ def test_tlc_follows_the_derived_steps(vsync, logs, tmp_path) -> None:
     """Up to the view that follows the crash."""
     assert vsync("replay", logs, "--actions", "--until", "installs view 4", "-o", tmp_path / "run.jsonl") == 0
     assert vsync("check", "--spec", tmp_path / "run.jsonl") == 0
+
+
+def test_a_recording_may_end_in_zeros(vsync, logs) -> None:
+    """A power failure can leave them in place of the last writes. Before further data, they are damage."""
+    path = logs / "site-3.1.recording"
+    path.write_bytes(path.read_bytes() + bytes(4096))
+    assert vsync("replay", path) == 2
+    assert vsync("replay", path, "--allow", "cut-off") == 0
+    path.write_bytes(path.read_bytes() + b"x")
+    assert vsync("replay", path, "--allow", "cut-off") == 2

@@ -28,7 +28,7 @@ from vsync.symbol_table import SymbolTable
 from vsync.traces.decoding import decompressed, unreadable
 from vsync.types import Address, SiteView
 from vsync.wire.codec import decoding_hook
-from vsync.wire.link_format import HEADER_BYTES
+from vsync.wire.link_format import HEADER_BYTES, fast_crc32
 
 SUFFIX: Final = ".recording"
 VERSION: Final = 1
@@ -125,7 +125,7 @@ def checksum_of(effects: Iterable[object] | None) -> int:
 def framed(value: Start | Entry) -> bytes:
     """Return a value as it is written to the file."""
     data = _encode(value)
-    return _PREFIX.pack(len(data), crc32(data)) + data
+    return _PREFIX.pack(len(data), fast_crc32()(data)) + data
 
 
 def is_recording(path: Path) -> bool:
@@ -187,7 +187,9 @@ def _frames(path: Path) -> Iterator[bytes]:
                     raise _damaged(path, number, f"it claims {length:,} bytes, and the limit is {FRAME_BYTES_MAX:,}")
                 if len(data := file.read(length)) < length:
                     raise CutOff(f"{path} is cut off in input {number}, perhaps by a full disk")
-                if crc32(data) != checksum:
+                if not any(prefix) and not any(map(any, iter(lambda: file.read(1 << 16), b""))):
+                    raise CutOff(f"{path} has only zeros from input {number} on, perhaps after a power failure")
+                if fast_crc32()(data) != checksum:
                     raise _damaged(path, number, "wrong checksum")
                 yield data
     except unreadable() as error:
