@@ -37,7 +37,9 @@ The rest of the package: ``journals`` implements ``replay``; ``histories/`` has 
 ``local`` starts a cluster of real processes on this host, for demos, benchmarks and tests.
 """
 
-from vsync.testing.cluster import Cluster, Faults, Part
+from importlib import import_module
+from typing import TYPE_CHECKING
+
 from vsync.testing.histories import (
     COUNTER,
     KEY_VALUE,
@@ -55,12 +57,6 @@ from vsync.testing.histories import (
     check_order,
     check_serializable,
 )
-from vsync.testing.journals import Diverged, replay
-from vsync.testing.searching import search
-from vsync.testing.simulation import Simulated, crashes, simulate
-from vsync.testing.states import ReplicasDiffer
-from vsync.testing.stepping import SteppedCluster
-from vsync.testing.virtual_loop import block
 
 __all__ = [
     "COUNTER",
@@ -91,3 +87,25 @@ __all__ = [
     "search",
     "simulate",
 ]
+
+if TYPE_CHECKING:
+    from vsync.testing.cluster import Cluster, Faults, Part
+    from vsync.testing.journals import Diverged, replay
+    from vsync.testing.searching import search
+    from vsync.testing.simulation import Simulated, crashes, simulate
+    from vsync.testing.states import ReplicasDiffer
+    from vsync.testing.stepping import SteppedCluster
+    from vsync.testing.virtual_loop import block
+else:  # loading the node and the tools takes longer than checking most histories
+    _MODULES = ("virtual_loop", "cluster", "states", "simulation", "stepping", "journals", "searching")
+
+    def __getattr__(name: str) -> object:
+        if name in _MODULES:
+            return import_module(f"{__name__}.{name}")
+        for module in _MODULES if name in __all__ else ():
+            if found := getattr(import_module(f"{__name__}.{module}"), name, None):
+                return found
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})

@@ -21,8 +21,8 @@ import msgspec
 from attrs import define, field
 from msgspec.structs import replace
 
+import vsync
 from vsync.errors import InputError
-from vsync.node import Refused
 from vsync.testing.histories.values import as_json, from_types, hashable, is_json, recorded, shorten, with_types
 from vsync.traces.decoding import unreadable
 from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
@@ -102,7 +102,7 @@ class Operation:
         """A block that ends normally is ``ok``; ``Refused`` means failed; any other exception leaves it unknown."""
         if self.outcome == "unknown" and error is None:
             self.ok()
-        elif self.outcome == "unknown" and isinstance(error, Refused):
+        elif self.outcome == "unknown" and isinstance(error, vsync.Refused):  # only this loads the node
             self.fail()
 
     def __str__(self) -> str:
