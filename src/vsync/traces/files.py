@@ -80,8 +80,24 @@ def rereadable(path: Path | str) -> Iterator[Path]:
 
 
 def is_trace(path: Path) -> bool:
-    """Says whether a file has the name of a trace."""
-    return path.name.lower().endswith(SUFFIXES) and path.is_file()
+    """Says whether a file has the name of a trace. A broken link counts, so that reading it fails."""
+    return path.name.lower().endswith(SUFFIXES) and is_file_or_broken_link(path)
+
+
+def is_file_or_broken_link(path: Path) -> bool:
+    """Says whether an entry of a directory is meant to be a regular file."""
+    return path.is_file() or not path.exists()
+
+
+def is_misnamed_trace(path: Path) -> bool:
+    """Says whether a file lacks the name of a trace, but begins like one, or is one that logrotate has renamed."""
+    if is_trace(path) or path.name.startswith(".") or path.suffix == ".steps" or not path.is_file():
+        return False
+    if re.search(r"\.jsonl[.-]\d", path.name.lower()):
+        return True
+    with contextlib.suppress(InputError, *unreadable()), opened(path) as file:
+        return bool(re.match(rb'\{.*"format": ?"vsync-trace"', file.readline(1 << 16).removeprefix(MARK)))
+    return False
 
 
 def plain(word: str, known: Collection[str]) -> str:

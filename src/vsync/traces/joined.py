@@ -6,6 +6,7 @@ Line n of the trace is line n of the concatenated files. Lines without an event,
 import contextlib
 import io
 import json
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -110,10 +111,16 @@ def _of_a_node(name: str, header: Header) -> Header:
     return header
 
 
+def release_numbers(release: str | None) -> list[int]:
+    """Returns the numbers by which the releases in headers are ordered."""
+    return [int(number) for number in re.findall(r"\d{1,9}", release or "")[:3]]
+
+
 def _common(headers: Sequence[Header]) -> Header:
     """Returns one header for all: with what they have in common, and the guarantees that each of them claims.
 
-    It names no run, because the joined trace is not one of that run's logs.
+    It names no run, because the joined trace is not one of that run's logs. It has their latest release, whose
+    events a reader may not know.
     """
     first = headers[0]
     runs = {header.run for header in headers if header.run is not None}
@@ -144,5 +151,5 @@ def _common(headers: Sequence[Header]) -> Header:
         incomplete=any(header.incomplete is True for header in headers) or tuple(dict.fromkeys(cut)) or None,
         complete=all(header.complete for header in headers) or None,
         protocols=min(header.protocols for header in headers),
-        release=first.release if all(header.release == first.release for header in headers) else None,
+        release=max((header.release for header in headers), key=release_numbers),
     )

@@ -86,6 +86,8 @@ class JsonLines:
         try:
             return self._parse(raw) if raw.strip() else None
         except _NotJson as problem:
+            if self._line == 1 and b":invoke" in raw:
+                self._refuse("this is a history of Jepsen, not a trace", "check it with `vsync check --model NAME`")
             if raw.endswith(b"\n"):
                 self._refuse(str(problem), "write one event on each line, as JSON in UTF-8")
             self.truncated = True

@@ -26,7 +26,7 @@ def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     """All commands say the same."""
     assert [each.guarantee for each in check_file(trace(logs, **header)).violations] == broken.split()
     for command in ("check", "explain", "show"):
-        allowed = ("--allow", "gaps", "--allow", "missing-logs") if command == "check" else ()
+        allowed = ("--allow", "gaps", "--allow", "missing-logs") if command != "show" else ()
         assert vsync(command, "t.jsonl", *allowed) == bool(broken)
         assert broken in vsync.out
 
@@ -62,6 +62,7 @@ def test_zstandard(vsync) -> None:
     """A file that is cut off is refused."""
     zstd = import_module("compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd")
     packed = zstd.compress(Path(trace(HEARSAY, "plain")).read_bytes())
+    Path("plain").unlink()
     for data, code in ((packed, 1), (packed[:-9], 2), (packed[:6] + bytes(50), 2)):
         Path("T.JSONL.ZST").write_bytes(data)
         assert vsync("check", ".") == code

@@ -1,6 +1,9 @@
 """`vsync check` exits with 0 only if it used all input, and reads client histories."""
 
 import json
+import os
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -166,3 +169,80 @@ def test_the_contradiction_is_shown_with_its_lines(vsync: CommandLine, tmp_path:
     )
     assert vsync("check", "--model", "register", "--json", "--budget", "5", tmp_path) == 1
     assert not vsync.json["files"][0]["minimal"]
+
+
+@pytest.mark.parametrize(("name", "text"), [("a.jsonl.1", ""), ("a.jsonl-20260301.gz", ""), ("b.ndjson", HEADER)])
+def test_a_folder_hides_no_trace(vsync: CommandLine, tmp_path: Path, name: str, text: str) -> None:
+    """A trace with another name may be a part of the run or a stale copy, so the user has to decide."""
+    path = written(tmp_path / "a.jsonl", HEADER, install("a", "a"))
+    written(tmp_path / "node.steps", HEADER)
+    written(tmp_path / "notes.txt", f"The header is\n{HEADER}")
+    assert vsync("check", tmp_path) == 0
+    written(tmp_path / name, text)
+    for options in [], ["--merge"]:
+        assert vsync("check", tmp_path, "--json", *options) == 2
+        assert vsync.json["files"][-1]["file"].endswith(name)
+    assert vsync("check", path) == 0
+
+
+@pytest.mark.skipif(os.name == "nt", reason="needs symbolic links")
+def test_a_broken_link_is_not_skipped(vsync: CommandLine, tmp_path: Path) -> None:
+    """It may lead to a volume that is not mounted."""
+    written(tmp_path / "a.jsonl", HEADER, install("a", "a"))
+    (tmp_path / "b.jsonl").symlink_to("nowhere")
+    assert vsync("check", tmp_path) == vsync("check", tmp_path / "*.jsonl") == 2
+
+
+def test_a_folder_hides_no_history(vsync: CommandLine, tmp_path: Path) -> None:
+    """Those in its subfolders count, too."""
+    (tmp_path / "more").mkdir()
+    written(tmp_path / "good.txt", "0 :invoke :read nil\n0 :ok :read nil\n")
+    written(tmp_path / "more" / "bad.txt", "0 :invoke :read nil\n0 :ok :read 1\n")
+    assert vsync("check", "--model", "register", tmp_path) == 1
+
+
+def test_one_upgraded_node_may_add_events(vsync: CommandLine, tmp_path: Path) -> None:
+    """During a rolling upgrade, the logs of one run are of different releases."""
+    header = '{"format":"vsync-trace","version":1,"release":"99.0.0"}\n'
+    written(tmp_path / "a.jsonl", HEADER, install("a", "ab"))
+    written(tmp_path / "b.jsonl", header, install("b", "ab"), '{"event":"suspect","process":"b"}\n')
+    assert vsync("check", tmp_path) == 0
+
+
+def test_explain_and_show_name_unused_input(vsync: CommandLine, tmp_path: Path) -> None:
+    """Neither says only that nothing is violated."""
+    path = written(tmp_path / "a.jsonl", HEADER, install("a", "a"), '{"event":"ins')
+    assert vsync("explain", path) == 2
+    assert vsync("explain", path, "--allow", "cut-off") == 0
+    assert vsync("show", path, "-o", tmp_path / "a.html") == 0
+    assert "Not all input was used" in vsync.out
+
+
+def test_lines_that_an_import_skips_leave_the_trace_undecided(vsync: CommandLine, tmp_path: Path) -> None:
+    """A pipeline has only the exit code of the check."""
+    rules = 'format="vsync-patterns"\nversion=1\n[[rule]]\nevent="install"\npattern="view (?P<view>.) (?P<members>.)"\n'
+    files = written(tmp_path / "rules.toml", rules), written(tmp_path / "a.log", "view 1 a\nView 1 b\n")
+    for options, code in ([], 2), (["--allow", "skipped-lines"], 0):
+        assert vsync("import", *files, "-o", tmp_path / "a.jsonl", *options) == code
+        assert vsync("check", tmp_path / "a.jsonl") == code
+
+
+def test_a_history_of_jepsen_needs_a_model(vsync: CommandLine, tmp_path: Path) -> None:
+    """The remedy is the option, not a conversion to JSON."""
+    assert vsync("check", written(tmp_path / "h.edn", "{:process 0, :type :invoke, :f :read}\n"), "--json") == 2
+    assert "--model" in vsync.json["files"][0]["error"]
+
+
+def test_two_runs_in_a_file_are_no_difference(vsync: CommandLine, tmp_path: Path) -> None:
+    """Exit code 1 would blame the protocols."""
+    path = tmp_path / "run.jsonl"
+    assert vsync("simulate", "--seed", "1", "--processes", "3", "-o", path) == 0
+    path.write_bytes(2 * path.read_bytes())
+    assert vsync("replay", path) == 2
+
+
+@pytest.mark.slow
+def test_histories_need_no_node() -> None:
+    """Loading the node and the tools takes longer than checking most histories."""
+    program = "import sys, vsync.cli.traces.check_histories; sys.exit('vsync.node' in sys.modules)"
+    subprocess.run([sys.executable, "-c", program], check=True)

@@ -64,7 +64,7 @@ from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import check_by_spec
 from vsync.modelcheck.validation.parts import parts_of, whole_of
 from vsync.traces.concatenated import parted
-from vsync.traces.files import is_trace, opened, rereadable
+from vsync.traces.files import is_file_or_broken_link, is_misnamed_trace, is_trace, opened, rereadable
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace
 from vsync.traces.joined import join
 from vsync.traces.rotated import part_of
@@ -141,6 +141,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             runs = _logs_by_run(results)
             results = _with_runs_merged(results, options, scratch)
         results = [attrs.evolve(each, allowed=arguments.allow or ()) for each in results]
+        results += _skipped_traces(arguments.file, traces)
         if arguments.spec:
             results = [
                 _prepare_for_tlc(each, arguments.prefix, scratch / f"part-{index}.jsonl") if each.check_result else each
@@ -215,7 +216,7 @@ def _expand(word: str, of_histories: bool) -> list[Path]:
     """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
     path = Path(word)
     if path.is_dir() and of_histories:  # they have no usual suffix
-        found = sorted(each for each in path.iterdir() if each.is_file() and not each.name.startswith("."))
+        found = _matching(os.path.join(glob.escape(word), "**", "*"))
         problem = "there are no files in this directory"
     elif path.is_dir():
         found = sorted(filter(is_trace, path.rglob("*")))
@@ -223,13 +224,25 @@ def _expand(word: str, of_histories: bool) -> list[Path]:
         if any(path.rglob("*.recording*")):
             problem += ". For its recordings, `vsync replay -o FILE` writes one"
     elif not path.exists() and glob.has_magic(word):
-        found = sorted(Path(each) for each in glob.glob(word, recursive=True) if Path(each).is_file())
+        found = _matching(word)
         problem = "no file matches this pattern"
     else:
         return [path]
     if not found:
         raise InputError(f"{word}: {problem}")
     return found
+
+
+def _matching(pattern: str) -> list[Path]:
+    return sorted(filter(is_file_or_broken_link, map(Path, glob.glob(pattern, recursive=True))))
+
+
+def _skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[FileResult]:
+    """Yield an error for each trace in these directories that was left out because of its name."""
+    error = "its name does not end in .jsonl: rename it, or name the files instead of their directory"
+    for path in sorted({path for word in filter(os.path.isdir, words) for path in Path(word).rglob("*")}):
+        if is_misnamed_trace(path) and path.resolve() not in map(Path.resolve, used):
+            yield FileResult(file=str(path), path=path, error=error)
 
 
 # ---------------------------------------------------------------------------------------------- checking

@@ -8,7 +8,8 @@ its lines has the original line number in the field `line`. The output is determ
 
 JSON: `file` (null for the examples), `explanations`, a list of objects with `guarantee`, `group`, `rule`, `events`
 (objects with `line`, `process`, `sentence`), `because` (a list of sentences) and `however` (a sentence); `minimised`,
-null or an object with `guarantee`, `file` and `lines` (the original lines of its events).
+null or an object with `guarantee`, `file` and `lines` (the original lines of its events). Without a violation,
+`unused` has a phrase for each cause of `--allow` that applies.
 
 Spec: VSProperties. Paper: 2.4.
 """
@@ -32,6 +33,7 @@ from vsync.cli.options import add_check_options, check_options, refuse_beside, r
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.cli.traces.conflicts import render_conflicts
+from vsync.cli.traces.unused import CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS, add_allow, concluded, unused_input
 from vsync.errors import InputError
 from vsync.traces.files import rereadable
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Header
@@ -60,6 +62,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("-o", "--output", metavar="FILE", help="with --minimise: the file for the smaller trace")
     add_check_options(parser)
+    add_allow(parser, CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -108,7 +111,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         show = command("vsync", "show", file, *repeat_options(options, requested or (), check_result.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": smaller}
-    return Outcome(exit=Exit.NOT_CHECKED if unseen else _exit(check_result), fields=fields)
+    outcome = Outcome(exit=Exit.NOT_CHECKED if unseen else _exit(check_result), fields=fields)
+    return outcome if found else concluded(outcome, unused_input(loaded), arguments.allow, terminal)
 
 
 def _failure_outside_the_events(header: Header) -> str | None:

@@ -86,6 +86,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             events[event["process"]] += 1
             if event.get("label") == GAP:
                 gaps[event["origin"]] = None
+        if skipped.count and SKIPPED_LINES not in (arguments.allow or ()):
+            # No checker knows this event, so the check is undecided too, also at the end of a pipeline.
+            writer.write({"event": SKIPPED_LINES, "process": min(events, default="unknown"), "origin": skipped.first})
     notes = [*_notes(arguments.logs, Path(output)), *(by_patterns.notes() if by_patterns else ())]
     size = f"{counted(events.total(), 'event')} from {counted(len(logs), 'log')}"
     terminal.show(Text(f"{output}: {size}, profile {header.profile}."), *(Text(note, style="yellow") for note in notes))

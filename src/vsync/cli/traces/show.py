@@ -33,6 +33,7 @@ from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_check_options, check_options, positive, repeat_options
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.unused import show_unused, unused_input
 from vsync.errors import InputError
 from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, Stepped, failure_of, open_trace
@@ -107,6 +108,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     shown = len(sheets[0].diagram.spots)
     terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_other_groups(groups, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
+    if holds:
+        show_unused(unused_input(loaded), terminal)
     if found and not is_itf:
         explain = command(
             "vsync", "explain", arguments.file, *repeat_options(loaded.options, requested, check_result.profile)

@@ -1,10 +1,9 @@
-"""What `check`, `import` and `replay` could not use of their input.
+"""What `check`, `explain`, `import` and `replay` could not use of their input.
 
 Each finds a phrase for each cause that applies. A cause makes the result undecided, unless `--allow` names it.
 """
 
 import argparse
-import re
 from collections.abc import Collection, Iterable, Mapping
 
 import attrs
@@ -15,6 +14,7 @@ from vsync.check.wording import listed
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.traces.format import Installed
+from vsync.traces.joined import release_numbers
 from vsync.traces.rotated import is_rotated
 from vsync.version import __version__
 
@@ -48,9 +48,14 @@ def concluded(
     if outcome.exit is Exit.HOLDS and (left := unexcused(unused, allowed)):
         terminal.show(Text(f"Undecided: {undecided_because(left)}.", "yellow"))
         return attrs.evolve(outcome, exit=Exit.NOT_CHECKED)
+    show_unused(unused, terminal)
+    return outcome
+
+
+def show_unused(unused: Mapping[str, str], terminal: Terminal) -> None:
+    """Name the unused input, if there is any."""
     if unused:
         terminal.show(Text(f"Not all input was used: {'; '.join(unused.values())}.", "yellow"))
-    return outcome
 
 
 @attrs.frozen(kw_only=True)
@@ -81,7 +86,7 @@ def unused_input(check: FileCheck) -> dict[str, str]:
         found |= missing_logs(processes_of(check).absent - declared)
     elif is_rotated(header):  # it lacks its beginning, which does not excuse the logs of other nodes
         found |= missing_logs(processes_of(check).absent)
-    if result.unknown and _numbers(header.release or "") <= _numbers(__version__):
+    if result.unknown and release_numbers(header.release) <= release_numbers(__version__):
         found[UNKNOWN_EVENTS] = f"events named {_some(result.unknown)} were skipped"
     return found
 
@@ -89,10 +94,6 @@ def unused_input(check: FileCheck) -> dict[str, str]:
 def missing_logs(absent: Collection[str]) -> dict[str, str]:
     """Return the cause for these members without a log, if there are any."""
     return {MISSING_LOGS: f"there is no log of {_some(absent)}"} if absent else {}
-
-
-def _numbers(release: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d{1,9}", release)[:3]]
 
 
 def _some(names: Iterable[str]) -> str:

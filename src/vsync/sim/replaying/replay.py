@@ -28,7 +28,7 @@ from vsync.sim.initial_world import world_of
 from vsync.sim.replaying.comparison import Difference as Difference
 from vsync.sim.replaying.comparison import EventComparison, NumberedLine, first_difference
 from vsync.sim.world import Line
-from vsync.traces.format import PROMISED, PROTOCOLS, Header, TraceReader
+from vsync.traces.format import FORMAT, PROMISED, PROTOCOLS, Header, TraceReader
 from vsync.version import __version__
 
 _ON_DATAGRAMS = (moves.ArriveDatagram, moves.LoseDatagram, moves.DuplicateDatagram, moves.DamageDatagram)
@@ -259,6 +259,8 @@ def _split_by_move(reader: TraceReader) -> Iterator[tuple[list[NumberedLine], bo
             if recorded:
                 yield recorded, False
             recorded = [(line, fields)]
+        elif recorded and fields.get("format") == FORMAT:
+            raise InputError(f"{reader.name}: line {line}: another trace begins here: put each into a file of its own")
         elif recorded:
             recorded.append((line, fields))
         else:
