@@ -25,7 +25,8 @@ from vsync.public import has_public_constructor, public_members
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.filling import filled
 
-SOURCE_LINK: Final = re.compile(r"\]\((?!\w+:)([^)#\s]+(?:\.(?:tla|py|go|json|toml|yml|sh|story)|/README\.md))\)")
+CODE_OR_LINK: Final = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?!\w+:)(?P<path>[^)#\s]+)", re.DOTALL | re.MULTILINE)
+HANDOUTS: Final = "src/vsync/learn/course/texts"
 API_TABLE: Final = re.compile(r"<!-- generated: api .*?<!-- end -->", re.DOTALL)
 API_ROW: Final = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
 
@@ -35,12 +36,11 @@ def write_project(docs: Path, folder: Path) -> Path:
     pages = folder / "pages"
     shutil.rmtree(pages, ignore_errors=True)
     shutil.copytree(docs, pages, ignore=shutil.ignore_patterns("site.yml"))
-    for page in sorted(docs.rglob("*.md")):
-        text = _with_source_pages(filled(page.read_text(encoding="utf-8")), page, docs, pages)
-        text = text.replace("](../../src/vsync/learn/course/texts/", "](../course/")
-        (pages / page.relative_to(docs)).write_text(_with_api(text), encoding="utf-8")
     for name in ASSIGNMENTS:
         (pages / "course" / f"{name}.md").write_text(handout_text(name), encoding="utf-8")
+    for page in sorted(docs.rglob("*.md")):
+        text = _with_source_pages(filled(page.read_text(encoding="utf-8")), page, docs, pages)
+        (pages / page.relative_to(docs)).write_text(_with_api(text), encoding="utf-8")
     return shutil.copyfile(docs / "tooling" / "site.yml", folder / "mkdocs.yml")
 
 
@@ -48,14 +48,36 @@ def _with_source_pages(text: str, page: Path, docs: Path, pages: Path) -> str:
     """Write a page for each source file to which the text links, and point the links there."""
 
     def relinked(link: re.Match[str]) -> str:
-        source = (page.parent / link[1]).resolve()
-        name = source.relative_to(docs.parent).as_posix()
-        code = f"`````{source.suffix[1:]}\n{source.read_text(encoding='utf-8')}`````"
-        (copy := pages / "source" / f"{name}.md").parent.mkdir(parents=True, exist_ok=True)
-        copy.write_text(f"---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---\n# {name}\n\n{code}\n", "utf-8")
-        return f"]({Path(os.path.relpath(copy, pages / page.parent.relative_to(docs))).as_posix()})"
+        if not link["path"]:
+            return link[0]
+        source = (page.parent / link["path"]).resolve()
+        if not (copy := pages / _place(source, docs)).exists():
+            _write_source_page(source, copy, docs, pages)
+        return f"]({Path(os.path.relpath(copy, pages / _place(page, docs).parent)).as_posix()}"
 
-    return SOURCE_LINK.sub(relinked, text)
+    return CODE_OR_LINK.sub(relinked, text)
+
+
+def _place(source: Path, docs: Path) -> Path:
+    """Return where a file of the checkout is among the pages."""
+    if source.is_relative_to(docs):
+        return source.relative_to(docs)
+    if source.parent == docs.parent / HANDOUTS:
+        return Path("course", source.name)
+    return Path("source", f"{source.relative_to(docs.parent)}.md")
+
+
+def _write_source_page(source: Path, copy: Path, docs: Path, pages: Path) -> None:
+    """Write a Markdown file as a page like any other, and code as a listing that the search leaves out."""
+    text = source.read_text(encoding="utf-8")
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    copy.touch()  # two files may link to each other
+    if source.suffix == ".md":
+        text = f"---\nhide: [navigation]\n---\n{_with_source_pages(text, source, docs, pages)}"
+    else:
+        listing = f"# {source.relative_to(docs.parent).as_posix()}\n\n`````{source.suffix[1:]}\n{text}`````\n"
+        text = f"---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---\n{listing}"
+    copy.write_text(text, encoding="utf-8")
 
 
 def _with_api(text: str) -> str:
