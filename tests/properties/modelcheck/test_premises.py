@@ -117,5 +117,5 @@ def test_the_manual_lists_what_no_model_of_a_module_reaches(holding: tuple[Model
     """`unreached` cannot give up the last claim unnoticed."""
     needed = {(m.checks, name, each.name) for m in holding for each in m.premises for name in each.guarantees}
     claimed = {(m.checks, name, each.name) for m in holding for each in m.claimed for name in each.guarantees}
-    manual = (docs_directory() / "start" / "model-checking.md").read_text(encoding="utf-8")
+    manual = (docs_directory() / "concepts" / "verification.md").read_text(encoding="utf-8")
     assert needed - claimed == set(re.findall(r"^\| `(\w+)` \| `(\w+)` \| `(\w+)` \|$", manual, re.MULTILINE))
