@@ -107,6 +107,7 @@ class Student:
         self.sees("Not won yet")
         self.makes("Reset", *solution_of(lesson))
         self.sees(f"violated: {lesson.lab.guarantee}. You win", "#spoken")
+        expect(self.page.locator("#controls .good")).to_be_in_viewport()
         self.sees("However,", "#stage")
         self.looks(f"{lesson.folder.name}-lab")
         self.makes("Now try the right protocol")

@@ -24,7 +24,7 @@ LESSONS: Final = Path(__file__).parent / "lessons"
 KEYS: Final = (
     "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
     "right", "seed", "action", "exercise", "win", "lose", "show", "value", "goal", "controls", "rule", "line", "model",
-    "try", "predict",
+    "try", "predict", "look",
 )  # fmt: skip
 CONTROLS: Final = ("undo", "hold", "step", "fork", "compare")
 """What a lab can offer beside its moves. Without the key `controls`, it has all."""

@@ -15,6 +15,7 @@ from importlib import metadata
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, Final
+from xml.etree import ElementTree
 
 import attrs
 
@@ -88,6 +89,9 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
             step |= {key: _html(section.text(key)) for key in ("ask", "why")}
             step |= {"choices": section.items("choices"), "answer": sorted(answer, key=section.items("choices").index)}
             step["is_one"] = len(answer) == 1 and section.text("fact").startswith("first")
+        if "look" in section.keys:
+            with section.at("look"):
+                step["look"] = _label_in(step["frame"]["picture"], section.text("look"))
         if "lab" in section.keys:
             step |= {"lab": section.text("lab"), "right": _html(section.text("right"))}
             step["goal"] = _html(section.text("goal") or f"Make the checker report that {step['lab']} is violated.")
@@ -146,6 +150,15 @@ def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Located, Loca
         moves = before + section.located("then")
         setting = lesson.lab.setting if "lab" in section.keys else lesson.setting_of(section)
         yield section, lesson.pictured(setting, section), name, before, moves
+
+
+def _label_in(picture: str, label: str) -> str:
+    """Return the label, if an event of the picture has it."""
+    events = (each for each in ElementTree.fromstring(picture).iter() if re.match("event|note", each.get("class", "")))
+    labels = {" ".join(line.text or "" for line in each.iterfind("*[@class='label']")) for each in events}
+    if label not in labels:
+        raise InputError(f"the picture has no event {label!r}: choose from {'; '.join(sorted(labels))}")
+    return label
 
 
 def _free_play() -> dict[str, Any]:

@@ -18,7 +18,7 @@ def in_a_folder(tmp_path, monkeypatch):
     ("do: arrive A>B", "do: arrive B>A"), ("> minutes", "> minuets"), ("lab: Virtual", "lab: Real"),
     ("protocol: forwards_nothing", "protocol: none"), ("choices: B, C", "choices: A, B"), ("who lacks", "who wants"),
     ("Flush!Forward", "Flush!Backward"), ("allow: crash", "allow: fire"), ("send: A multicasts", "send: A says"),
-    ("value: stock 5", "value: stock five"), ("controls: undo", "controls: redo"),
+    ("value: stock 5", "value: stock five"), ("controls: undo", "controls: redo"), ("controls: undo", "look: up"),
 ])  # fmt: skip
 def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong):
     text = (LESSONS / "01-groups" / "lesson.md").read_text(encoding="utf-8")

@@ -82,10 +82,14 @@ class Player {
   }
 
   // Keeps the present moment near the lower edge of the pane. A page may give the pane a height only while it follows.
+  // The shape `kept`, if the caller has set one, does not leave the pane at the top.
   follow() {
     this.pane.classList.add("following");
     const box = this.svg.getBoundingClientRect(), now = box.top + (this.time * box.height) / this.svg.viewBox.baseVal.height;
     this.pane.scrollTop += now + AHEAD_PIXELS - this.pane.getBoundingClientRect().bottom;
+    if (!this.kept) return;
+    const room = this.kept.getBoundingClientRect().top - this.pane.getBoundingClientRect().top;
+    this.pane.scrollTop += Math.min(0, room - ((HEADS_PIXELS + 2) * box.height) / this.svg.viewBox.baseVal.height);
   }
 
   // A packet moves down its lane, and crosses to its receiver just before its row has passed.

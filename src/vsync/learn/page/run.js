@@ -48,6 +48,7 @@ class Run {
       if (Run.shown !== this) return;
       history.replaceState(null, "", addressOf(this.place, protocol, frame.moves));
       this.show(before);
+      if (this.isWon && !before.violated.includes(this.step.lab)) byId("controls").firstChild.scrollIntoView({ block: "nearest" });
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
       const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
       speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));

@@ -16,7 +16,8 @@ const movesText = moves => moves.map(move => move
 
 // The drawing of `vsync show`, with its player. With `make`, its packets can be picked up. What has happened since the
 // frame `before` is played at once, in at most `seconds`. With `follows`, the pane shows the end of a long run in any case.
-function picture(frame, { make, before, isNarrow, follows, seconds = MOVE_SECONDS }) {
+// With `look`, it stops where the event with that label is at its top.
+function picture(frame, { make, before, isNarrow, follows, look, seconds = MOVE_SECONDS }) {
   const pane = element("div.picture"), whole = element("div"), isNews = before && continues(frame, before);
   let player;
   const draw = () => {
@@ -25,6 +26,7 @@ function picture(frame, { make, before, isNarrow, follows, seconds = MOVE_SECOND
     player = new Player(svg, pane);
     svg.style.setProperty("--width", `${svg.getAttribute("width")}px`);
     svg.role = "img";
+    player.kept = [...svg.querySelectorAll(".event, .note")].findLast(each => labelOf(each) === look);
     for (const event of svg.querySelectorAll(".event")) ["tabindex", "id"].forEach(name => event.removeAttribute(name));
     for (const shape of make ? svg.querySelectorAll(".packet") : []) movable(shape, frame, make);
     fill(whole, player.controls, pane);
@@ -43,6 +45,8 @@ function picture(frame, { make, before, isNarrow, follows, seconds = MOVE_SECOND
   }
   return whole;
 }
+
+const labelOf = shape => [...shape.querySelectorAll(".label")].map(line => line.textContent).join(" ");
 
 narrow.onchange = () => document.querySelectorAll(".picture").forEach(pane => pane.redraw());
 
@@ -105,10 +109,10 @@ function actions(frame) {
 }
 
 // All of a frame. `beside` is another run with its title, to compare.
-function frameShown(frame, title, { make, beside, before } = {}) {
+function frameShown(frame, title, { make, beside, before, look } = {}) {
   const side = (each, heading, moving) => element("div.side", {},
     box(each.violations.length ? "bad" : "plain", `Checker: ${verdictText(each)}`, element("div", {}, heading)),
-    picture(each, { make: moving, before: each === frame && before, isNarrow: !!beside, follows: !!make }), processes(each));
+    picture(each, { make: moving, before: each === frame && before, isNarrow: !!beside, follows: true, look }), processes(each));
   return [
     element("div.pair", {}, side(frame, title, make), beside && side(...beside)),
     frame.violations.map(explanation),

@@ -11,6 +11,7 @@ function question(step, reveal) {
     fill(result, box(isRight ? "good" : "bad", isRight ? "Right." : "Not quite.",
       ` The run shows: ${step.answer.join(", ") || "none of them"}.`, prose(step.why)));
     reveal();
+    result.scrollIntoView({ block: "nearest" });
   };
   return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), step.is_one ? "Choose one." : "Tick all that fit. It may be none.",
     row(boxes.map(each => element("label", {}, each, ` ${each.value}`))), row(button("Check", check, { className: "main" }))), result];
@@ -60,8 +61,9 @@ async function savedEarlier(step, place, protocol, moves) {
 function showStep(step, place, recorded, turning, previous) {
   const watch = (frame, before) => {
     Run.shown = null;
+    const look = continues(frame, step.frame) ? undefined : step.look;
     const takeOver = () => { steer({ ...step, frame }, place); byId("controls").querySelector("button:enabled").focus(); };
-    fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step), { before }));
+    fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step), { before, look }));
     fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
   };
   fill(byId("text"), heading(step.title), prose(step.prose), step.goal && box("goal", "Goal", prose(step.goal)),
