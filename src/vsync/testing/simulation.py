@@ -14,7 +14,7 @@ from attrs import frozen
 
 from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.check.results import CheckResult
-from vsync.node.running import Main
+from vsync.node.running import Main, report_briefly
 from vsync.node.site.recorder import NODE_STEPS
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outages, inject
@@ -92,6 +92,7 @@ def simulate(
             return simulation.checked()
         except Exception as error:
             error.add_note(f"in the simulation with seed={seed}")
+            report_briefly(error)
             raise
 
 

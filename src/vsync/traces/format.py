@@ -32,7 +32,7 @@ from vsync.errors import InputError
 from vsync.locate import remedy_for
 from vsync.traces.decoding import as_utf8
 from vsync.traces.files import meant_by, mistyped, plain
-from vsync.traces.json_lines import SHOWN_MAX, JsonLines, quoted
+from vsync.traces.json_lines import IMPORT_IT, SHOWN_MAX, JsonLines, quoted
 from vsync.version import __version__
 
 FORMAT: Final = "vsync-trace"
@@ -358,10 +358,11 @@ class TraceReader(JsonLines):
         self._crashed: dict[str, int] = {}
         self._who: dict[str, set[str]] = {kind: set() for kind in KINDS}
         self._mistaken: dict[tuple[str, str], tuple[int, str]] = {}  # by kind and process: the first line and its name
-        first = self._next_object()
+        first = self._next_object(is_first=True)
         if first is None:
             problem = "the file ends in the middle of its first line" if self.truncated else "the file is empty"
-            raise InputError(f"{name}: {problem}: a trace begins with the header {_SHORTEST_HEADER}")
+            hint = f"; {IMPORT_IT}" if self.truncated else ""
+            raise InputError(f"{name}: {problem}: a trace begins with the header {_SHORTEST_HEADER}{hint}")
         self.header = self._header(first)
         self._known = None if self.header.processes is None else frozenset(self.header.processes)
 
@@ -399,7 +400,8 @@ class TraceReader(JsonLines):
         if other := _OTHER_FORMATS.get(str(fields.get("format"))):
             self._refuse(*other)
         if fields.get("format") != FORMAT:
-            self._refuse(f"{_json(fields)} is not a header", f"put {_SHORTEST_HEADER} before the first event")
+            remedy = f"put {_SHORTEST_HEADER} before the first event, or {IMPORT_IT}"
+            self._refuse(f"{_json(fields)} is not a header", remedy)
         version = self._take(fields, "version", int, "an integer")
         if not 1 <= version <= VERSION:
             self._refuse(f"unsupported format version {version}", f"use 1 to {VERSION}, or upgrade vsync")

@@ -14,6 +14,7 @@ from vsync.traces.files import LINE_BYTES_MAX, MARK
 from vsync.traces.rows import Row, RowDecoder
 
 CHUNK_BYTES: Final = 1 << 14
+IMPORT_IT: Final = "convert a raw log with `vsync import`"
 SHOWN_MAX: Final = 60
 
 
@@ -72,15 +73,15 @@ class JsonLines:
             if (fields := self._object(raw)) is not None:
                 yield self._line, [fields]
 
-    def _next_object(self) -> dict[str, Any] | None:
+    def _next_object(self, *, is_first: bool = False) -> dict[str, Any] | None:
         """Returns the JSON object on the next line that is not blank, or None at the end of the trace."""
         while raw := self._read(self._stream.readline, LINE_BYTES_MAX + 1):
             self._line += 1
-            if (fields := self._object(raw)) is not None:
+            if (fields := self._object(raw, is_first=is_first)) is not None:
                 return fields
         return None
 
-    def _object(self, raw: bytes) -> dict[str, Any] | None:
+    def _object(self, raw: bytes, *, is_first: bool = False) -> dict[str, Any] | None:
         if len(raw) > LINE_BYTES_MAX:
             self._refuse(f"the line is longer than {LINE_BYTES_MAX} bytes", "write one event on each line")
         try:
@@ -89,7 +90,8 @@ class JsonLines:
             if self._line == 1 and b":invoke" in raw:
                 self._refuse("this is a history of Jepsen, not a trace", "check it with `vsync check --model NAME`")
             if raw.endswith(b"\n"):
-                self._refuse(str(problem), "write one event on each line, as JSON in UTF-8")
+                remedy = "write one event on each line, as JSON in UTF-8"
+                self._refuse(str(problem), f"{IMPORT_IT}, or {remedy}" if is_first else remedy)
             self.truncated = True
             return None
 

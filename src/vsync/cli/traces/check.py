@@ -223,6 +223,8 @@ def _expand(word: str, of_histories: bool) -> list[Path]:
         problem = "there are no traces (.jsonl) in this directory"
         if any(path.rglob("*.recording*")):
             problem += ". For its recordings, `vsync replay -o FILE` writes one"
+        else:
+            problem += ": convert raw logs with `vsync import`"
     elif not path.exists() and glob.has_magic(word):
         found = _matching(word)
         problem = "no file matches this pattern"

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any, Final
+from typing import Any, Final, get_origin
 
 import msgspec
 
 from vsync.errors import InputError, LocalProtocolError
+from vsync.node.values.events import Refused
 from vsync.symbol_table import Field, FieldType, SymbolTable
 from vsync.types import Address
 from vsync.wire.sizes import CALL_BYTES_MAX
@@ -58,6 +59,21 @@ def bodies_in(batch: bytes) -> list[bytes]:
         return list(map(bytes, decoder_of(list[msgspec.Raw])(batch)))
     except UNREADABLE:
         return [_NO_BODY]
+
+
+class NotAType(Refused, TypeError):
+    """An application has passed something else where the type of its values belongs."""
+
+
+def checked_decoder_of(kind: Any) -> Callable[[Any], Any]:
+    """Return the decoder of a type that an application has named. Raise ``NotAType`` if that is an instance."""
+    try:
+        return decoder_of(kind)
+    except TypeError:
+        if callable(kind) or get_origin(kind) or type(kind).__module__ == "typing":
+            raise
+        name = type(kind).__name__
+        raise NotAType(f"the type of the values is given as an instance of {name}: pass the class") from None
 
 
 def _decoder_of(messages: Any) -> Callable[[Any], Any]:

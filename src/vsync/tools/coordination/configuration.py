@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from vsync.node.values.bodies import decoder_of
+from vsync.node.values.bodies import checked_decoder_of
 from vsync.tools.data.replicated import caught_up_everywhere
 from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
@@ -46,7 +46,7 @@ class Configuration(Generic[T]):
 
     def __init__(self, service: Client, name: str, kind: TypeForm[T], first: T) -> None:
         self.service = service
-        self._setting = setting = _Setting(decoder_of(kind))
+        self._setting = setting = _Setting(checked_decoder_of(kind))
         self.value = first
         self._own, self._set, self._get = f"configure {name}", f"set configuration {name}", f"get configuration {name}"
         if isinstance(service, Service):

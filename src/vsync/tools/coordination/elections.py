@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Generic, NamedTuple, Self
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.process import Process
-from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.bodies import checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.data.values import checked_value, decoded
@@ -71,7 +71,7 @@ class Election(Generic[T]):
         self.node = node
         self.name = name
         self._group = f"{OWN}election {name}"
-        decode, nothing = decoder_of(values), encoded(None)
+        decode, nothing = checked_decoder_of(values), encoded(None)
         self._decode: Callable[[bytes], T | None] = lambda data: None if data == nothing else decode(data)
 
     @contextlib.asynccontextmanager

@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final, Generic, Literal
 
 from vsync.node import Refused
-from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.bodies import checked_decoder_of, decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import POLL_SECONDS
 from vsync.tools.data.replicated import Item, Replicated
@@ -109,7 +109,7 @@ class Board(Generic[T]):
     """
 
     def __init__(self, service: Client, name: str, values: TypeForm[T] = ANY) -> None:
-        self._decode: Callable[[bytes], T] = decoder_of(values)
+        self._decode: Callable[[bytes], T] = checked_decoder_of(values)
         self._entry = f"read board {name}"
         self._item: Item[Any] = Item(service, name)
         if isinstance(service, Service):

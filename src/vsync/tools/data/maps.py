@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
 from vsync.errors import VsyncError
 from vsync.node import Refused
-from vsync.node.values.bodies import decoder_of
+from vsync.node.values.bodies import checked_decoder_of, decoder_of
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
 from vsync.tools.data.map_data import (
@@ -100,7 +100,7 @@ class Map(Generic[T]):
         if type(history) is not int or history < 1:
             raise Refused(f"history={history!r} is invalid: pass a number of changes, at least 1")
         self.name = name
-        self._decode: Callable[[Any], T] = decoder_of(values)
+        self._decode: Callable[[Any], T] = checked_decoder_of(values)
         self._epochs = Epochs()
         self._hosted = hosted = Hosted(
             client, f"map {name}", lambda signals: MapData(signals, history, new_deadlines(client))

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple
 
 from vsync.node import Excluded, Refused
-from vsync.node.values.bodies import decoder_of
+from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
 from vsync.tools.data.queue_claims import End, WorkerClaim, returns_of
@@ -101,7 +101,7 @@ class Queue(Generic[T]):
 
     def __init__(self, client: Client, name: str, jobs: TypeForm[T] = ANY) -> None:
         self.name = name
-        self._decode: Callable[[bytes], T] = decoder_of(jobs)
+        self._decode: Callable[[bytes], T] = checked_decoder_of(jobs)
         self._hosted = hosted = Hosted(
             client, f"queue {name}", lambda signals: QueueData(signals, new_deadlines(client))
         )

@@ -111,7 +111,10 @@ class Recovery:
         self.service = service
         self._holders = Holders(service.node, nodes)
         if not (directory := directory or service.node.settings.directory):
-            raise Refused("no directory for the log: pass directory= here, or give the node a data directory")
+            raise Refused(
+                "no directory for the log: give the node a data directory (directory= or VSYNC_DIRECTORY; "
+                "directories=True in a simulation)"
+            )
         if (own := service.node.address) not in self.nodes or not set(nodes) <= set(service.node.cluster):
             raise Refused(f"nodes={self._holders.named} is invalid: list nodes of the cluster, including {own}")
         self.path = log_path(directory, service.name)

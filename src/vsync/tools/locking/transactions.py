@@ -17,7 +17,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
 
 from vsync.node import Excluded, Refused
-from vsync.node.values.bodies import BODY_BYTES_MAX, decoder_of, encoded
+from vsync.node.values.bodies import BODY_BYTES_MAX, checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.boards import stored, value_of
 from vsync.tools.data.replicated import update_everywhere
@@ -117,7 +117,7 @@ class Store(Generic[T]):
     def __init__(self, service: Client, name: str, values: TypeForm[T] = ANY) -> None:
         self.service: Any = checked_client(service)
         self._name = name
-        self._decode: Callable[[bytes], T] = decoder_of(values)
+        self._decode: Callable[[bytes], T] = checked_decoder_of(values)
         self._table = service._member.share(Stores).add(name) if isinstance(service, Service) else None
         self._session: Session | None = None  # the latest one
 
