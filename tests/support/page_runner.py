@@ -81,6 +81,8 @@ def check_unit(text: str) -> None:
     else:
         _, command, *arguments = shlex.split(unit["Service"]["ExecStart"])
         assert load_command(command).parser.parse(arguments).services
+        folder = unit["Service"]["WorkingDirectory"]
+        assert f"VSYNC_CONFIG={folder}/" in unit["Service"]["Environment"], "the file names its key by a relative path"
 
 
 def check_manifest(text: str) -> None:
