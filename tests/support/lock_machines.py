@@ -3,6 +3,8 @@
 Four *actors* run, each a task that does what it is told: two at node 1 and one at node 2, which are the members of the
 service, and one at node 3, which is a client. Each rule runs until nothing moves, and a fault lasts until its node is
 clearly excluded, or is clearly too short for that. So after each rule the model knows exactly who holds and who waits.
+
+Node 1 runs an older release of the application, whose type of values lacks some of those that the others write.
 """
 
 import asyncio
@@ -36,6 +38,27 @@ def inside(machine) -> list[str]:
 
 def waiting(machine) -> list[str]:
     return sorted(machine.waiters())
+
+
+def type_at(client: tools.Client):
+    return int if client.node.number == 1 else int | str
+
+
+def value_of(name: str, number: int) -> int | str:
+    return str(number) if NODE_OF[name] > 1 and number % 2 else number
+
+
+def as_read_by(name: str, value):
+    return "another type" if NODE_OF[name] == 1 and isinstance(value, str) else value
+
+
+async def read(reading):
+    try:
+        return await reading
+    except vsync.Refused as error:
+        if "another type" not in str(error):
+            raise
+        return "another type"
 
 
 def on_a_cycle(waits_for, start) -> bool:
@@ -293,7 +316,7 @@ class ElectionMachine(Actors):
         self.line, self.next_turns = [], []
 
     def tool(self, service: tools.Client) -> tools.Election:
-        return tools.Election(service.node, "e", str)
+        return tools.Election(service.node, "e", type_at(service))
 
     def waiters(self) -> list[str]:
         return self.line[1:] + self.next_turns
@@ -314,7 +337,8 @@ class ElectionMachine(Actors):
     @precondition(outside)
     @rule(name=one_of(outside))
     def stand(self, name: str) -> None:
-        self.tell(name, lambda actor: actor.hold("lead", actor.tool.lead(name), partial(self.enters, "lead", 1)))
+        value = value_of(name, ord(name))
+        self.tell(name, lambda actor: actor.hold("lead", actor.tool.lead(value), partial(self.enters, "lead", 1)))
         (self.next_turns if NODE_OF[name] in map(NODE_OF.get, self.line) else self.line).append(name)
 
     @precondition(inside)
@@ -327,8 +351,9 @@ class ElectionMachine(Actors):
     @rule(name=st.sampled_from(sorted(NODE_OF)))
     def ask_who_leads(self, name: str) -> None:
         self.wait(0)
-        leader = self.call(NODE_OF[name], self.actors[name].tool.leader).result()
-        assert (leader and leader[:2]) == ((self.line[0], self.tokens["lead"]) if self.line else None)
+        leader = self.call(NODE_OF[name], lambda: read(self.actors[name].tool.leader())).result()
+        value = as_read_by(name, value_of(self.line[0], ord(self.line[0]))) if self.line else None
+        assert leader == value if value in (None, "another type") else leader[:2] == (value, self.tokens["lead"])
 
     def withdraw(self, name: str) -> None:
         (self.line if name in self.line else self.next_turns).remove(name)
@@ -349,7 +374,7 @@ class TransactionsMachine(Actors):
         self.requests = {}  # by actor, oldest first: the key, and the value to write or None
 
     def tool(self, service: tools.Client) -> tools.Store:
-        return tools.Store(service, "store", int)
+        return tools.Store(service, "store", type_at(service))
 
     def waiters(self) -> dict:
         return self.requests
@@ -373,10 +398,10 @@ class TransactionsMachine(Actors):
             transaction = actor.held["transaction"]
             with contextlib.suppress(TimeoutError):
                 async with actor.waits():
-                    actor.told.append(await (transaction.put(key, value) if value else transaction.get(key)))
+                    actor.told.append(await (transaction.put(key, value) if value else read(transaction.get(key))))
 
         value = self.last_value = self.last_value + 1
-        value = value if writes else None
+        value = value_of(name, value) if writes else None
         self.tell(name, *[] if name in self.locks else [self._transact], access)
         self.locks.setdefault(name, {}), self.writes.setdefault(name, {})
         self.requests[name] = key, value
@@ -399,9 +424,10 @@ class TransactionsMachine(Actors):
 
     def at_end(self) -> None:
         super().at_end()
-        for node in (1, 2):
-            store = next(actor.tool for name, actor in self.actors.items() if NODE_OF[name] == node)
-            assert self.call(node, store.snapshot).result() == self.values
+        for name in "ac":
+            snapshot = self.call(NODE_OF[name], partial(read, self.actors[name].tool.snapshot())).result()
+            is_readable = all(as_read_by(name, each) == each for each in self.values.values())
+            assert snapshot == (self.values if is_readable else "another type")
 
     def withdraw(self, name: str) -> None:
         del self.requests[name]
@@ -442,7 +468,7 @@ class TransactionsMachine(Actors):
             key, value = self.requests.pop(name := free[0])
             self.locks[name][key] = bool(value) or self.locks[name].get(key, False)
             self.writes[name] |= {key: value} if value else {}
-            self.expected[name].append(None if value else (self.values | self.writes[name]).get(key))
+            self.expected[name].append(None if value else as_read_by(name, (self.values | self.writes[name]).get(key)))
         if deadlocked := [name for name in self.requests if on_a_cycle(self._in_the_way, name)]:
             self.expected[deadlocked[-1]].append("Deadlock")
             self.lose(deadlocked[-1:])

@@ -50,3 +50,12 @@ def test_the_model_notices_a_leader_that_is_not_interrupted(monkeypatch) -> None
         state.stand("c")
         state.stand("d")
         state.fail("c", "partition")
+
+
+def test_an_older_member_keeps_a_value_that_it_cannot_read() -> None:
+    """Random runs seldom get this far."""
+    with TransactionsMachine() as state:
+        state.access("c", "x", True)
+        state.end("c", True)
+        state.access("a", "x", False)
+        assert state.actors["a"].told == ["another type"]
