@@ -259,3 +259,49 @@ def test_only_one_caller_is_told_that_it_came_first(seed):
 
     simulate(main, seed=seed, faults=faults, seconds=4)
     assert len(winners) == 1
+
+
+@pytest.mark.parametrize("donor_fails", [False, True])
+def test_a_joiner_that_nobody_can_compare_is_reported(donor_fails, caplog):
+    """Its donor applied an update, and fails before the member at which that raises has asked."""
+    items = {}
+
+    async def main(node):
+        class Values(list):
+            def update(self, value: int) -> None:
+                if node.number == 2 or not donor_fails:
+                    raise OSError(28, "No space left on device")
+                self.append(value)
+
+        await asyncio.sleep([0.1, 0.5, 1.5][node.number - 1])
+        items[node.number] = tools.Replicated(service := tools.Service(node, "s"), "values", Values)
+        await service.serve()
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        cluster.pause(2, only="application")
+        await items[1].send(1)
+        await asyncio.sleep(1)
+        cluster.crash(*[1] * donor_fails, only="application")
+        cluster.resume(2)
+
+    simulate(main, daemons=True, faults=faults, seconds=3)
+    assert (items[2].data != items[3].data) == ("replicas may differ" in caplog.text) == donor_fails
+
+
+def test_data_without_a_checkpoint_is_reported_as_it_grows(caplog, monkeypatch):
+    """Each time that its updates have doubled."""
+    monkeypatch.setattr("vsync.tools.members.replica.KEPT_BYTES_WARNING", 10_000)
+
+    class Last:
+        def update(self, value: bytes) -> None:
+            self.value = value
+
+    async def main(node):
+        item = tools.Replicated(service := tools.Service(node, "s"), "last", Last)
+        async with service:
+            for _ in range(30):
+                await item.update(bytes(1000))
+
+    simulate(main, nodes=1)
+    assert caplog.text.count("keeps all its updates") == 2

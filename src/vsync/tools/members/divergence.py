@@ -99,7 +99,7 @@ class Doubts:
                 del self._raised[next(iter(self._raised))]
             self._latest = number = next(self._numbers)
             question = request.id, member.group.view.number, self._position
-            asking = asyncio.create_task(self._ask(number, request.entry, question, others))
+            asking = asyncio.create_task(self._ask(number, request.entry, question, others, set(others)))
             self._open[number] = _Doubt((self._position, member.group.me), others, asking)
 
     def asked(self, request: Request[Question]) -> None:
@@ -148,18 +148,33 @@ class Doubts:
         if not self._is_settled(number):
             await self._member.until(lambda: self._is_settled(number), queue=(self, number))
 
-    async def _ask(self, number: int, entry: str, question: Question, others: set[Address]) -> None:
+    async def _ask(
+        self, number: int, entry: str, question: Question, others: set[Address], asked: set[Address]
+    ) -> None:
         """Spec: Replicas!Leave, Settle."""
         member = self._member
         with contextlib.suppress(Excluded):
             try:
                 replies = await member.caller.ask(member.watch, OUTCOME, question, "cbcast", 1, among=others)
-            except CallFailed:
+            except CallFailed as error:
+                if asked.difference(error.replies.skipped):
+                    self._report_joiners(entry, asked)
                 self._settle(number)
             else:
                 reason = f"{entry!r} raised at this member of {member.name!r}, and not at {replies[0].sender}"
                 member.log.warning("the replica has diverged; the member leaves", group=member.name, reason=reason)
                 member.exclude(reason)
+
+    def _report_joiners(self, entry: str, asked: set[Address]) -> None:
+        """A member that has not answered may have applied the update, and passed that on.  Spec: Replicas!Orphaned."""
+        member = self._member
+        if joiners := [str(each) for each in member.watch.members if each not in asked and each != member.group.me]:
+            member.log.warning(
+                "replicas may differ: an update raised here, and may have succeeded at a donor; restart the joiners",
+                group=member.name,
+                entry=entry,
+                joiners=joiners,
+            )
 
     def _settle(self, number: int) -> None:
         del self._open[number]

@@ -45,6 +45,8 @@ APPLIED, RAISED = b"+", b"!"
 ERA = RAISED + b"\xc1"
 """Among stored changes, this and a number stand for the beginning of that era, where no checkpoint can show it. No
 encoded value begins like that, so an older release skips it as a change that raises again."""
+KEPT_BYTES_WARNING, OVERHEAD_BYTES = 1 << 24, 48
+"""Data without a checkpoint is reported when its changes have grown by so much memory, with this overhead for each."""
 
 
 class Snapshot:
@@ -101,6 +103,7 @@ class Replica(Transferable):
         self._member = member
         self._new = new
         self._changes: list[bytes] | None = None if hasattr(self.data, "checkpoint") else []
+        self._kept_bytes, self._warning_bytes = 0, KEPT_BYTES_WARNING
 
     def read(self, query: Any) -> Any:
         """Answer an encoded query."""
@@ -176,6 +179,11 @@ class Replica(Transferable):
             tail += changes
         if self._changes is not None:
             self._changes += changes
+            self._kept_bytes += sum(map(len, changes)) + OVERHEAD_BYTES * len(changes)
+            if self._kept_bytes > self._warning_bytes:
+                self._warning_bytes *= 2
+                warning = "an item keeps all its updates in memory: give its data checkpoint() and restore()"
+                self._member.log.warning(warning, item=self.name, updates=len(self._changes))
         if self.on_update:
             self.on_update(self.name, changes, ask, sender)
 
