@@ -27,9 +27,11 @@ class Client:
     Args:
         node: A blocking node.
         name: The name of the service.
+        wait: A call waits until the service has a member, within its timeout, instead of raising ``Unanswered``.
     """
 
-    def __init__(self, node: Node, name: str) -> None:
+    def __init__(self, node: Node, name: str, *, wait: bool = False) -> None:
+        self._wait = wait
         self._node = checked(node, Node)
         self._name = name
 
@@ -54,13 +56,13 @@ class Client:
         self._run(lambda client: client.send(entry, body, by=by))
 
     def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
-        return self._node.run(lambda node: work(tools.Client(node, self._name)))
+        return self._node.run(lambda node: work(tools.Client(node, self._name, wait=self._wait)))
 
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         """Each call makes a tool of its own, since the node may have been closed."""
 
         async def at(node: asynchronous.Node) -> tuple[T, Guard]:
-            return make(tools.Client(node, self._name)), nullcontext
+            return make(tools.Client(node, self._name, wait=self._wait)), nullcontext
 
         return at
 

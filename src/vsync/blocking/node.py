@@ -20,6 +20,7 @@ from vsync.errors import InputError
 from vsync.node.host.environment import SettingsArguments, settings_of
 from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools import LockLost
+from vsync.tools.data.queues import GIVE_BACK_SECONDS
 
 Read = Callable[[], Awaitable[T]]
 Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]
@@ -149,6 +150,10 @@ class Node:
                 if not holding.is_inherited:
                     finished.fail(Refused("the block of the thread has raised"))
                     wait_for_any([holding], self._timeout)  # so that the thread's next call comes after that
+                raise
+            except (SystemExit, KeyboardInterrupt):
+                holding.cancel()
+                wait_for_any([holding], GIVE_BACK_SECONDS)  # the node's thread ends with the interpreter
                 raise
             if holding.is_inherited:
                 raise LockLost(FORKED)

@@ -15,6 +15,7 @@ from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
+from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.background import in_background
 
 Setup = Callable[[tools.Service], object]
@@ -167,6 +168,7 @@ class _Member:
             self._is_decided.set()
 
     async def _serve(self, node: asynchronous.Node) -> None:
+        NodeSessions.of(node).restarts_put_keys = False
         service = tools.Service(node, self._name, credentials=self._credentials)
         self._tools = [setup(service) for setup in self._setups]
         async with service:

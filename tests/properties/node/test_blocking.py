@@ -29,6 +29,7 @@ from vsync.errors import InputError
 from vsync.node.client import attached
 from vsync.node.daemon import Daemon
 from vsync.testing.local import free_addresses
+from vsync.tools.data.queue_claims import WorkerClaim
 
 pytestmark = pytest.mark.sockets
 
@@ -548,3 +549,33 @@ def test_the_next_call_starts_a_thread_that_could_not_start(socket: str, monkeyp
             patch.setattr(asyncio, "new_event_loop", no_descriptors)
             node.status()
         assert node.status()["ready"]
+
+
+def test_a_worker_that_exits_has_given_its_job_back(socket: str, monkeypatch) -> None:
+    """The node's thread does not survive the interpreter, so the end of the block waits for it."""
+
+    async def slowly(self, change, send=WorkerClaim._send) -> None:
+        await asyncio.sleep(0.2)
+        await send(self, change)
+
+    monkeypatch.setattr(WorkerClaim, "_send", slowly)
+    with serving(socket), blocking.Node(socket=socket) as node, blocking.Node(socket=socket) as other:
+        worker, producer = (blocking.Queue(blocking.Client(each, "s", wait=True), "q") for each in (node, other))
+        producer.put("job", attempts=1)
+        with pytest.raises(SystemExit), worker.take():
+            sys.exit()
+        assert producer.counts() == (1, 0, 0)
+
+
+def test_a_blocking_member_keeps_its_session_when_it_joins_again(socket: str, tmp_path: Path) -> None:
+    """The program does not restart, so nothing would put its keys again."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        service, members, views = blocking.Service(node, "b"), [], threading.Semaphore(0)
+        map = blocking.Map(service, "m")
+        service.add(members.append)
+        service.add(lambda service: (tools.Recovery(service, tmp_path), service.on_view(lambda _: views.release())))
+        with service:
+            map.put("k", 1, ephemeral=True)
+            node.run(lambda node: node.kill("b"))
+            assert all(views.acquire(timeout=30) for _ in range(2))
+            assert [each.ended for each in members[0].node._sessions.open.values()] == [""]

@@ -21,6 +21,7 @@ from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.data.values import checked_value, decoded
 from vsync.tools.members.departure import LockLost
+from vsync.tools.members.reconnecting import ClientOfProcess, reconnecting
 from vsync.tools.members.service import Service
 from vsync.tools.members.sessions import SessionKeeper
 from vsync.tools.members.tokens import last_token
@@ -132,7 +133,7 @@ class Election(Generic[T]):
             Refused: The leader's value has another type.
             Excluded: This process has failed.
         """
-        return await self._other_than(0)
+        return await self._other_than(0, Client(self.node, self._group))
 
     def observe(self) -> AsyncIterator[Leader[T] | None]:
         """Follow the leaders: ``async for leader in election.observe()``. One that leads only briefly may be missed.
@@ -141,15 +142,15 @@ class Election(Generic[T]):
             An async iterator of the present leader and each later one, with None whenever there is no candidate.
 
         Raises:
-            Excluded: On reading, if this process has failed.
+            Excluded: On reading, if the node is closed.
         """
         return _Leaders(self)
 
-    async def _other_than(self, token: int) -> Leader[T] | None:
+    async def _other_than(self, token: int, client: Client) -> Leader[T] | None:
         """Wait until the leader has another token, or there is no candidate."""
         while True:
             try:
-                replies = await Client(self.node, self._group).ask("leader", token, wants=1, returns=tuple[bytes, int])
+                replies = await client.ask("leader", token, wants=1, returns=tuple[bytes, int])
             except Unanswered:
                 await (await self.node._running()).confirm()
                 if not await self.node.lookup(self._group):
@@ -211,6 +212,7 @@ class _Leaders(Generic[T]):
 
     def __init__(self, election: Election[T]) -> None:
         self._election = election
+        self._client = Client(election.node, election._group)
         self._token = -1  # of the last leader that was reported, or 0 for none
         self._reading = asyncio.Lock()
 
@@ -219,10 +221,15 @@ class _Leaders(Generic[T]):
 
     async def __anext__(self) -> Leader[T] | None:
         async with self._reading:
-            while not (leader := await self._election._other_than(self._token)) and not self._token:
+            while not (leader := await reconnecting(self._client, self._ask)) and not self._token:
                 await asyncio.sleep(RETRY_SECONDS)
             self._token = leader.token if leader else 0
         return leader
+
+    async def _ask(self, caller: Caller) -> Leader[T] | None:
+        return await self._election._other_than(
+            self._token, ClientOfProcess(self._client.node, self._client.name, caller)
+        )
 
 
 async def _next_token(process: Process) -> int:

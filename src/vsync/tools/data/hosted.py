@@ -16,8 +16,9 @@ from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, cast
 from vsync.node import Refused
 from vsync.node.values.bodies import encoded
 from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
-from vsync.tools.data.replicated import Item, Replicated, item_of_tool
+from vsync.tools.data.replicated import LOGGED, Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.reconnecting import ClientOfProcess
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
@@ -156,14 +157,25 @@ class Hosted(Generic[W]):
         await session.use(service, self.name, lambda caller, owner: self.item_as(caller).update(self._reaping(owner)))
         return session
 
+    async def session_for_keys(self, given: Session | None) -> SessionKeeper:
+        """Like ``session``, for what no block guards. Without a log, the session also ends when the data is lost."""
+        while True:
+            caller, watch, _ = await self.client._resolve(f"update {self.name}")
+            session = await self.session(given, is_guarded=False)
+            await session.notice_lost_state(caller, self.client.name)
+            if not session.ended:
+                if not self.service and LOGGED not in watch.entries:  # a member knows when its block ends
+                    session.unlogged.setdefault(self.client.name, (caller.process.system, watch.address))
+                return session
+
     def item_as(self, caller: Caller) -> Item[Any]:
         """Return a handle that calls as one process only, and also when that is no longer a member."""
-        return Item(_ClientOfProcess(self.client, caller), self.name)
+        return item_of_tool(ClientOfProcess(self.client.node, self.client.name, caller), self.name, object)
 
     async def wait(self, topic: str, since: int = 0, *, caller: Caller | None = None) -> tuple[bool, int]:
         """Wait for a change under a topic. Return whether one came, and the revision up to which there was none."""
         if not self.service:
-            client = _ClientOfProcess(self.client, caller) if caller else self.client
+            client = self.item_as(caller).client if caller else self.client
             return await client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
         self.service._member.check_open()
         result = await self._wait_here(topic, since, None)
@@ -188,17 +200,6 @@ class Hosted(Generic[W]):
         finally:
             self._is_closed = True
             self.signals.wake_all()
-
-
-class _ClientOfProcess(Client):
-    """A client that calls as one process only, and never as the node's next one."""
-
-    def __init__(self, client: Client, caller: Caller) -> None:
-        super().__init__(client.node, client.name)
-        self._own = caller
-
-    async def _caller(self) -> Caller:
-        return self._own
 
 
 async def update_if_upgraded(item: Item[Any], change: object, returns: TypeForm[R]) -> R:

@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, Generic, Self
 
 from vsync.node.values.events import T
 from vsync.tools.data.map_data import Page, Row, Since
+from vsync.tools.members.reconnecting import reconnecting
 from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.replies import Unanswered
 
 if TYPE_CHECKING:
@@ -47,7 +49,7 @@ class Watch(Generic[T]):
         async with self._reading:
             while not self._unread:
                 try:
-                    await self._fetch()
+                    await reconnecting(self._map._hosted.client, self._fetch)
                 except Unanswered:
                     await asyncio.sleep(RETRY_SECONDS)
             row = self._unread.popleft()
@@ -55,13 +57,15 @@ class Watch(Generic[T]):
         self._map._epochs.note_revision(self._prefix, row.revision, self._page.epoch)
         return self._map._record(row)  # type: ignore[return-value]
 
-    async def _fetch(self) -> None:
+    async def _fetch(self, caller: Caller) -> None:
         """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
         hosted, revision = self._map._hosted, self._fetched
-        _, group, _ = await hosted.client._resolve(f"read {hosted.name}")
+        item = hosted.item if hosted.service else hosted.item_as(caller)
+        _, group, _ = await item.client._resolve(f"read {hosted.name}")
         if self._page.is_last and revision is not None:
-            _, revision = await hosted.wait(self._prefix, revision)
-        page = await self._map._read(Since(self._prefix, revision), True)
+            _, revision = await hosted.wait(self._prefix, revision, caller=caller)
+        page = await item.read(Since(self._prefix, revision), returns=Page, linearizable=True)
+        self._map._epochs.note_epoch(page.epoch)
         if not group.is_gone:  # else what was skipped may not have been logged, and its revisions may be given again
             self._page = self._map._same_map(self._page, page)
             self._fetched = page.reached

@@ -287,7 +287,8 @@ class Map(Generic[T]):
         """Follow the changes of the keys with a prefix: ``async for key, value, revision in map.watch(prefix)``.
 
         Each change comes once, in the order of the revisions, and only when all members have applied and logged it. A
-        client's watch waits while the service has no members. Cancelling a read loses no change.
+        client's watch waits while the service has no members, or its node is excluded. Cancelling a read loses no
+        change.
 
         Args:
             prefix: The prefix.
@@ -300,7 +301,7 @@ class Map(Generic[T]):
         Raises:
             Compacted: On reading, if the map no longer has the next change, its state was lost, or it has been
                 restored or forced to continue since.
-            Excluded: On reading, if this process has failed. Watch again after its ``revision``.
+            Excluded: On reading, if the node is closed, or this member is excluded. Watch again after its ``revision``.
         """
         if after is not None and (type(after) is not int or not 0 <= after < 1 << 63):
             raise Refused(f"after={after!r} is invalid: pass a revision, such as that of a scan")
@@ -365,9 +366,8 @@ class Map(Generic[T]):
     async def _owner(self, ephemeral: bool | Session) -> str:
         if not ephemeral:
             return ""
-        await self._hosted.client._resolve(f"update {self._hosted.name}")
         given = ephemeral if not isinstance(ephemeral, int) else None
-        return (await self._hosted.session(given, is_guarded=False)).name
+        return (await self._hosted.session_for_keys(given)).name
 
     async def _row(self, key: str, linearizable: bool = True) -> Row | None:
         return next(iter((await self._read(Get(_checked_key(key)), linearizable)).rows or ()), None)

@@ -32,7 +32,8 @@ from vsync.tools.data.queue_data import (
     TimedPut,
 )
 from vsync.tools.data.values import check_encoded, checked_value, decoded
-from vsync.tools.members.sessions import NodeSessions, Session
+from vsync.tools.members.reconnecting import reconnecting
+from vsync.tools.members.sessions import Session
 from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client
@@ -177,8 +178,9 @@ class Queue(Generic[T]):
             Excluded: The session has ended, or this member is excluded. A job whose block had ended may be done.
         """
         _check_seconds("backoff", backoff)
-        claim, stored = await self._claim(session)
+        claim, stored = await reconnecting(self._hosted.client, lambda caller: self._claim(caller, session))
         end: End = Settle(claim.ticket, "unused")
+        is_finished = False
         try:
             async with claim.session.guard(f"work on the job {stored.id} of {self.name!r}"):
                 end = GiveBack(claim.ticket)
@@ -187,12 +189,14 @@ class Queue(Generic[T]):
                     job.token = stored.token or stored.attempts
                     yield job
                 except Exception as error:
-                    if not isinstance(error, Excluded):
+                    if not _is_exclusion(error):
                         end = Fail(claim.ticket, _delay(backoff, stored.attempts))
                     raise
+                is_finished = True
         except BaseException as error:
-            ending = claim.end(end)
-            if isinstance(error, asyncio.CancelledError) and not claim.session.is_in_doubt():
+            is_cancelled = isinstance(error, asyncio.CancelledError)
+            ending = claim.end(Settle(claim.ticket, "done") if is_finished and is_cancelled else end)
+            if is_cancelled and not claim.session.is_in_doubt():
                 await asyncio.wait([ending], timeout=GIVE_BACK_SECONDS)
             raise
         await asyncio.wait([ending := claim.end(Settle(claim.ticket, "done"))])
@@ -255,26 +259,26 @@ class Queue(Generic[T]):
     async def _after_settling(self) -> None:
         await returns_of(self._hosted, await self._hosted.client._caller()).wait_for_earlier()
 
-    async def _claim(self, session: Session | None) -> tuple[WorkerClaim, Taken]:
-        """A client whose process is excluded gets in line again. An error about its lost multicasts is left pending."""
-        client, sessions = self._hosted.client, NodeSessions.of(self._hosted.client.node)
-        while True:
-            caller = await client._caller() if self._hosted.service else Caller.of(await client.node._running())
-            await returns_of(self._hosted, caller).wait_for_earlier()
-            claim = WorkerClaim(self._hosted, caller)
-            try:
-                return claim, await claim.wait(session)
-            except BaseException as error:
-                claim.end(Settle(claim.ticket, "unused"))
-                is_excluded = isinstance(error, Excluded) and caller.process.ended
-                if not is_excluded or self._hosted.service or sessions.is_closed:
-                    raise
+    async def _claim(self, caller: Caller, session: Session | None) -> tuple[WorkerClaim, Taken]:
+        await returns_of(self._hosted, caller).wait_for_earlier()
+        claim = WorkerClaim(self._hosted, caller)
+        try:
+            return claim, await claim.wait(session)
+        except BaseException:
+            claim.end(Settle(claim.ticket, "unused"))
+            raise
 
     def _job(self, stored: Stored) -> Job[T]:
         body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, self._decode)
         job = Job(body, stored.id, stored.attempts)
         job.key = stored.key
         return job
+
+
+def _is_exclusion(error: Exception) -> bool:
+    if isinstance(error, ExceptionGroup):
+        return all(map(_is_exclusion, error.exceptions))
+    return isinstance(error, Excluded)
 
 
 def _delay(backoff: float, attempt: int) -> float:

@@ -103,7 +103,7 @@ class ServiceClock:
                 self.counted = self._planned - self._lost_seconds + 1e-9
                 self.has_counted.set()
                 self.has_counted.clear()
-            patience = PATIENCE_SECONDS + 2 * took
+            patience = PATIENCE_SECONDS + 2 * min(took, patience)  # one hang does not make the next one usual
 
     def _next_deadline(self) -> float:
         """By the loop's clock. Those that are due already wait for their owner, not for this clock."""

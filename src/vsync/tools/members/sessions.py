@@ -56,6 +56,7 @@ class SessionKeeper:
         self.process = process  # the last one whose membership all services know of
         self.ended = ""
         self.on_loss: Callable[[], object] = lambda: None
+        self.unlogged: dict[str, object] = {}  # by service without a log: the system and the group that have its keys
         self._node, self._timeout = node, timeout
         self._deadline = -math.inf  # no member ends the session before this
         self._has_joined = False
@@ -88,6 +89,13 @@ class SessionKeeper:
         """Prepare to hold something in an item. Raises as a call does."""
         await self._look_for_older_members(await self.ready(), service)
         self._holdings.setdefault(service, {})[item] = release
+
+    async def notice_lost_state(self, caller: Caller, service: str) -> None:
+        """End the session if the service has begun again without its keys. Raises as a call does."""
+        group = caller.process.system, (await caller.watches.of(service)).address
+        if self.unlogged.get(service, group) != group and not self.ended:
+            self.end(f"all members of {service!r} have failed, and it had no log")
+            self.on_loss()
 
     @contextlib.asynccontextmanager
     async def guard(self, what: str) -> AsyncIterator[None]:
@@ -194,6 +202,7 @@ class SessionKeeper:
                 for service in list(self._holdings):
                     with contextlib.suppress(Unanswered):
                         await self._look_for_older_members(Caller.of(process), service)
+                        await self.notice_lost_state(Caller.of(process), service)
 
     async def _renew(self, caller: Caller) -> None:
         """Raise ``_Expired`` unless the session continues at all services.  Spec: Ownership!Renew."""
@@ -284,7 +293,7 @@ class Session:
 
     Raises:
         LockLost: From the block: the node has been without a majority for the timeout. This interrupts the block at its
-            next ``await``, before anything is released.
+            next ``await``, before anything is released. Or a service without a log has begun again without its keys.
         Refused: An argument is invalid, or the session was used before.
     """
 
@@ -331,6 +340,7 @@ class NodeSessions:
         self.node = node
         self.open: dict[Session | tuple[str, str], SessionKeeper] = {}
         self.is_closed = False
+        self.restarts_put_keys = True  # False where only a member restarts, and not the code that has put them
         self._of_this_run: dict[tuple[str, str], None] = {}
 
     @classmethod
@@ -351,7 +361,8 @@ class NodeSessions:
             keeper = self.open[key] = SessionKeeper(process, self.node, TIMEOUT_SECONDS)
             if not is_guarded:
                 keeper.on_loss = lambda: self._report(f"the ephemeral keys in the {item} are lost: {keeper.ended}")
-                self._of_this_run[key] = None
+                if self.restarts_put_keys:
+                    self._of_this_run[key] = None
         return keeper
 
     def restarted(self) -> None:

@@ -6,16 +6,18 @@ Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 5 (the check of the multica
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING, Any, Final
 
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.values.events import T
+from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import mismatch
 from vsync.tools.rpc.envelopes import ENTRIES
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import ALL, QUORUM, Replies, Wants
+from vsync.tools.rpc.replies import ALL, QUORUM, Replies, Unanswered, Wants
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
@@ -35,9 +37,17 @@ class Client:
     Args:
         node: An open node.
         name: The name of the service.
+        wait: A call waits until the service has a member, instead of raising ``Unanswered``. One that has been sent is
+            never repeated.
+
+    Raises:
+        Refused: ``wait`` is not a bool.
     """
 
-    def __init__(self, node: Node, name: str) -> None:
+    def __init__(self, node: Node, name: str, *, wait: bool = False) -> None:
+        if not isinstance(wait, bool):
+            raise Refused(f"wait={wait!r} is invalid: pass True or False, and limit a call with a timeout")
+        self._waits_for_members = wait
         self.node = node
         self.name = name
 
@@ -133,11 +143,18 @@ class Client:
 
     async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, GroupWatch, Primitive]:
         """Return the caller, the current group, and the multicast for this entry."""
-        caller = await self._caller()
-        watch = await caller.watches.of(self.name)
-        if entry not in watch.entries:
-            (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
-            watch.entries |= reply.body
+        while True:
+            caller = await self._caller()
+            try:
+                watch = await caller.watches.of(self.name)
+                if entry not in watch.entries:
+                    (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
+                    watch.entries |= reply.body
+                break
+            except Unanswered:
+                if not self._waits_for_members:
+                    raise
+            await asyncio.sleep(RETRY_SECONDS)
         kind = by or watch.entries.get(entry) or "cbcast"
         if reason := mismatch(watch.entries, entry, kind):
             raise Refused(f"{self.name!r}: {reason}")
