@@ -221,7 +221,7 @@ def test_flask_under_gunicorn_keeps_a_counter_while_workers_and_daemons_are_kill
         for visitor in visitors:
             visitor.result()
         with blocking.Node(socket=f"{socket}1") as node:
-            total = blocking.Item(blocking.Client(node, "site"), "visits").read(linearizable=True)
+            total = blocking.Counter(blocking.Client(node, "site"), "visits").get()
     assert len(set(acknowledged)) == len(acknowledged)
     assert max(acknowledged) <= total <= len(acknowledged) + len(unknown)
     assert len(logged("Booting worker")) == 6
