@@ -20,6 +20,7 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``sessions``: ``Session``, the owner of keys, jobs, locks and leadership, at its holder: how it survives an exclusion,
   and how the holder is told of its loss.
 - ``session_expiry``: how the oldest member ends the session of a holder that stays away.
+- ``reconnecting``: how a client's wait for a change, a leader or a job continues after an exclusion.
 - ``presence``: the names of sessions, and of their groups.
 - ``service_clock``: the clock of lifetimes and timeouts, which stands still while no renewal could be accepted.
 - ``tokens``: where the fencing tokens of semaphores and elections continue after a restart or a forced quorum.
