@@ -27,7 +27,9 @@ class OnlyWhatABrowserHas(importlib.abc.MetaPathFinder):
     def find_spec(self, fullname, path=None, target=None):
         top = fullname.partition(".")[0]
         if top not in PACKAGES and (top in UNAVAILABLE or top not in sys.stdlib_module_names):
-            raise ModuleNotFoundError(f"No module named {fullname!r}, as in a browser", name=fullname)
+            error = ModuleNotFoundError(f"No module named {fullname!r}, as in a browser", name=fullname)
+            error.add_note(str(error))  # Python 3.15 prints a message of its own for a standard module
+            raise error
 
 
 def no_thread(thread):

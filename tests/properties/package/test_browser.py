@@ -38,7 +38,8 @@ def test_checkers_and_pictures_need_only_attrs_and_msgspec():
     environment = {"PYTHONPATH": str(SOURCE.parent)}
     command = [sys.executable, "-S", "-c", f"import sys; sys.path += {sys.path!r}\n{program}"]
     done = subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=True)
-    assert eval(done.stdout) <= {"vsync", "attr", "attrs", "msgspec", "typing_extensions", "__main__"}
+    of_python = {"__main__", "_missing_stdlib_info"}  # not in stdlib_module_names
+    assert eval(done.stdout) - of_python <= {"vsync", "attr", "attrs", "msgspec", "typing_extensions"}
 
 
 @pytest.mark.slow
