@@ -1,5 +1,6 @@
 """The configuration of a model with a `base` is that of the base, with the differences that its table lists."""
 
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -146,3 +147,11 @@ def test_the_bundled_models_set_only_constants_that_exist() -> None:
     assert models
     for model in models:
         refuse_unknown_constants(model, library)
+
+
+@pytest.mark.slow
+def test_the_service_and_the_multicasts_can_be_copied_out(tmp_path: Path) -> None:
+    """None of their models has a base in another folder, so `--spec-directory` takes such a copy."""
+    for name in "service", "multicast":
+        shutil.copytree(spec_directory() / name, tmp_path / name)
+    assert "MCFlushService" in [model.name for model in load_models(tmp_path)]

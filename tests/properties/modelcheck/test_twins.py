@@ -60,6 +60,7 @@ def test_each_planted_bug_of_the_specification_has_a_twin() -> None:
     models = load_models(spec_directory())
     stored = StoredTwins(models)
     bugs = [model for model in models if model.folder.name == "bugs"]
+    bugs += [model for model in models if model.folder.parent.name == "rules" and model.kind == "planted bug"]
     assert len(bugs) > 200
     assert [bug.name for bug in bugs if not bug.fix and stored.of(bug) is None] == []
     assert [bug.name for bug in bugs if (twin := stored.of(bug)) and bug.base != twin.name] == [], "base it on its twin"

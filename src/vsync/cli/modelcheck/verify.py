@@ -50,7 +50,7 @@ from vsync.sim.scenario import read_scenario
 DESCRIPTION = (
     "Check the specification and the implementation together: model-check two models of each module with TLC, run all "
     "scenarios, simulate the protocols from many seeds, check every run, and validate some of the runs against the "
-    "specification. This takes about a minute of CPU time, spread over all cores. The other models and the proofs "
+    "specification. This takes a minute or two of CPU time, spread over all cores. The other models and the proofs "
     "are left to --full. Needs Java."
 )
 EXIT_CODES = {

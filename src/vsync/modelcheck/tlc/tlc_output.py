@@ -216,7 +216,8 @@ def parsed_in(text: str) -> list[Path]:
 def sany_complaint(text: str) -> str | None:
     """Returns SANY's error messages; None if there are none."""
     found = _SANY_COMPLAINT.search(text)
-    return text[found.start() :].strip() if found else None
+    last_list = text.rfind("Semantic errors:")  # SANY repeats all errors so far after each module
+    return text[max(found.start(), last_list) :].strip() if found else None
 
 
 def reason_of_failure(message: str) -> str:
