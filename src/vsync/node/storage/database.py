@@ -214,6 +214,8 @@ def _failures(path: Path) -> Iterator[None]:
     except (sqlite3.Error, OSError, OverflowError) as error:
         if str(error).startswith("Could not decode to UTF-8"):  # the rest of that message is the application's data
             raise DamagedError(f"cannot use {path} (a value has the wrong type): it is damaged; {DAMAGED}") from None
+        if getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_IOERR_SHORT_READ:  # older SQLite reads zeros there
+            raise DamagedError(f"cannot use {path} (its end is missing): it is damaged; {DAMAGED}") from None
         if type(error) is sqlite3.DatabaseError:  # the subclasses are for other failures
             raise DamagedError(f"cannot use {path} ({error}): it is damaged; {DAMAGED}") from None
         if isinstance(error, InUseError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
