@@ -98,6 +98,7 @@ if TYPE_CHECKING:
     from vsync.testing.virtual_loop import block
 else:  # loading the node and the tools takes longer than checking most histories
     _MODULES = ("virtual_loop", "cluster", "states", "simulation", "stepping", "journals", "searching")
+    _LISTED = tuple(__all__)  # before vsync.compat adds the old names
 
     def __getattr__(name: str) -> object:
         if name in _MODULES:
@@ -108,4 +109,4 @@ else:  # loading the node and the tools takes longer than checking most historie
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
     def __dir__() -> list[str]:
-        return sorted({*globals(), *__all__})
+        return sorted({*globals(), *_LISTED})
