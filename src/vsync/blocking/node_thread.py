@@ -6,7 +6,6 @@ import asyncio
 import concurrent.futures
 import contextlib
 import contextvars
-import threading
 from collections import deque
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -43,7 +42,7 @@ class NodeThread:
     def __init__(self, settings: Settings) -> None:
         self.ended = Outcome[None]()  # it fails with the error for the calls that are left
         self._settings = settings
-        self._thread: threading.Thread | None = None
+        self._join: Callable[[float | None], object] = lambda timeout: None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._inbox = deque[Callable[[], object]]()
         self._calls: dict[Call[Any], None] = {}
@@ -62,7 +61,7 @@ class NodeThread:
     def start(self) -> None:
         """Start the thread. If that is impossible, its calls fail."""
         try:
-            self._thread = start_thread("vsync node", self._run)
+            self._join = start_thread("vsync node", self._run, self.stop)
         except RuntimeError as error:
             self._end(error)
 
@@ -87,8 +86,8 @@ class NodeThread:
 
     def join(self, timeout: float | None) -> None:
         """Wait until the thread has ended."""
-        if wait_for_any([self.ended], timeout) and self._thread:
-            self._thread.join(timeout)
+        if wait_for_any([self.ended], timeout):
+            self._join(timeout)
 
     # -- In the thread --------------------------------------------------------------------------
 

@@ -9,6 +9,7 @@ thread is always one of the operating system, and all that it shares with others
 from __future__ import annotations
 
 import _thread
+import atexit
 import contextlib
 import math
 import os
@@ -24,8 +25,10 @@ from vsync.node.values.events import Excluded, T
 FORKED: Final = "this was begun before a fork, and stays with the parent process: begin it again in the child"
 SLEEP_SECONDS_MAX: Final = 3600
 """A wait without a timeout would let gevent conclude that nothing can wake the greenlet."""
+EXIT_SECONDS: Final = 10
 
 _forks = 0
+_with_hubs: dict[Outcome[None], Callable[[], object]] = {}  # the end of each thread under gevent, and what stops it
 
 
 def this_process() -> tuple[int, int]:
@@ -124,20 +127,33 @@ def wait_for_any(outcomes: Collection[Outcome[Any]], timeout: float | None) -> b
             each.wakers.pop(wake, None)
 
 
-def start_thread(name: str, run: Callable[[], object]) -> threading.Thread | None:
-    """Start a daemon thread of the operating system. Under gevent, ``threading`` has no object for it."""
+def start_thread(name: str, run: Callable[[], object], stop: Callable[[], object]) -> Callable[[float | None], object]:
+    """Start a daemon thread of the operating system, and return a function that joins it within a timeout."""
     if not (monkey := _gevent_patches()):
         (thread := threading.Thread(target=run, name=name, daemon=True)).start()
-        return thread
+        return thread.join
+    ended = Outcome[None](ends_at_fork=True)
 
     def run_with_own_hub() -> None:
+        _with_hubs[ended] = stop
         try:
             run()
         finally:
             sys.modules["gevent"].get_hub().destroy(destroy_loop=True)
+            del _with_hubs[ended]
+            ended.set(None)
 
     monkey.get_original("_thread", "start_new_thread")(run_with_own_hub, ())
-    return None
+    return partial(wait_for_any, [ended])
+
+
+@atexit.register
+def _end_threads_with_hubs() -> None:
+    """The interpreter kills a thread that wakes while it shuts down. Inside a greenlet, that crashes the process."""
+    for ended, stop in _with_hubs.copy().items():
+        if not ended.is_done:
+            stop()
+            wait_for_any([ended], EXIT_SECONDS)
 
 
 def _sleeper() -> tuple[Callable[[float], object], Callable[[], object]]:

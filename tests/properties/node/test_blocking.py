@@ -579,3 +579,23 @@ def test_a_blocking_member_keeps_its_session_when_it_joins_again(socket: str, tm
             node.run(lambda node: node.kill("b"))
             assert all(views.acquire(timeout=30) for _ in range(2))
             assert [each.ended for each in members[0].node._sessions.open.values()] == [""]
+
+
+def test_no_thread_is_in_gevent_when_the_interpreter_ends(socket: str) -> None:
+    """That would be a segmentation fault. One node is closed, and one is left open."""
+    program = f"""if True:
+        import atexit, time
+        sleep, destroyed = time.sleep, []
+        atexit.register(lambda: print(len(destroyed)))
+        from gevent import hub, monkey
+        monkey.patch_all()
+        from vsync import blocking
+        destroy = hub.Hub.destroy
+        hub.Hub.destroy = lambda self, **named: (sleep(0.1), destroy(self, **named), destroyed.append(1))
+        with blocking.Node(socket={socket!r}) as closed:
+            closed.status(), (left := blocking.Node(socket={socket!r})).status()
+        print(len(destroyed))
+    """
+    with serving(socket):
+        done = subprocess.run([sys.executable, "-c", program], timeout=60, capture_output=True, text=True)
+    assert (done.returncode, done.stdout.split(), done.stderr) == (0, ["1", "2"], "")
