@@ -493,7 +493,8 @@ class Node:
                     process = Process(self.settings)
                     await process.start(self._access)
                     self._process = process
-                    self._lost = before.ended if before and not before.is_flushed else self._lost
+                    if before and before.flushed < before.outbox.last_needed:
+                        self._lost = before.ended
         return before
 
     async def _sending_process(self) -> Process:

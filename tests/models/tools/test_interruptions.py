@@ -122,3 +122,22 @@ def test_a_hang_right_after_another_does_not_count_against_a_lifetime() -> None:
             cluster.resume(2)
 
     assert simulate(main, nodes=2, daemons=True, faults=hang).results[1] == 1
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_requests_that_the_tools_repeat_are_not_reported_as_lost(live: Live) -> None:
+    """A watch, a claim and the end of a job are sent into a partition. The application's next call succeeds."""
+    _, client = await services(live, build, 1)
+    map, queue = build(client)
+
+    async def work() -> None:
+        async with queue.take():
+            await asyncio.sleep(0.5)
+
+    await queue.put("job")
+    async with queue.take():
+        await client.node.flush()
+        waits = asyncio.gather(interrupt(live, 2), anext(map.watch(after=0)), work())
+    await map.put("k", 1)
+    await queue.put("next")
+    await waits

@@ -58,7 +58,8 @@ class WorkerClaim:
                     returns.end(number)
                     self._caller = await self.session.ready()
                 try:
-                    await self._send(change)
+                    with self._caller.repeating():
+                        await self._send(change)
                     return
                 except (Unanswered, Excluded):
                     pass

@@ -26,7 +26,7 @@ class ClientOfProcess(Client):
 async def reconnecting(client: Client, wait: Callable[[Caller], Awaitable[T]]) -> T:
     """Repeat a wait after each exclusion, until the node closes. That of a member ends with its membership.
 
-    The error about lost multicasts is left for the application's next call, since these waits do not depend on them.
+    These waits neither cause the error about lost multicasts, nor take it away from the application's next call.
     """
     if isinstance(client, Service):
         return await wait(await client._caller())
@@ -34,7 +34,8 @@ async def reconnecting(client: Client, wait: Callable[[Caller], Awaitable[T]]) -
     while True:
         caller = Caller.of(await client.node._running())
         try:
-            return await wait(caller)
+            with caller.repeating():
+                return await wait(caller)
         except Excluded:
             if not caller.process.ended or sessions.is_closed:
                 raise

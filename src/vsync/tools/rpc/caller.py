@@ -28,8 +28,10 @@ Paper: Birman and Joseph 1987, sections 3.2 and 4.
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import hashlib
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from itertools import count
 from typing import Any, Final, TypeVar
 
@@ -77,6 +79,7 @@ class Caller:
         self._number = _initial_number(process.system)  # that of the last request
         self._copies_to_skip = 0  # the own copies of a batch that follow its first; they need no decoding
         self._shared: dict[type, Any] = {}
+        self._repeating: set[object] = set()  # tasks
 
     @classmethod
     def of(cls, process: Process) -> Caller:
@@ -112,7 +115,18 @@ class Caller:
         number = self._number + 1  # a request that cannot be sent uses up no number
         self.process.post(route, Ask(number, entry, kind, wants_replies, raw(body), batched))
         watch.last_request = self._number = number
+        if self._repeating and asyncio.current_task() in self._repeating:
+            self.process.outbox.repeated += 1
         return number
+
+    @contextlib.contextmanager
+    def repeating(self) -> Iterator[None]:
+        """Mark a block whose requests this task repeats after an exclusion, so that their loss is not reported."""
+        self._repeating.add(task := asyncio.current_task())
+        try:
+            yield
+        finally:
+            self._repeating.remove(task)
 
     async def ask(
         self,
