@@ -1,7 +1,7 @@
 """The promise of durability, as the oracle of a state machine on whole nodes that keep a logged map.
 
 1. No update is lost that was acknowledged, or that a read has shown. If too many disks are gone for that, the service
-   must wait and not serve a shorter history. So *every* read must have all such updates, as long as one disk is left.
+   must wait and not serve a shorter history. So *every* read must have all such updates, while a voter has its disk.
 2. The service runs whenever more than half of the voters run with their disks. A disk that hangs has failed.
 3. There are never two leaders.
 4. No revision is handed out twice, and a removal that a restart has dropped does not take effect later.
@@ -13,7 +13,8 @@ The oracle knows only which faults it has injected and what the calls returned. 
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
 and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
 If no remaining voter had a member, the operator restarts the hosts whose disks hang, and forces a recovery.
-One who restores a backup gives up those that were promised after the backup began.
+One who restores a backup gives up those that were promised after the backup began. If all voters lose their
+disks, they make a new cluster, and a non-voter may refuse to give up its log of the old one.
 
 Spec: Recovery, Lease.
 """
@@ -33,6 +34,7 @@ from hypothesis.stateful import initialize, precondition, rule
 
 from vsync import tools
 from vsync.node import Excluded, Node, Refused
+from vsync.node.storage.database import StorageError
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.nodes_machine import NodesMachine
@@ -74,6 +76,7 @@ class DurabilitySearch(NodesMachine):
         self._revisions: set[int] = set()
         self._served_until: dict[int, float] = {}
         self._lost: set[int] = set()  # the nodes whose disks were lost or damaged, and that have not served since
+        self._stranded: set[int] = set()  # the non-voters whose logs have outlived those of all voters
         self._hung: dict[int, Node] = {}  # the nodes with a disk that hangs, each with the start at which it does
         self._leaders: dict[int, asyncio.Event] = {}  # each with the event at which it resigns
         self._begin_list()
@@ -89,11 +92,12 @@ class DurabilitySearch(NodesMachine):
         store = Store(node, tools.Map(service, "table", int), tools.Configuration(service, "setting", bool, False))
         tools.Recovery(service)
         service.on_view(lambda view: has_new_view.set())
-        with self._client(node, partial(self._stand, node)):
+        with self._client(node, partial(self._stand, node)), self._may_refuse(node):
             async with service:
                 self._stores[number := node.number] = store
                 self._served_until[number] = math.inf
                 self._lost.discard(number)
+                self._stranded.discard(number)
                 try:
                     with self._client(node, partial(self._use, service, store, has_new_view)):
                         await service.serve()
@@ -178,6 +182,7 @@ class DurabilitySearch(NodesMachine):
         """The new cluster has intact disks, and all its nodes vote."""
         self._promised = set(saved)
         self._lost.clear()
+        self._stranded.clear()
         self._stores.clear()
         self._begin_list()
 
@@ -263,6 +268,14 @@ class DurabilitySearch(NodesMachine):
 
     # -- The oracle -----------------------------------------------------------------------------
 
+    @contextlib.contextmanager
+    def _may_refuse(self, node: Node) -> Iterator[None]:
+        try:
+            yield
+        except StorageError as error:
+            if node.number not in self._stranded or "has updates that" not in str(error):
+                raise
+
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
         """Note what each fault does to the premises. If a second or more is to pass, a majority has to serve again."""
         super()._inject(then=0)
@@ -272,6 +285,7 @@ class DurabilitySearch(NodesMachine):
                     self._lost.add(node)
                     if self._lost.issuperset(self._voters):
                         self._promised, self._revisions = set(), set()
+                        self._stranded = {*self.cluster.numbers} - self._lost
                 case node_faults.HangDisk(node) if node in self.cluster.nodes:
                     self._hung[node] = self.cluster.nodes[node]
                 case node_faults.RemoveNode(node) | node_faults.ReplaceNode(node) | node_faults.InterruptRemoval(node):

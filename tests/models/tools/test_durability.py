@@ -261,3 +261,14 @@ def test_one_member_of_three_acknowledges_nothing_and_its_node_says_why() -> Non
 def test_a_service_is_new_only_if_most_of_its_empty_logs_are_undamaged(damaged: str, first: str) -> None:
     marks = {node: Mark(replaces_damaged=node in damaged) for node in "abc"}
     assert restart.by_the_logs(marks, restart.Known(), "abc", ()).first == first
+
+
+def test_a_non_voter_keeps_its_log_and_says_why_if_all_voters_have_lost_theirs(caplog) -> None:
+    with DurabilitySearch() as state:
+        state.reseed(seed=720, non_voter=True, daemons=True, nodes=3)
+        state.remove_node(interrupted=True, node=2, then=3)
+        state.partition(nodes=[2], then=1)
+        state.lose_disk(node=1, then=0.02)
+        state.lose_disk(node=2, then=0.02)
+    assert state._stranded == {3}, "it has joined the new service, and so has replaced its log"
+    assert "all voters have lost their data directories" in caplog.text

@@ -93,10 +93,14 @@ def after_removing(listed: NodeList, node: ListedNode, running: Collection[int])
 def after_moving(listed: NodeList, request: Nodes, in_view: Collection[int], answering: Collection[int]) -> NodeList:
     """Return the list in which a node has a new address. Raise ``InputError`` if it answers at the old one."""
     node = next((node for node in listed.nodes if node.number == request.number), None)
-    if node is None or node.number in answering:
+    if node is None:
         raise InputError(
-            f"node {request.number} is {f'still running at {node.address}' if node else 'not in the list'}: "
-            "give each node its own data directory"
+            f"node {request.number} is not in the list: it was removed, or all voters have lost their data "
+            "directories and made a new cluster. To go back to this node's data, see `vsync restore`"
+        )
+    if node.number in answering:
+        raise InputError(
+            f"node {node.number} is still running at {node.address}: give each node its own data directory"
         )
     if node.number in in_view:
         raise _NotYet(f"{node.address} is still in the view")
