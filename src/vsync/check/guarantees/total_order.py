@@ -375,7 +375,7 @@ class GBCASTOrder(Checker):
 
     needs = ("install", "deliver")
     concerns = ("deliver",)
-    unexercised = "no GBCAST is delivered twice"
+    unexercised = "no GBCAST is delivered at two processes"
 
     def __init__(self) -> None:
         super().__init__()

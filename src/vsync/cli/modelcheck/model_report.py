@@ -121,7 +121,8 @@ def _of_model(result: ModelResult) -> Text:
         return Text("lists no invariant or property to check")
     if result.model.random:
         return Text(f"holds in {result.model.random.runs} random runs, with {result.tlc.generated} states")
-    return Text(f"holds in all {result.tlc.distinct} states{'' if result.pinned else ', not pinned'}")
+    states = "its only state: no step changes it" if result.tlc.distinct == 1 else f"all {result.tlc.distinct} states"
+    return Text(f"holds in {states}{'' if result.pinned else ', not pinned'}")
 
 
 def _of_module(results: Sequence[ModelResult]) -> Text:

@@ -60,7 +60,7 @@ class Job(_JobFields[T]):
         body: What was put.
         id: The number that ``put`` returned. It is the same in each attempt, so it serves as an idempotency key.
         attempt: The number of this attempt, from 1. One that was given back does not count.
-        token: The fencing token of this attempt, which only grows. It is 0 in the result of ``failed``.
+        token: The fencing token among the attempts of this job, which only grows. It is 0 in the result of ``failed``.
         key: The ``key`` that was passed to ``put``.
     """
 
