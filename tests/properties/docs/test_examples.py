@@ -58,6 +58,14 @@ def test_few_blocks_are_not_run() -> None:
     assert {name: count for name, count in counts.items() if count} == NOT_RUN
 
 
+def test_tutorials_show_real_output() -> None:
+    """They may leave out whole lines, but have no wildcard within one, and no directive in a command."""
+    blocks = [block for page in manual() if page.path.parent.name == "start" for block in page.blocks]
+    lines = [line.strip() for block in blocks if block.language in ("sh", "console") for line in block.text.split("\n")]
+    assert lines
+    assert [line for line in lines if ("..." in line and line != "...") or "# exit code" in line] == []
+
+
 def test_no_block_escapes_the_runner() -> None:
     """The runner would miss a fence that is indented, or has options other than a title."""
     assert [str(page) for page in manual() if re.search(r"```|~~~", page.prose)] == []
