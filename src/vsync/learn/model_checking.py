@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.errors import EngineTimeout
+from vsync.errors import EngineTimeout, InputError
 from vsync.learn.counterexamples import pictured
 from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
@@ -61,12 +61,19 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
 
 
 def recording_of(lesson: Lesson) -> bytes | None:
-    """Return the file with TLC's results for the rules of a lesson and their suggested changes, if it has any."""
-    checks = [
-        {"model": rule.model, "text": text, "result": model_checked(rule.name, rule.model, text, None)}
-        for rule in (Rule.of(step) for step in lesson.steps if "model" in step.keys)
-        for text in rule.texts
-    ]
+    """Return the file with TLC's results for the rules of a lesson and their suggested changes, if it has any.
+
+    Raises ``InputError`` for a change that TLC cannot check.
+    """
+    checks = []
+    for step in (step for step in lesson.steps if "model" in step.keys):
+        rule = Rule.of(step)
+        for text in rule.texts:
+            result = model_checked(rule.name, rule.model, text, None)
+            if result["verdict"] not in ("holds", "violated"):
+                with step.at("rule"):
+                    raise InputError(f"correct the `try` that gives this rule:\n{text}{result['sentence']}")
+            checks.append({"model": rule.model, "text": text, "result": result})
     return (json.dumps(FORMAT | {"checks": checks}, indent=1) + "\n").encode() if checks else None
 
 

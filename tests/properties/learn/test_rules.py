@@ -7,7 +7,9 @@ from urllib.request import urlopen
 import pytest
 
 from support.lessons import ALL
-from vsync.learn.model_checking import model_checked
+from vsync.errors import InputError
+from vsync.learn.lesson import Lesson
+from vsync.learn.model_checking import model_checked, recording_of
 from vsync.learn.rules import Rule, recorded_in
 from vsync.learn.server import Server
 
@@ -76,3 +78,11 @@ def test_the_server_explains_a_change_that_is_no_tla():
     assert answer["verdict"] == "not judged"
     assert "rnak" in answer["sentence"]
     assert "line 3," in answer["sentence"]
+
+
+@pytest.mark.java
+def test_a_suggested_change_that_tlc_cannot_read_is_not_recorded(tmp_path):
+    keys = "> rule: Cbcast!Deliverable\n> model: MCCbcast_IgnoresSender\n> try: m.time[r] <= delivered[r] => TRU (("
+    (tmp_path / "lesson.md").write_text(f"# Lesson\n\n## Step\n\n{keys}\n")
+    with pytest.raises(InputError, match=r"(?s)lesson.md.*correct the `try`.*TRU \(\(.*TLC cannot use this"):
+        recording_of(Lesson.of(tmp_path))
