@@ -29,6 +29,11 @@ def as_csv(assignment: Assignment, grades: Sequence[Grade], seed: int) -> bytes:
 
 
 def as_text(cell: str) -> str:
-    """Put an apostrophe before what a spreadsheet would take for a formula, a number, a date or a truth value."""
+    """Put an apostrophe before what a spreadsheet would take for a formula, a number, a date or a truth value.
+
+    A student number stays as it is, since a grade book matches rows by it.
+    """
+    if cell.isascii() and cell.isdigit():
+        return cell
     cell = "".join(character if character.isprintable() else " " for character in readable(cell))
     return f"'{cell}" if cell and (not cell[0].isalpha() or _CONVERTED.fullmatch(cell)) else cell

@@ -242,12 +242,17 @@ def test_an_unusable_submission_is_told_why(make, error, tmp_path, monkeypatch):
 
 
 def test_names_stay_text_in_a_spreadsheet():
-    converted = ["=1+1", "+1", "-1", "@A1", "00123", "1e5", "3-4", "TRUE", "March 1", " =1"]
+    converted = ["=1+1", "+1", "-1", "@A1", "1.5", "1e5", "3-4", "TRUE", "March 1", " =1"]
     assert [*map(as_text, converted)] == [f"'{name}" for name in converted]
     assert as_text("\t=1\r\n") == "' =1  "
     assert as_text("J\udcfcrgen") == "Jürgen"
     kept = ["Ada", "May", "Zoë", "李", "O'Neil", "s123", ""]
     assert [*map(as_text, kept)] == kept
+
+
+def test_a_student_number_is_written_as_it_is():
+    """A grade book matches rows by it."""
+    assert [*map(as_text, ["20231234", "00123"])] == ["20231234", "00123"]
 
 
 @pytest.mark.parametrize(
