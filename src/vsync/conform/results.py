@@ -63,7 +63,7 @@ class RunResult:
         settings: What it was tested for.
         scenario: What the harness was to do.
         made: The moves that applied.
-        skipped: The others, such as a multicast of a node that had crashed.
+        skipped: The others, such as a multicast of a node that had crashed; also a crash whose moment never came.
         extent: How far the run went.
         steps: The inputs and outputs of the nodes.
         events: The service events, as lines of a trace.

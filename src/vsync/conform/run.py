@@ -98,7 +98,7 @@ class Run:
         steps: The steps of the nodes so far.
         steps_without_breach: How many there were before the first that broke a rule of the application.
         made: The moves that took effect.
-        skipped: The others.
+        skipped: The others, and the crashes that waited for a step which never came.
         paused: The step that an `Until` has stopped at, as long as its outputs have not taken effect.
         features: What the program has declared.
         stuck: What the group failed to do, if it had to make progress.
@@ -158,6 +158,8 @@ class Run:
         for name in self.application.outsiders():
             self.application.stop(name, is_crash=False)
         self._leave_out(self.application.lost_in_restarts())
+        crashes = (made.move for made in self.made if isinstance(made.move, moves.Crash | moves.Restart))
+        self.skipped += [crash for crash in crashes if crash not in self._failures]
 
     def _leave_out(self, messages: set[str]) -> None:
         """Remove the multicasts of these messages from the events. The checker would take them for causes."""

@@ -132,3 +132,14 @@ def test_the_python_api_warns_of_a_skipped_move_and_refuses_a_fault_that_the_lev
         run_scenario(PROGRAM, Settings(level="fifo", faults="crash"), Scenario(3, (Crash("n1"), Multicast("n1"))))
     with pytest.raises(InputError, match="has no fault 'suspicion'"):
         check_program(PROGRAM, Settings(level="total", faults="delay,suspicion"))
+
+
+def test_a_crash_whose_moment_never_comes_counts_as_skipped():
+    never, replaced = Crash("n1", "install"), Restart("n2", "store")
+    assert run(never, replaced, Restart("n2", "deliver"), Multicast("n1")).skipped == (never, replaced)
+
+
+@pytest.mark.parametrize(("name", "value"), [("runs", 0), ("runs", -5), ("seed", -1), ("cores", 0)])
+def test_the_python_api_refuses_the_numbers_that_the_command_refuses(name, value):
+    with pytest.raises(InputError, match=f"{name} must be at least"):
+        check_program(["never started"], CAUSAL, **{name: value})
