@@ -59,6 +59,8 @@ CONTINUED_SHARE: Final = 0.25
 """How many runs begin with the moves that have led an earlier one to a rare step."""
 HISTORY_SHARE: Final = 0.25
 """How many of the others begin with multicasts and a change of the view."""
+PROMISE_SHARE: Final = 0.2
+"""With stable storage, how many episodes are about a promise that a restart must not break."""
 
 
 class Adversary:
@@ -126,6 +128,9 @@ class Adversary:
         self._eagerness = self._pick((0.3, 0.45, 0.6))
         self._keeps_majority = self._odds(0.9)
         self._focus = []
+        if "restart" in self._features and not self._expense and self._odds(PROMISE_SHARE):
+            self._contest_a_promise()
+            return
         has_failures = bool({"crash", "suspicion"} & {*self._faults})
         self._is_quiet = self._settings.reaches("membership") and has_failures and self._odds(0.5)
         self._is_quiet &= not (self._expense or self._has_history)
@@ -159,6 +164,19 @@ class Adversary:
         self._watch(Wait(self._lasting_ms()), eagerness=0)
         self._make_one_of(Crash(self._pick(self._nodes())), Crash(self._nodes()[-1]), Join())
         self._watch(Settle(), eagerness=self._pick((0, 0, 0.2)))
+
+    def _contest_a_promise(self) -> None:
+        """A stored proposal reaches a bare majority, which restarts before it hears a rival. Then all multicast."""
+        run = self._run
+        self._request()
+        run.watch(Settle(), lambda step: "store" in step.moments and len(self._dests(step)) > 1)
+        if (step := run.paused) and self._odds(0.7):
+            for rival in self._dests(step):
+                run.make(Delay(rival, ANY, 2 * SHORT_MS[-1]))
+        self._narrow_quorum(must_restart=True)
+        for node in run.active():
+            self._multicast(node)
+        self._watch(Settle(), eagerness=0)
 
     def _stir(self) -> None:
         """Give the group something to do."""
@@ -318,16 +336,17 @@ class Adversary:
                 self._watch(Wait(self._pick((2, 4, 8, self._lasting_ms()))), 0.5)
             self._fail(victim, is_witness=victim != sender)
 
-    def _narrow_quorum(self) -> None:
+    def _narrow_quorum(self, *, must_restart: bool = False) -> None:
         """A step reaches a bare majority, or one node less. Then its sender is silent, and the others take over."""
         sender, _ = self._target()
         others, ms = [name for name in self._nodes() if name != sender], self._lasting_ms(self._timeouts_ms[-1])
-        is_short = self._odds(0.5 if len(self._nodes()) > 4 else 0.25)
+        is_short = not must_restart and self._odds(0.5 if len(self._nodes()) > 4 else 0.25)
         witnesses = self._some(others, max(len(self._nodes()) // 2 - is_short, 0))
         for dest in others:
             if dest not in witnesses:
                 self._block(sender, dest, ms)
-        self._focus, forgets = [sender, *witnesses], self._pick(("", "now", "now", "store"))
+        self._focus = [sender, *witnesses]
+        forgets = self._pick(("now" if must_restart else "", "now", "now", "store"))
         for witness in witnesses if forgets == "store" else ():
             self._run.make(Restart(witness, "store", (sender,), self._pick(SHORT_MS)))
         self._provoke(sender)
@@ -435,10 +454,13 @@ class Adversary:
         nodes = [node or self._node()]
         if not node and self._odds(0.15):
             nodes = self._some(self._nodes(), self._pick((2, len(self._nodes()))))
+        if has_straggler := self._odds(0.2):  # a packet from before the restart arrives after those that follow it
+            self._run.make(Reorder(nodes[0], ANY, self._lasting_ms()))
+            self._multicast(nodes[0])
         for each in nodes:
             self._run.make(Restart(each, *self._moment(each), self._pick((*SHORT_MS[:4], self._lasting_ms()))))
         self._focus = nodes
-        if self._odds(0.4):
+        if has_straggler or self._odds(0.4):
             self._watch(Wait(self._pick(SHORT_MS[3:])), eagerness=0)
             self._multicast(nodes[0])
 
