@@ -45,7 +45,7 @@ def harness_speeds(command: Sequence[str], level: str, runs: int) -> dict[str, S
     """
     settings, features = Settings(level=level), list[str]()
 
-    def search() -> int:
+    def search(runs: int = runs) -> int:
         report = check_program(command, settings, runs=runs)
         if report.failed and report.failed.failure:
             raise EngineError(f"the program fails the level {level}: {report.failed.failure.sentence}")
@@ -62,7 +62,7 @@ def harness_speeds(command: Sequence[str], level: str, runs: int) -> dict[str, S
                 steps += len(run.steps)
         return steps
 
-    check_program(command, settings, runs=20)  # Hypothesis takes a while to start
+    search(min(runs, 20))  # Hypothesis takes a while to start
     searched = _timed(search)
     drawn = _drawn(command, settings, features, runs)
     return {"playing": _timed(replay), "search": searched}
