@@ -9,7 +9,7 @@ import attrs
 import pytest
 
 from models.conform.designs.planting import SOURCE, build, read_bugs
-from vsync.conform import run_scenario
+from vsync.conform import check_program, run_scenario
 from vsync.conform.application import RULES
 
 pytestmark = pytest.mark.slow
@@ -47,3 +47,10 @@ def test_a_scripted_run_shows_the_bug(executable, name):
     failure = run_scenario([program, bug.name], settings, bug.scenario).failure
     assert failure, f"the run passes, although the program {bug.mistake}"
     assert failure.rule == bug.breaks
+
+
+def test_the_search_finds_raft_that_forgets_its_vote(executable, monkeypatch):
+    """This needs a bare majority, a restart and requests on both sides, all in one election."""
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
+    bug = BUGS["raft.forgets_its_vote"]
+    assert not check_program([executable("raft"), bug.name], bug.settings).passed

@@ -1,7 +1,6 @@
 """A program in Go, written from the manual and the specification alone, passes, and its planted bugs are found.
 
-`VSYNC_GO_RUNS` sets how many runs the correct program makes at each level. `pytest -n0 -s` prints the rows of the
-manual's table of these bugs.
+`VSYNC_GO_RUNS` sets how many runs the correct program makes at each level. `pytest -n0 -s` prints a row for each bug.
 """
 
 import os
