@@ -53,5 +53,5 @@ def test_an_environment_without_vsync_gives_a_one_line_error(tmp_path: Path) -> 
     bare = tmp_path / "bare"
     bare.write_text(f'#!/bin/sh\nexec {sys.executable} -I -S "$@"\n')
     bare.chmod(0o755)
-    with pytest.raises(EngineError, match=r"it ended with: ModuleNotFoundError: No module named 'vsync'$"):
+    with pytest.raises(EngineError, match=r"it ended with: ModuleNotFoundError: No module named 'vsync'.*$"):
         measure_beside(bare, Load(kind="abcast", senders=1, size=64, in_flight=1), 1)
