@@ -162,6 +162,8 @@ def test_state_that_leaks_between_runs_is_noticed(vsync, program):
     assert vsync("conform", "--level", "fifo", "--runs", "6", "--", *program(*leak)) == 1
     assert "declares the feature reset" in vsync.out
     assert "vsync replay" not in vsync.out
+    assert vsync("replay", TRACE, "--", *program(*leak)) == 1
+    assert "declares the feature reset" in vsync.out
     report = check_program(program(*leak, NO_RESET), Settings(level="fifo"), runs=6)
     assert report.passed
     assert not report.nondeterminism
@@ -275,3 +277,9 @@ def test_without_hypothesis_the_command_says_how_to_get_it(vsync, program, monke
     monkeypatch.setitem(sys.modules, "hypothesis", None)
     assert vsync("conform", "--level", "fifo", "--", *program()) == 2
     assert 'pip install "hypothesis' in vsync.err
+
+
+def test_a_pass_names_what_was_turned_off(vsync, program):
+    options = "--level", "fifo", "--runs", "1", "--without", "FIFO", "--primitives", "cbcast"
+    assert vsync("conform", *options, "--", *program()) == 0
+    assert "Turned off: FIFO, abcast, uniform, gbcast" in unwrapped(vsync.out)

@@ -136,7 +136,7 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     events = [fields for _, fields in reader.objects()]
-    result = sliced(whole := replayed(program, recorded.settings, recorded.scenario))
+    result = sliced(whole := replayed(program, recorded.settings, recorded.scenario, tests_reset=True))
     is_same = events in (result.events, whole.events) and (result.failure and result.failure.rule) == recorded.failure
     if result.failure:
         how = "as recorded" if is_same else "but it differs from the recorded one"

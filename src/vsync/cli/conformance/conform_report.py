@@ -21,6 +21,7 @@ from vsync.conform.extent import Extent
 from vsync.conform.levels import LEVELS
 from vsync.conform.results import PROTOCOL_RULE, RunResult
 from vsync.conform.search import Report
+from vsync.traces.format import PRIMITIVES
 
 EVENTS_SHOWN_MAX = 24
 
@@ -135,11 +136,12 @@ def _test_cases(report: Report) -> Iterator[TestCase]:
 def _coverage(report: Report, columns: int) -> Iterator[Text]:
     advice = "" if report.settings.real_time else '; with "reset", the processes would be reused, which is faster'
     parts = {
-        "Faults": report.settings.possible_faults(report.features) or ["none"],
+        "Faults allowed": report.settings.possible_faults(report.features) or ["none"],
         "Features": report.features or [f"none{advice}"],
         "Exercised (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
         "Not tried": _not_tried(report.extent),
+        "Turned off": [*report.settings.without, *(p for p in PRIMITIVES if p not in report.settings.primitives)],
     }
     for heading, names in parts.items():
         lines = textwrap.wrap(
