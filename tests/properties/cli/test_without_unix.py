@@ -31,7 +31,7 @@ LINES = (
 )
 QUICK = (
     ("check", GOOD, "--allow", "missing-logs"),
-    ("explain", GOOD),
+    ("explain", GOOD, "--allow", "missing-logs"),
     ("show", GOOD, "-o", "log.html"),
     ("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "--links", "-o", "run.jsonl"),
     ("replay", "run.jsonl"),
