@@ -13,8 +13,9 @@ The oracle knows only which faults it has injected and what the calls returned. 
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
 and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
 If no remaining voter had a member, the operator restarts the hosts whose disks hang, and forces a recovery.
-One who restores a backup gives up those that were promised after the backup began. If all voters lose their
-disks, they make a new cluster, and a non-voter may refuse to give up its log of the old one.
+One who restores a backup gives up those that were promised after the backup began.
+A first node that has lost its disk keeps the setting ``cluster``, although the manual says ``join``. But if only
+non-voters have their disks, the operator follows the manual, since the voters would else make a second cluster.
 
 Spec: Recovery, Lease.
 """
@@ -34,7 +35,6 @@ from hypothesis.stateful import initialize, precondition, rule
 
 from vsync import tools
 from vsync.node import Excluded, Node, Refused
-from vsync.node.storage.database import StorageError
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.nodes_machine import NodesMachine
@@ -76,7 +76,6 @@ class DurabilitySearch(NodesMachine):
         self._revisions: set[int] = set()
         self._served_until: dict[int, float] = {}
         self._lost: set[int] = set()  # the nodes whose disks were lost or damaged, and that have not served since
-        self._stranded: set[int] = set()  # the non-voters whose logs have outlived those of all voters
         self._hung: dict[int, Node] = {}  # the nodes with a disk that hangs, each with the start at which it does
         self._leaders: dict[int, asyncio.Event] = {}  # each with the event at which it resigns
         self._begin_list()
@@ -92,12 +91,11 @@ class DurabilitySearch(NodesMachine):
         store = Store(node, tools.Map(service, "table", int), tools.Configuration(service, "setting", bool, False))
         tools.Recovery(service)
         service.on_view(lambda view: has_new_view.set())
-        with self._client(node, partial(self._stand, node)), self._may_refuse(node):
+        with self._client(node, partial(self._stand, node)):
             async with service:
                 self._stores[number := node.number] = store
                 self._served_until[number] = math.inf
                 self._lost.discard(number)
-                self._stranded.discard(number)
                 try:
                     with self._client(node, partial(self._use, service, store, has_new_view)):
                         await service.serve()
@@ -182,7 +180,6 @@ class DurabilitySearch(NodesMachine):
         """The new cluster has intact disks, and all its nodes vote."""
         self._promised = set(saved)
         self._lost.clear()
-        self._stranded.clear()
         self._stores.clear()
         self._begin_list()
 
@@ -268,14 +265,6 @@ class DurabilitySearch(NodesMachine):
 
     # -- The oracle -----------------------------------------------------------------------------
 
-    @contextlib.contextmanager
-    def _may_refuse(self, node: Node) -> Iterator[None]:
-        try:
-            yield
-        except StorageError as error:
-            if node.number not in self._stranded or "has updates that" not in str(error):
-                raise
-
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
         """Note what each fault does to the premises. If a second or more is to pass, a majority has to serve again."""
         super()._inject(then=0)
@@ -285,7 +274,8 @@ class DurabilitySearch(NodesMachine):
                     self._lost.add(node)
                     if self._lost.issuperset(self._voters):
                         self._promised, self._revisions = set(), set()
-                        self._stranded = {*self.cluster.numbers} - self._lost
+                        if not self._lost.issuperset(self.cluster.numbers):
+                            self.cluster._first = []
                 case node_faults.HangDisk(node) if node in self.cluster.nodes:
                     self._hung[node] = self.cluster.nodes[node]
                 case node_faults.RemoveNode(node) | node_faults.ReplaceNode(node) | node_faults.InterruptRemoval(node):

@@ -6,6 +6,10 @@ import fnmatch
 import pytest
 from msgspec.structs import replace
 
+from vsync import InputError, Settings
+from vsync.node.lifecycle.roster import first_list
+from vsync.node.supervision.node_changes import after_moving
+from vsync.node.values.frames import Nodes
 from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
 from vsync.tools.logs.marks import Mark
@@ -263,12 +267,20 @@ def test_a_service_is_new_only_if_most_of_its_empty_logs_are_undamaged(damaged: 
     assert restart.by_the_logs(marks, restart.Known(), "abc", ()).first == first
 
 
-def test_a_non_voter_keeps_its_log_and_says_why_if_all_voters_have_lost_theirs(caplog) -> None:
-    with DurabilitySearch() as state:
-        state.reseed(seed=720, non_voter=True, daemons=True, nodes=3)
-        state.remove_node(interrupted=True, node=2, then=3)
-        state.partition(nodes=[2], then=1)
-        state.lose_disk(node=1, then=0.02)
-        state.lose_disk(node=2, then=0.02)
-    assert state._stranded == {3}, "it has joined the new service, and so has replaced its log"
-    assert "all voters have lost their data directories" in caplog.text
+@pytest.mark.parametrize("started", [[], [1]])
+def test_voters_that_have_all_lost_their_disks_wait_if_they_have_join(started) -> None:
+    with Quiet() as state:
+        state.reseed(non_voter=True)
+        state.write()
+        state.lose_disk(1, then=0)
+        state.start(started, then=1)
+        state.lose_disk(2, then=0)
+        state.start([1, 2], then=15)
+        assert not any(site.status()["ready"] for site in state.cluster.sites.values())
+        assert "vsync force-recovery" in state.cluster.sites[3].status()["waits_for"]
+
+
+def test_a_node_that_the_list_lacks_is_told_that_the_voters_may_have_started_over() -> None:
+    listed = first_list(Settings(address="127.0.0.1:7001", cluster=("127.0.0.1:7001",)))
+    with pytest.raises(InputError, match="all voters have lost their data directories"):
+        after_moving(listed, Nodes("move", "127.0.0.1:7003", 3), (), ())
