@@ -87,7 +87,8 @@ def test_the_folder_for_students_is_complete_and_has_no_solution(name, vsync, tm
     assert vsync("assignment", name) == 0
     pages = [*(tmp_path / name).rglob("*.md")]
     for page in pages:
-        for target in re.findall(r"\]\((?!https?:|#)([^)#]+)", page.read_text(encoding="utf-8")):
+        prose = re.sub(r"(?s)```.*?```|`[^`\n]*`", "", page.read_text(encoding="utf-8"))  # Item[T](x) is no link
+        for target in re.findall(r"\]\((?!https?:|#)([^)#]+)", prose):
             assert (page.parent / target).is_file(), (page, target)
     assert not {"teachers.md", "conform.md", "teacher.md"} & {page.name for page in pages}
     assert [path.name for path in (tmp_path / name).rglob("*.py")] == ["store.py" if name == "store" else "node.py"]

@@ -67,7 +67,7 @@ def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
     with open("grades.csv", encoding="utf-8-sig", newline="") as file:
         rows = {row["name"]: row for row in csv.DictReader(file)}
     assert {name: row["points"] for name, row in rows.items()} == {
-        "'007": "0",
+        "007": "0",
         "'=1+1": "0",
         "build": "0",
         "empty": "0",
@@ -75,7 +75,7 @@ def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
         "Zoë, 李": "10",
     }
     assert rows["Zoë, 李"]["first failure"].startswith("stage 2: ")
-    assert "did not start" in rows["'007"]["first failure"]
+    assert "did not start" in rows["007"]["first failure"]
     assert "there is no program among notes.txt" in rows["empty"]["first failure"]
     assert "no compiler" in Path("grade-report/build/report.txt").read_text()
     assert "Causal is broken" in Path("grade-report/Zoë, 李/report.txt").read_text(encoding="utf-8")
