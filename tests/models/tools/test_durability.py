@@ -284,3 +284,15 @@ def test_a_node_that_the_list_lacks_is_told_that_the_voters_may_have_started_ove
     listed = first_list(Settings(address="127.0.0.1:7001", cluster=("127.0.0.1:7001",)))
     with pytest.raises(InputError, match="all voters have lost their data directories"):
         after_moving(listed, Nodes("move", "127.0.0.1:7003", 3), (), ())
+
+
+def test_empty_voters_with_join_make_no_second_cluster_before_a_non_voter_reaches_them() -> None:
+    with DurabilitySearch() as state:
+        state.reseed(seed=720, non_voter=True, daemons=True)
+        state.remove_node(2, interrupted=True)
+        state.partition([2], then=1)
+        state.lose_disk(1, then=0.02)
+        state.lose_disk(2, then=0.02)
+        state.heal(then=0)
+        state.start([1, 2], then=8)
+        assert not state._serving()
