@@ -54,7 +54,8 @@ class Hosts:
 
     def history(self) -> tuple[History, list[float]]:
         """The calls of all processes, in the order of the clock that they share; and when each was acknowledged."""
-        lines = [(line.split(), each.stem) for each in self.outputs for line in each.read_text().splitlines()]
+        # A process that is killed may leave an incomplete last line. The outcome of its call is then unknown.
+        lines = [(line.split(), each.stem) for each in self.outputs for line in each.read_text().split("\n")[:-1]]
         history, calls, times = History(), {}, []
         for at, word, process in sorted((float(at), word, process) for (at, word), process in lines):
             if word == "add":
