@@ -296,3 +296,24 @@ def test_empty_voters_with_join_make_no_second_cluster_before_a_non_voter_reache
         state.heal(then=0)
         state.start([1, 2], then=8)
         assert not state._serving()
+
+
+@pytest.mark.parametrize("times", [1, 2])
+def test_a_node_that_is_down_is_not_removed_just_after_another_one_has_failed(times) -> None:
+    """The proposed list would have no majority, and nobody could tell whether it was installed."""
+    with DurabilitySearch() as state:
+        state.crash([2], then=1)
+        for _ in range(times):
+            state.start([3], then=4)
+            state.crash([3], then=0)
+            state.remove_node(2)
+        state.start([2])
+        assert state._serving() == [1, 2]
+
+
+def test_nor_is_a_node_behind_a_partition() -> None:
+    with DurabilitySearch() as state:
+        state.partition([2, 3])
+        state.damage_disk(3, then=0)
+        state.remove_node(1)
+        assert state._voters == [1, 2, 3]

@@ -33,6 +33,8 @@ from vsync.types import ListedNode, NodeList
 NODES_MAX: Final = 128
 PASS_ON_SECONDS: Final = 3
 """How long a node waits for another one to answer a request. The operator waits longer."""
+REPEAT_MS: Final = 10_000
+"""A request that is not repeated for so long has been given up, and the next one is new."""
 PROMOTION_SECONDS: Final = 2
 """For how many ticks a learner must lack no state. In the first, its application may not have joined its groups."""
 
@@ -115,7 +117,7 @@ class NodeChanges:
         self._roster = roster
         self._peers = peers
         self._ready_seconds = 0
-        self._asked_ms: dict[tuple[str, int], int] = {}  # when each address was first named, for a version of the list
+        self._asked_ms: dict[tuple[str, int], tuple[int, int]] = {}  # first and last, by address and list version
 
     def serve(self, connection: Connection, request: Nodes, services: SiteServices | None) -> None:
         """Take the next step towards the goal of a request, and report how things stand."""
@@ -234,11 +236,15 @@ class NodeChanges:
         self._check_states(node, services.driver)
         if node.number in in_view and node.number not in running:
             raise _NotYet(f"{node.address} does not answer, but is still in the view")
-        if node.role == "voter" and node.number in running:
-            voters = numbers_of(wanted, "voter")
-            if 2 * len(silent := voters - self._answering(request, services)) >= len(voters):
-                raise _NotYet(f"there is no answer from {', '.join(map(roster.address_of, sorted(silent)))}")
+        if node.role == "voter":
+            self._await_answers(numbers_of(wanted, "voter"), self._answering(request, services), running)
         return wanted
+
+    def _await_answers(self, voters: frozenset[int], answering: set[int], running: Collection[int]) -> None:
+        """Wait for a majority of the next list, or all of it that runs. Once it is proposed, a restart needs them."""
+        silent = voters - answering
+        if 2 * len(silent) >= len(voters) and (awaited := sorted(silent.intersection(running))):
+            raise _NotYet(f"there is no answer from {', '.join(map(self._roster.address_of, awaited))}")
 
     async def _pass_on(self, request: Nodes, own: NodesAnswer, send: Callable[[NodesAnswer], None]) -> None:
         """Ask the node that a request names, and send its objections with the own answer."""
@@ -254,10 +260,11 @@ class NodeChanges:
 
     def _answering(self, request: Nodes, services: SiteServices) -> set[int]:
         """Return the nodes that have answered since a request first came. A silent one may not be suspected yet."""
-        key = request.address, self._roster.listed.version
-        if key not in self._asked_ms:
-            self._asked_ms = dict([*self._asked_ms.items(), (key, services.driver.now_ms())][-NODES_MAX:])
-        return {self._roster.number, *(site.site for site in services.leases.granted_since(self._asked_ms[key]))}
+        key, now = (request.address, self._roster.listed.version), services.driver.now_ms()
+        self._asked_ms = {each: times for each, times in self._asked_ms.items() if now - times[1] <= REPEAT_MS}
+        first, _ = self._asked_ms.get(key, (now, now))
+        self._asked_ms[key] = first, now
+        return {self._roster.number, *(site.site for site in services.leases.granted_since(first))}
 
     def _check_states(self, node: ListedNode, driver: Driver) -> None:
         """Refuse to remove a running node that alone has a logged or awaited state, or the latest log of a service.
