@@ -1,6 +1,6 @@
 """A pytest plugin that divides the suite: plain `pytest` runs the main tests, and `pytest --rest` all others.
 
-The main tests take about five minutes on two cores. They are all tests without a marker, most slow simulations of
+The main tests take about eight minutes on two cores. They are all tests without a marker, most slow simulations of
 the runtime, and a sample of everything else that reaches each package and each use of vsync. Nothing is left out of a
 run that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
 """
