@@ -18,7 +18,7 @@ from vsync.tools.logs.streams import STDIN
 DESCRIPTION = (
     "Make the data directory for a node of a new cluster, which may have any addresses. Each SOURCE is a backup, or "
     "the data directory of a stopped node; the most advanced copy of each service is used. The sources are only "
-    "read, and no node starts on DIRECTORY unless it is complete. Stop the old cluster first."
+    "read, and no node starts on a partly written DIRECTORY. Stop the old cluster first."
 )
 EXIT_CODES = {0: "the directory is complete", 2: "nothing was restored"}
 
