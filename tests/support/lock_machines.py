@@ -71,8 +71,8 @@ def on_a_cycle(waits_for, start) -> bool:
 class Actor:
     """A task that runs commands. A command that enters a block runs the next ones inside it, until ``None`` comes."""
 
-    def __init__(self, tool) -> None:
-        self.tool, self.commands = tool, asyncio.Queue()
+    def __init__(self, tool, session: tools.Session | None = None) -> None:
+        self.tool, self.session, self.commands = tool, session, asyncio.Queue()
         self.held = {}  # what it is inside of, by name
         self.limit = None  # the timeout of its wait, while it waits
         self.told = []  # the errors and results since the model last looked
@@ -113,6 +113,7 @@ class Actors(NodesMachine):
     """The application and its faults. A subclass has the tool, the model and the rules that use them."""
 
     daemons, faults, node_settings = True, (), {"unread_seconds_max": 2}
+    lost_after_seconds = EXCLUDED_SECONDS
 
     def __init__(self) -> None:
         super().__init__()
@@ -189,7 +190,7 @@ class Actors(NodesMachine):
         self.compare(NODE_OF)
         if "hangs" in how and name in inside(self) and self.must_fail(name):
             self.tell(name, lambda actor: asyncio.sleep(1), None, then=0)
-        self._step(partial(self._strike, node=node, how=how), EXCLUDED_SECONDS)
+        self._step(partial(self._strike, node=node, how=how, seconds=self.lost_after_seconds), self.lost_after_seconds)
         self.lose(list(victims))
         self.compare([each for each in NODE_OF if each not in victims])
         self._step(lambda cluster: self._repair(cluster, node), 0)
@@ -217,12 +218,12 @@ class Actors(NodesMachine):
             assert set(actor.held) == self.held_by(name), f"{name} holds {set(actor.held)}"
             actor.told.clear(), expected.clear()
 
-    async def _strike(self, cluster, node: int, how: str) -> None:
+    async def _strike(self, cluster, node: int, how: str, seconds: float) -> None:
         if "hangs" in how:
-            return await self._hang(cluster, node, "application" if "application" in how else None, EXCLUDED_SECONDS)
+            return await self._hang(cluster, node, "application" if "application" in how else None, seconds)
         self.hung = node if how == "crash" else 0
         cluster.crash(node, power=False) if how == "crash" else cluster.cut(node)
-        await asyncio.sleep(EXCLUDED_SECONDS)
+        await asyncio.sleep(seconds)
 
     async def _hang(self, cluster, node: int, part: str | None, seconds: float) -> None:
         self.hung = node
@@ -271,7 +272,7 @@ class SemaphoresMachine(Actors):
     def acquire(self, name: str, semaphore: str) -> None:
         async def hold(actor: Actor) -> None:
             try:
-                block = actor.tool.hold(semaphore, permits=permits)
+                block = actor.tool.hold(semaphore, permits=permits, session=actor.session)
                 await actor.hold(semaphore, block, partial(self.enters, semaphore, permits))
             except tools.Deadlock:
                 actor.told.append("deadlock")
@@ -338,8 +339,16 @@ class ElectionMachine(Actors):
     @rule(name=one_of(outside))
     def stand(self, name: str) -> None:
         value = value_of(name, ord(name))
-        self.tell(name, lambda actor: actor.hold("lead", actor.tool.lead(value), partial(self.enters, "lead", 1)))
-        (self.next_turns if NODE_OF[name] in map(NODE_OF.get, self.line) else self.line).append(name)
+        self.tell(
+            name,
+            lambda actor: actor.hold(
+                "lead", actor.tool.lead(value, session=actor.session), partial(self.enters, "lead", 1)
+            ),
+        )
+        (self.next_turns if self.must_take_turns(name) else self.line).append(name)
+
+    def must_take_turns(self, name: str) -> bool:
+        return NODE_OF[name] in map(NODE_OF.get, self.line)
 
     @precondition(inside)
     @rule()
@@ -357,11 +366,91 @@ class ElectionMachine(Actors):
 
     def withdraw(self, name: str) -> None:
         (self.line if name in self.line else self.next_turns).remove(name)
-        if self.next_turns and NODE_OF[self.next_turns[0]] not in map(NODE_OF.get, self.line):
+        if self.next_turns and not self.must_take_turns(self.next_turns[0]):
             self.line.append(self.next_turns.pop())
 
     def lose(self, names: list[str]) -> None:
         self.line, self.next_turns = ([x for x in of if x not in names] for of in (self.line, self.next_turns))
+
+
+class InSessions(Actors):
+    """The actors of a node share a session. The members are other processes, which join again after each failure."""
+
+    TIMEOUT, BLIP_SECONDS = 6, 2.5
+    lost_after_seconds = EXCLUDED_SECONDS + TIMEOUT
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.members = {}
+
+    async def main(self, node: vsync.Node) -> None:
+        own, serving = {}, asyncio.create_task(self._serve(node))
+        try:
+            async with tools.Session(node, timeout=self.TIMEOUT) as session:
+                tool = self.tool(tools.Client(node, "s", wait=True))
+                own = {name: Actor(tool, session) for name, number in NODE_OF.items() if number == node.number}
+                self.actors |= own
+                ended, _ = await asyncio.wait([each.task for each in own.values()], return_when=asyncio.FIRST_COMPLETED)
+                ended.pop().result()
+                raise tools.LockLost("an actor has lost what it held")
+        finally:
+            for task in (serving, *(actor.task for actor in own.values())):
+                task.cancel()
+
+    @precondition(inside)
+    @rule(name=one_of(lambda self: 3 * inside(self) + waiting(self)), how=st.sampled_from([*FAULTS[:3], "daemon"]))
+    def blip(self, name: str, how: str) -> None:
+        """The process is excluded, and nobody loses a lock or a place in line."""
+
+        async def interrupt(cluster) -> None:
+            if how == "daemon":
+                cluster.crash(NODE_OF[name], only="daemon")
+            else:
+                await self._strike(cluster, NODE_OF[name], how, self.BLIP_SECONDS)
+            await self._repair(cluster, NODE_OF[name])
+            self.hung = 0
+
+        self._step(interrupt, self.BLIP_SECONDS)
+        self.wait(4)
+
+    @precondition(inside)
+    @rule(is_client_away=st.booleans())
+    def restart_the_service(self, is_client_away: bool) -> None:
+        """Holders reclaim their locks. Waiters would get in line again in any order, so only one is left."""
+
+        async def restart(cluster) -> None:
+            cluster.cut(3) if is_client_away else None
+            for stop in self.members.values():
+                stop.set()
+            await asyncio.sleep(self.BLIP_SECONDS)
+            cluster.heal()
+
+        for name in waiting(self)[1:]:
+            self.give_up(name)
+        self._step(restart, self.BLIP_SECONDS)
+        self.wait(self.TIMEOUT + 1)
+
+    async def _serve(self, node: vsync.Node) -> None:
+        while node.number < 3:
+            with contextlib.suppress(vsync.Excluded):
+                async with node.spawn() as own:
+                    tools.Semaphores(service := tools.Service(own, "s"))
+                    async with service:
+                        self.members[node.number] = stop = asyncio.Event()
+                        await stop.wait()
+            await asyncio.sleep(0.5)
+
+
+class SessionSemaphoresMachine(InSessions, SemaphoresMachine):
+    pass
+
+
+class SessionElectionMachine(InSessions, ElectionMachine):
+    def tool(self, service: tools.Client) -> tools.Election:
+        return tools.Election(tools.Semaphores(service), "e", type_at(service))
+
+    def must_take_turns(self, name: str) -> bool:
+        return False
 
 
 class TransactionsMachine(Actors):

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager
 from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.calls import Client
-from vsync.blocking.recipes import _Hosted
+from vsync.blocking.recipes import Session, _async, _Hosted
 from vsync.blocking.threads import this_thread
 from vsync.tools.locking.actors import ACTS_FOR
 
@@ -38,7 +38,13 @@ class Semaphores(_Hosted[tools.Semaphores]):
         super().__init__(client, make)
 
     def hold(
-        self, name: str, *, permits: int = 1, free_on_failure: bool = True, timeout: float | None = None
+        self,
+        name: str,
+        *,
+        permits: int = 1,
+        free_on_failure: bool = True,
+        timeout: float | None = None,
+        session: Session | None = None,
     ) -> AbstractContextManager[tuple[int, threading.Event]]:
         """Wait for a semaphore, and hold it during a block: ``with locks.hold(name) as (token, lost)``.
 
@@ -50,6 +56,7 @@ class Semaphores(_Hosted[tools.Semaphores]):
             permits: How many may hold it at once. All its users must pass the same number.
             free_on_failure: Release it if this process fails. If False, those who wait get ``Abandoned`` instead.
             timeout: How many seconds to wait before ``TimeoutError`` is raised; by default there is no limit.
+            session: The session that holds it, through an interruption. By default it ends with the node's lease.
 
         Returns:
             A context manager that yields the fencing token and that event.
@@ -64,7 +71,8 @@ class Semaphores(_Hosted[tools.Semaphores]):
         async def holding(node: asynchronous.Node) -> AsyncIterator[int]:
             semaphores, guard = await self._at(node)
             ACTS_FOR.set(thread)
-            async with guard(), semaphores.hold(name, permits=permits, free_on_failure=free_on_failure) as token:
+            block = semaphores.hold(name, permits=permits, free_on_failure=free_on_failure, session=_async(session))
+            async with guard(), block as token:
                 yield token
 
         return self._node._holding(holding, timeout)

@@ -1,11 +1,19 @@
 """Semaphores, transactions and elections on whole nodes agree with plain models, also when their owners hang."""
 
+import asyncio
+
 import pytest
 from hypothesis import settings
 
-from support.lock_machines import ElectionMachine, SemaphoresMachine, TransactionsMachine
+from support.lock_machines import (
+    ElectionMachine,
+    SemaphoresMachine,
+    SessionElectionMachine,
+    SessionSemaphoresMachine,
+    TransactionsMachine,
+)
 from vsync.node.client.process import Process
-from vsync.tools.locking import semaphores
+from vsync.tools.locking import grace_period, semaphores
 from vsync.tools.locking.withdrawals import Withdrawals
 
 pytestmark = pytest.mark.slow
@@ -15,6 +23,21 @@ pytestmark = pytest.mark.slow
 def test_random_runs_agree_with_the_model(machine) -> None:
     """The thorough profile makes more runs."""
     machine.search(settings(max_examples=settings().max_examples // 15, stateful_step_count=25))
+
+
+@pytest.mark.parametrize("machine", [SessionSemaphoresMachine, SessionElectionMachine])
+def test_random_runs_in_sessions_agree_with_the_model(machine) -> None:
+    """Their faults last longer, so there are fewer."""
+    machine.search(settings(max_examples=settings().max_examples // 50 + 1, stateful_step_count=12))
+
+
+def test_the_model_notices_a_restart_without_a_grace_period(monkeypatch) -> None:
+    """The next candidate is elected while the leader is away."""
+    monkeypatch.setattr(grace_period, "begin", lambda *_: asyncio.sleep(0, 0))
+    with pytest.raises(AssertionError, match="still inside"), SessionElectionMachine() as state:  # noqa: PT012
+        state.stand("d")
+        state.stand("a")
+        state.restart_the_service(is_client_away=True)
 
 
 def test_the_model_notices_a_request_that_is_not_withdrawn(monkeypatch) -> None:

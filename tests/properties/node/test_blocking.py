@@ -78,6 +78,22 @@ def socket():
         yield f"{short}/s"
 
 
+def test_a_thread_holds_a_lock_and_leads_in_a_session(socket: str) -> None:
+    """Both end with the session."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        locks = blocking.Semaphores(blocking.Client(node, "s"))
+        election, blocks = blocking.Election(locks, "e", str), contextlib.ExitStack()
+        with blocking.Session(node, timeout=60) as session:
+            _, lock_lost = blocks.enter_context(locks.hold("x", session=session))
+            token, lead_lost = blocks.enter_context(election.lead("me", session=session))
+            assert election.leader()[:2] == next(election.observe())[:2] == ("me", token)
+            with pytest.raises(tools.Deadlock), election.lead(session=session):
+                pass
+        assert (lock_lost.wait(30), lead_lost.wait(30)) == (True, True)
+        with pytest.raises(tools.LockLost):
+            blocks.close()
+
+
 def test_threads_share_one_node(socket: str) -> None:
     """Each update counts once, and errors reach the thread that has called."""
     with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(8) as threads:

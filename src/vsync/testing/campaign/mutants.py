@@ -94,7 +94,7 @@ def tokens_begin_again(plant: Planting) -> None:
 @_mutant("Identifiers repeat", "mutual exclusion")
 def tokens_trust_the_clock(plant: Planting) -> None:
     """Fencing tokens begin at the wall clock, and no watermark covers them."""
-    plant.setattr(Semaphores, "_cover", lambda self, token: self.service._member.process.confirm())
+    plant.setattr(Semaphores, "_cover", lambda self, process, token: process.confirm())
 
 
 @_mutant("Identifiers repeat", "uniqueness of request ids")

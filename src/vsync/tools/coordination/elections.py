@@ -3,7 +3,10 @@
 A leader stays the oldest until it leaves or is excluded, and is excluded only after its lease. So an election needs no
 service and no messages of its own. Before it begins, a leader raises the watermark of fencing tokens to its own token.
 
-Spec: Groups (ranks), Lease, Watermarks.
+A group knows nothing of a member that is away, so it cannot wait for a session. An election that has to is kept by a
+service instead, as a lock whose claim publishes the leader's value (``locking.session_permits``).
+
+Spec: Groups (ranks), Lease, Watermarks, Ownership.
 """
 
 from __future__ import annotations
@@ -20,10 +23,12 @@ from vsync.node.values.bodies import checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.data.values import checked_value, decoded
+from vsync.tools.locking.semaphores import Semaphores
+from vsync.tools.locking.session_permits import next_holder
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.reconnecting import ClientOfProcess, reconnecting
 from vsync.tools.members.service import Service
-from vsync.tools.members.sessions import SessionKeeper
+from vsync.tools.members.sessions import Session, SessionKeeper
 from vsync.tools.members.tokens import last_token
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.caller import Caller
@@ -52,48 +57,71 @@ class Leader(NamedTuple, Generic[T]):
 
 
 class Election(Generic[T]):
-    """An election of one leader among any processes of the cluster. It needs no service.
+    """An election of one leader among any processes of the cluster.
 
     At most one candidate leads at a time, and candidates lead in the order in which they came. Each has a fencing token
     that is greater than those of all earlier leaders, even across restarts of the cluster.
 
     Args:
-        node: An open node.
+        node: An open node: the election then needs no service, and leadership ends with the node's lease. Or the
+            ``Semaphores`` of a service: leadership then belongs to a session, and each call may raise as
+            ``Semaphores.hold`` does. These are different elections, even with the same name.
         name: The name of the election.
         values: The type ``T`` of the values that leaders publish.
 
     Raises:
-        Refused: The first argument is not a node, or the name is not a str.
+        Refused: The first argument is neither, or the name is not a str.
     """
 
-    def __init__(self, node: Node, name: str, values: TypeForm[T] = ANY) -> None:
-        if not isinstance(node, Node) or not isinstance(name, str):
-            raise Refused(f"an election takes a node and a str, not {type(node).__name__} and {type(name).__name__}")
-        self.node = node
+    def __init__(self, node: Node | Semaphores, name: str, values: TypeForm[T] = ANY) -> None:
+        if not isinstance(node, Node | Semaphores) or not isinstance(name, str):
+            given = f"{type(node).__name__} and {type(name).__name__}"
+            raise Refused(f"an election takes a node and a str, or Semaphores(client) and a str, not {given}")
+        self._locks = node if isinstance(node, Semaphores) else None
+        self.node: Node = node.service.node if isinstance(node, Semaphores) else node
         self.name = name
         self._group = f"{OWN}election {name}"
         decode, nothing = checked_decoder_of(values), encoded(None)
         self._decode: Callable[[bytes], T | None] = lambda data: None if data == nothing else decode(data)
 
     @contextlib.asynccontextmanager
-    async def lead(self, value: T | None = None) -> AsyncIterator[int]:
+    async def lead(self, value: T | None = None, *, session: Session | None = None) -> AsyncIterator[int]:
         """Wait to be elected, and lead for the duration of an ``async with`` block.
 
         A block that ends without an error has led throughout. The tasks of one process stand as candidates in turn.
 
         Args:
             value: What ``leader`` tells others about this one.
+            session: For an election on ``Semaphores``, the session that leads, through any interruption that is shorter
+                than its timeout. The default has a timeout of 10 seconds.
 
         Yields:
             The fencing token. Pass it to the protected resource, which should reject smaller ones afterwards.
 
         Raises:
-            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another candidate
-                can be elected. Inside the block, the interruption is a cancellation.
-            Refused: The value has another type, or this task is a candidate already.
+            LockLost: The node's lease or the session ended. This interrupts the block at its next ``await``, before
+                another candidate can be elected. Inside the block, the interruption is a cancellation.
+            Refused: The value has another type, this task is a candidate already, or the election takes no session.
             Excluded: This process has failed.
         """
-        data, process = checked_value("the value", value, self._decode), await self.node._running()
+        data = checked_value("the value", value, self._decode)
+        if self._locks:
+            async with Session(self.node) if session is None else contextlib.nullcontext(session) as owner:
+                permit = await self._locks._permit_of(owner, self._group, value=data)
+                async with permit.hold(f"lead {self.name!r}") as token:
+                    yield token
+        elif session is None:
+            async with self._lead_group(data) as token:
+                yield token
+        else:
+            raise Refused(
+                "an election without a service cannot wait for a session: let all its candidates and observers use "
+                f"Election(Semaphores(Client(node, service)), {self.name!r})"
+            )
+
+    @contextlib.asynccontextmanager
+    async def _lead_group(self, data: bytes) -> AsyncIterator[int]:
+        process = await self.node._running()
         caller, candidacy = Caller.of(process), _Candidacy(Service(self.node, self._group), process, data)
         candidates = caller.share(_Candidates)
         if (key := (self._group, asyncio.current_task())) in candidates.tasks:
@@ -133,6 +161,8 @@ class Election(Generic[T]):
             Refused: The leader's value has another type.
             Excluded: This process has failed.
         """
+        if self._locks:
+            return await self._next_holder(self._locks, -1, persists=False)
         return await self._other_than(0, Client(self.node, self._group))
 
     def observe(self) -> AsyncIterator[Leader[T] | None]:
@@ -157,7 +187,14 @@ class Election(Generic[T]):
                     return None
             else:
                 (data, token), sender = replies[0]
-                return Leader(decoded(f"the value of the leader of {self.name!r}", data, self._decode), token, sender)
+                return self._leader(data, token, sender)
+
+    async def _next_holder(self, locks: Semaphores, token: int, *, persists: bool) -> Leader[T] | None:
+        holder = await next_holder(locks.service, self._group, token, persists=persists)
+        return self._leader(*holder) if holder else None
+
+    def _leader(self, data: bytes, token: int, process: Address) -> Leader[T]:
+        return Leader(decoded(f"the value of the leader of {self.name!r}", data, self._decode), token, process)
 
 
 class _Candidates:
@@ -221,8 +258,11 @@ class _Leaders(Generic[T]):
 
     async def __anext__(self) -> Leader[T] | None:
         async with self._reading:
-            while not (leader := await reconnecting(self._client, self._ask)) and not self._token:
-                await asyncio.sleep(RETRY_SECONDS)
+            if locks := self._election._locks:
+                leader = await self._election._next_holder(locks, self._token, persists=True)
+            else:
+                while not (leader := await reconnecting(self._client, self._ask)) and not self._token:
+                    await asyncio.sleep(RETRY_SECONDS)
             self._token = leader.token if leader else 0
         return leader
 

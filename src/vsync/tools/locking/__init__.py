@@ -13,6 +13,8 @@ Semaphores:
 - ``actors``: who holds a semaphore and waits for one: a task, or a thread of a blocking program.
 - ``claims``: their state machine: the queue of each semaphore, who is granted next and with which token, what becomes
   of a failed holder's permit, and the detection of deadlocks among *semaphores*.
+- ``session_permits``, ``session_entries``: a permit that belongs to a ``Session``, at its holder and at the members.
+- ``grace_period``: how long a service that has lost its locks waits for sessions to reclaim theirs.
 
 Transactions:
 
@@ -29,6 +31,7 @@ Both:
 
 - ``sessions``: attaching a client, detaching it when its process has failed, and telling it that its locks are lost
   when all members that knew of them are gone.
+- ``refusals``: ``Deadlock`` and ``Abandoned``.
 - ``wait_graph``: reachability in a graph of waits.
 
 A lock alone cannot protect an outside resource. The holder a pauses just before a write, is excluded, and b gets the

@@ -12,11 +12,23 @@ import weakref
 from contextvars import ContextVar
 from typing import Any, Final
 
+from vsync.tools.rpc.caller import Caller
+
 Task = asyncio.Task[Any]
 
 ACTS_FOR: Final = ContextVar[object]("acts_for", default=None)
 """The blocking client sets this in a task that takes a lock for a thread."""
 _LINEAGE: Final = ContextVar[tuple[weakref.ref[Task], ...]]("lineage", default=())
+
+
+class ActorNumbers(weakref.WeakKeyDictionary[object, int]):
+    """The numbers by which members know the actors of one process."""
+
+
+def number_of(actor: object, caller: Caller) -> int:
+    """Return the number of an actor; a new one for None."""
+    number = next(caller.tickets)
+    return caller.share(ActorNumbers).setdefault(actor, number) if actor else number
 
 
 def current_actor() -> object:

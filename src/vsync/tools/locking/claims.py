@@ -3,7 +3,7 @@
 An input looks only at the semaphores that it changes. No deadlock outlasts an input, so a new one includes such a
 semaphore, and the search for it ends at the first holder that is not waiting.
 
-Spec: Semaphores.
+Spec: Semaphores, Ownership, GracePeriod.
 Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
 """
 
@@ -27,6 +27,7 @@ class Claim(Struct, array_like=True, gc=False):
     """One P: the request with this ``number`` of a ``process``. ``token`` is its position among all requests.
 
     While it waits, it also ``blocks`` the tasks that await its own. When its process leaves, it passes to its ``heir``.
+    That of a ``session`` outlasts its process, has a ``ticket`` in that session, and may publish a ``value``.
     """
 
     process: Address
@@ -39,6 +40,9 @@ class Claim(Struct, array_like=True, gc=False):
     is_abandoned: bool = False
     blocks: tuple[int, ...] = ()
     heir: Address | None = None
+    session: str = ""
+    ticket: int = 0
+    value: bytes = b""
 
     @property
     def owner(self) -> Owner:
@@ -54,11 +58,13 @@ class Claim(Struct, array_like=True, gc=False):
 Refusal = tuple[Literal["invalid", "deadlock", "abandoned", "released"], str]
 Outcomes = list[tuple[Claim, Refusal | None]]
 RELEASED: Final[Refusal] = "released", "another task has released it by its token"
+UNKNOWN: Final[Refusal] = "released", "it was revoked, or the service has restarted without it"
 
 
 class _Saved(Struct):
     lines: dict[str, list[Claim]] = {}
     tokens: int = 0
+    grace_mark: int = 0
 
 
 class _Line:
@@ -76,6 +82,8 @@ class SemaphoresMachine:
     """The queue (``line``) of each semaphore. Each input returns the claims that it grants, refuses or takes away."""
 
     tokens: int
+    grace_mark: int  # 0 except in a grace period, in which nothing is granted
+    of_session: dict[str, dict[int, tuple[str, Claim]]]  # by ticket
 
     def __init__(self) -> None:
         self._reset(_Saved())
@@ -91,7 +99,7 @@ class SemaphoresMachine:
 
     def save(self) -> bytes:
         """Return the state, without the indexes."""
-        return encoded(_Saved(self.lines, self.tokens))
+        return encoded(_Saved(self.lines, self.tokens, self.grace_mark))
 
     def load(self, data: bytes) -> None:
         """Replace the state."""
@@ -145,6 +153,58 @@ class SemaphoresMachine:
     def fail(self, members: Collection[Address]) -> Outcomes:
         """Handle the failure of all but these processes.  Spec: Semaphores!Fail."""
         failed = [each for of, claims in self._of_process.items() if of not in members for each in claims.values()]
+        return self._fail([(name, claim) for name, claim in failed if not claim.session], members)
+
+    # -- Inputs for sessions --------------------------------------------------------------------
+
+    def claim(self, name: str, claim: Claim) -> Outcomes:
+        """A P that takes the place of an earlier one with its ticket.  Spec: GracePeriod!Claim."""
+        if claim.number in self._of_process.get(claim.process, ()):
+            return [(claim, ("invalid", f"the number {claim.number} is that of another claim"))]
+        if found := self.of_session.get(claim.session, {}).get(claim.ticket):
+            name, earlier = found
+            claim.token, claim.holds, claim.permits = earlier.token, earlier.holds, earlier.permits
+            self._index(name, earlier, -1)
+        elif not claim.token:
+            return self.p(name, claim)
+        elif self._may_reclaim(name, claim):
+            claim.holds = True
+        else:
+            return [(claim, UNKNOWN)]
+        self._add(name, claim)
+        return [(claim, None), *self._settle([name])] if claim.holds else self._settle([name], claim)
+
+    def unclaim(self, session: str, ticket: int) -> Outcomes:
+        """Spec: Ownership!Settle."""
+        found = self.of_session.get(session, {}).get(ticket)
+        return self.v(found[0], found[1].process, found[1].number) if found else []
+
+    def reap(self, session: str) -> Outcomes:
+        """Treat the claims of a session as those of a process that has failed.  Spec: Ownership!Reap."""
+        failed = list(self.of_session.pop(session, {}).values())
+        for _, claim in failed:
+            claim.session = ""
+        return self._fail(failed, ())
+
+    def begin(self, grace_mark: int) -> None:
+        """Start the service. What it knows of sessions from an earlier membership is outdated."""
+        for found in [each for claims in self.of_session.values() for each in claims.values()]:
+            self._remove(*found)
+        self.grace_mark = grace_mark
+
+    def open(self) -> Outcomes:
+        """End the grace period.  Spec: GracePeriod!Open."""
+        self.grace_mark = 0
+        return self._settle(list(self._lines))
+
+    # -- Decisions ------------------------------------------------------------------------------
+
+    def _may_reclaim(self, name: str, claim: Claim) -> bool:
+        line = self._lines.get(name) or _Line(claim.permits)
+        is_unused = claim.token <= self.tokens and claim.token not in line.holders and claim.token not in line.waiting
+        return bool(self.grace_mark) and is_unused and len(line.holders) < line.permits == claim.permits
+
+    def _fail(self, failed: list[tuple[str, Claim]], members: Collection[Address]) -> Outcomes:
         for name, claim in failed:
             if claim.holds and claim.heir is not None and claim.heir in members and not claim.is_abandoned:
                 self._index(name, claim, -1)
@@ -157,10 +217,10 @@ class SemaphoresMachine:
                 self._remove(name, claim)
         return self._settle(dict.fromkeys(name for name, _ in failed))
 
-    # -- Decisions ------------------------------------------------------------------------------
-
     def _settle(self, names: Collection[str], newcomer: Claim | None = None) -> Outcomes:
         """Spec: Semaphores!Settle. Only a ``newcomer`` for which somebody waits can complete a deadlock."""
+        if self.grace_mark:
+            return []
         outcomes: Outcomes = []
         for name, line in [(name, self._lines[name]) for name in names if name in self._lines]:
             while line.waiting and len(line.holders) < line.permits:
@@ -223,7 +283,7 @@ class SemaphoresMachine:
     # -- Indexes --------------------------------------------------------------------------------
 
     def _reset(self, saved: _Saved) -> None:
-        self.tokens = saved.tokens
+        self.tokens, self.grace_mark, self.of_session = saved.tokens, saved.grace_mark, {}
         self._lines: dict[str, _Line] = {}
         self._of_process: dict[Address, dict[int, tuple[str, Claim]]] = {}  # by number
         self._holds: dict[Owner, dict[str, int]] = {}  # how many claims of each semaphore
@@ -249,11 +309,10 @@ class SemaphoresMachine:
         return claim
 
     def _index(self, name: str, claim: Claim, change: int) -> None:
-        own = self._of_process.setdefault(claim.process, {})
-        if change > 0:
-            own[claim.number] = name, claim
-        elif own.pop(claim.number) and not own:
-            del self._of_process[claim.process]
+        entry = (name, claim) if change > 0 else None
+        _enter(self._of_process, claim.process, claim.number, entry)
+        if claim.session:
+            _enter(self.of_session, claim.session, claim.ticket, entry)
         if claim.holds:
             _count(self._holds, claim.owner, name, change)
         else:
@@ -262,6 +321,14 @@ class SemaphoresMachine:
     def _count_waits(self, name: str, claim: Claim, change: int) -> None:
         for owner in claim.blocked:
             _count(self._waits, owner, name, change)
+
+
+def _enter(index: dict[K, dict[int, tuple[str, Claim]]], key: K, number: int, entry: tuple[str, Claim] | None) -> None:
+    own = index.setdefault(key, {})
+    if entry:
+        own[number] = entry
+    elif own.pop(number) and not own:
+        del index[key]
 
 
 def _count(index: dict[K, dict[str, int]], key: K, name: str, change: int) -> None:

@@ -18,20 +18,27 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator
 from typing import Any, Final
-from weakref import WeakKeyDictionary
 
 from vsync.errors import VsyncError
 from vsync.node import Excluded, Refused
+from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.values.watermark_names import TOKENS
-from vsync.tools.locking.actors import creators, current_actor, note_as_creator
+from vsync.tools.locking import grace_period
+from vsync.tools.locking.actors import ActorNumbers, creators, current_actor, note_as_creator, number_of
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
+from vsync.tools.locking.refusals import Abandoned as Abandoned
+from vsync.tools.locking.refusals import Deadlock as Deadlock
+from vsync.tools.locking.refusals import error_of
+from vsync.tools.locking.session_entries import SessionClaim, SessionEntries
+from vsync.tools.locking.session_permits import SessionPermit, SessionPermits
 from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
+from vsync.tools.members import sessions
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import Start
 from vsync.tools.members.service import Service
-from vsync.tools.members.sessions import SessionKeeper
+from vsync.tools.members.sessions import NodeSessions, SessionKeeper
 from vsync.tools.members.tokens import era_of, last_token, last_token_before
 from vsync.tools.rpc.background import in_background
 from vsync.tools.rpc.caller import Caller
@@ -46,17 +53,6 @@ WARN_AFTER_SECONDS: Final = 10
 """A task that waits this long for a semaphore that its creator holds logs a warning."""
 P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED = (OWN + each for each in ("P", "V", "revoke", "block", "bequeath", "succeed"))
 SKIP: Final = OWN + "skip tokens"
-
-
-class Deadlock(Refused):
-    """Waiting for this semaphore or lock would deadlock. The call stops waiting; the task keeps what it holds."""
-
-
-class Abandoned(Refused):
-    """A holder failed that had passed ``free_on_failure=False``. The semaphore stays taken until ``free`` is called."""
-
-
-_ERRORS: Final[dict[str, type[Refused]]] = {"deadlock": Deadlock, "abandoned": Abandoned}
 
 
 class _Permit:
@@ -78,7 +74,7 @@ class _Holder:
         self.permits: dict[str, dict[int, list[_Permit]]] = {}  # by semaphore and owner
         self.heir: Address | None = None
         self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
-        self._owners: WeakKeyDictionary[object, int] = WeakKeyDictionary()
+        self._owners = session.caller.share(ActorNumbers)
 
     @classmethod
     def of(cls, session: Session) -> _Holder:
@@ -87,8 +83,7 @@ class _Holder:
 
     def owner(self, actor: object) -> int:
         """The number of an actor; a new one for None."""
-        number = next(self.session.caller.tickets)
-        return self._owners.setdefault(actor, number) if actor else number
+        return number_of(actor, self.session.caller)
 
     async def wait(self, permit: _Permit) -> None:
         """Wait for the outcome of a request."""
@@ -112,7 +107,7 @@ class _Holder:
             permit.is_revoked = True
             self.remove(permit)
         else:
-            permit.refusal = _ERRORS.get(outcome[0], Refused)(outcome[1])
+            permit.refusal = error_of(outcome)
         permit.changed.set()
 
     def add(self, permit: _Permit) -> None:
@@ -154,7 +149,13 @@ class _Replica:
         member.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
         member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED, SKIP)
-        member.rollout.starts["semaphores"] = Start(self.last_token, lambda last: setattr(self.machine, "tokens", last))
+        member.rollout.starts["semaphores"] = Start(self._prepare, lambda last: setattr(self.machine, "tokens", last))
+        SessionEntries(member, self.machine, self._tell)
+
+    async def _prepare(self) -> int:
+        """A service that is getting semaphores may have had them before a restart."""
+        await asyncio.sleep(grace_period.seconds_of(await grace_period.begin(self._member.process, self._member.name)))
+        return await self.last_token()
 
     async def last_token(self) -> int:
         """Return a number that covers the fencing tokens of all earlier starts."""
@@ -229,7 +230,9 @@ class Semaphores:
             service._member.on_create.append(self._resume_from_watermark)
 
     @contextlib.asynccontextmanager
-    async def hold(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> AsyncIterator[int]:
+    async def hold(
+        self, name: str, *, permits: int = 1, free_on_failure: bool = True, session: sessions.Session | None = None
+    ) -> AsyncIterator[int]:
         """Hold a semaphore for the duration of an ``async with`` block.
 
         A block that ends without an error has held the semaphore throughout.
@@ -238,18 +241,40 @@ class Semaphores:
             name: The name of the semaphore.
             permits: How many tasks may hold it at once. All its users must pass the same number.
             free_on_failure: Release it if this process fails. If False, those who wait get ``Abandoned`` instead.
+            session: The session that holds it, and the place in line. Both then survive an interruption that is shorter
+                than its timeout, and the permit also a restart of the service. By default they end with the lease.
 
         Yields:
             The fencing token. Pass it to the protected resource, which should reject smaller ones afterwards.
 
         Raises:
-            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another process
-                can get the semaphore. It also follows ``revoke``, and for a client the failure of all members.
+            LockLost: The session was lost, or without one, the node's lease ended. This interrupts the block at its
+                next ``await``, before another process can get the semaphore. It also follows ``revoke``, and for a
+                client without a session the failure of all members.
+            Refused: There is a session, and a member runs a release of vsync that would not wait for it.
             Deadlock: Waiting would deadlock.
             Abandoned: A failed holder left it taken.
             CallFailed: The service has no members, or refuses this client.
             Excluded: This process has failed.
         """
+        if session is None:
+            block = self._hold_in_process(name, permits, free_on_failure)
+        else:
+            block = (await self._permit_of(session, name, permits, free_on_failure)).hold(f"hold {name!r}")
+        async with block as token:
+            yield token
+
+    async def _permit_of(
+        self, session: sessions.Session, name: str, permits: int = 1, frees: bool = True, value: bytes = b""
+    ) -> SessionPermit:
+        _check_arguments(name, permits)
+        await self._freed()
+        keeper = await NodeSessions.of(self.service.node).choose(session, self.service.name, name, is_guarded=True)
+        claim = SessionClaim(name, keeper.name, 0, permits, bool(frees), value)
+        return SessionPermit(self.service, keeper, claim, self._is_usable)
+
+    @contextlib.asynccontextmanager
+    async def _hold_in_process(self, name: str, permits: int, free_on_failure: bool) -> AsyncIterator[int]:
         holder = await self._holder()
         session, process, task = holder.session, holder.session.caller.process, asyncio.current_task()
         permit, cause = _Permit(name, task, holder.owner(current_actor()), is_scoped=True), ""
@@ -373,6 +398,10 @@ class Semaphores:
             for name in self._replica.machine.lines if self._replica else ():
                 for token in self._inherited(holder, name):
                     tokens.setdefault(name, []).append(token)
+        for session in NodeSessions.of(self.service.node).open.values():
+            for each in SessionPermits.of(session, self.service.name).all:
+                if each.claim.token and not each.has_ended:
+                    tokens.setdefault(each.claim.name, []).append(each.claim.token)
         return tokens
 
     def free(self, name: str) -> None:
@@ -400,9 +429,12 @@ class Semaphores:
         else:
             self._freeing = asyncio.create_task(attach_and_free(self._freeing))
 
-    async def _holder(self) -> _Holder:
+    async def _freed(self) -> None:
         if self._freeing and not self._freeing.done():
             await asyncio.wait([self._freeing])
+
+    async def _holder(self) -> _Holder:
+        await self._freed()
         self._session = await Session.of(self.service, P)
         return _Holder.of(self._session)
 
@@ -423,8 +455,7 @@ class Semaphores:
 
     async def _take(self, holder: _Holder, permit: _Permit, permits: int, frees: bool) -> None:
         session, name = holder.session, permit.name
-        if not isinstance(name, str) or type(permits) is not int or permits < 1:
-            raise Refused(f"invalid semaphore {name!r} with permits={permits!r}: pass a str, and at least 1 permit")
+        _check_arguments(name, permits)
         permit.number = session.post(P, (name, permit.owner, permits, bool(frees)), "uniform")
         session.caller.listeners[permit.number] = lambda outcome: holder.told(permit, outcome)
         try:
@@ -432,10 +463,7 @@ class Semaphores:
             session.check()
             if permit.refusal:
                 raise permit.refusal
-            await self._cover(permit.token)
-            if is_outdated := permit.token <= last_token_before(era := era_of(session.caller.process)):
-                is_outdated = await _skip_tokens(session, era)
-                await session.caller.process.confirm()
+            is_outdated = not await self._is_usable(session, permit.token)
             session.check()
         except BaseException:
             holder.remove(permit)
@@ -458,15 +486,26 @@ class Semaphores:
         last = await self._replica.last_token()
         self._replica.machine.tokens = max(self._replica.machine.tokens, last)
 
-    async def _cover(self, token: int) -> None:
+    async def _is_usable(self, session: Session, token: int) -> bool:
+        """Cover a token. Return False if it is of an earlier era, and the members have skipped those now."""
+        await self._cover(process := session.caller.process, token)
+        if is_outdated := token <= last_token_before(era := era_of(process)):
+            is_outdated = await _skip_tokens(session, era)
+            await process.confirm()
+        return not is_outdated
+
+    async def _cover(self, process: Process, token: int) -> None:
         """Wait until no later start of the service can give a smaller token, and the node holds a lease."""
-        assert self._session is not None
-        process = self._session.caller.process
         if token > self._covered:
             covered = (token // TOKENS_AT_ONCE + 1) * TOKENS_AT_ONCE
             await process.raise_watermark(TOKENS, covered)
             self._covered = max(self._covered, covered)
         await process.confirm()
+
+
+def _check_arguments(name: str, permits: int) -> None:
+    if not isinstance(name, str) or type(permits) is not int or permits < 1:
+        raise Refused(f"invalid semaphore {name!r} with permits={permits!r}: pass a str, and at least 1 permit")
 
 
 async def _skip_tokens(session: Session, era: int) -> bool:

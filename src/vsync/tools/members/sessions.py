@@ -8,8 +8,8 @@ There the oldest member has been timing its absence (``session_expiry``).
 The holder counts the same timeout from the last moment at which it had a lease, which is earlier. So a block that works
 on something exclusive (``guard``) is interrupted before anybody else can get that.
 
-Each process also has a session with the timeout 0, which ends with it. Locks, leadership, and a worker's place in line
-belong to that one, and so does everything that a client of release 8f337303 holds.
+Each process also has a session with the timeout 0, which ends with it. It has the locks and leadership for which no
+other is given, a worker's place in line, and everything that a client of release 8f337303 holds.
 
 Spec: Ownership.
 """
@@ -107,7 +107,7 @@ class SessionKeeper:
             raise LockLost(f"this task may no longer {what}: {self.cause_of_doubt}")
 
         with self.watching(is_lost.set):
-            await self.process.confirm()
+            await self._confirm()
             is_lost.clear()
             self._review()
             if is_lost.is_set():
@@ -158,6 +158,16 @@ class SessionKeeper:
             self._review()
 
     # -- Keeping it -----------------------------------------------------------------------------
+
+    async def _confirm(self) -> None:
+        """Wait for a lease. With a timeout, that may be the next process's."""
+        while True:
+            try:
+                return await self.process.confirm()
+            except Excluded:
+                if not self._timeout:
+                    raise
+            await self.ready()
 
     async def _keep(self) -> None:
         process = self.process
@@ -282,7 +292,7 @@ class _SessionOfProcess:
 
 
 class Session:
-    """The owner of ephemeral keys and taken jobs, for the duration of an ``async with`` block.
+    """The owner of ephemeral keys, taken jobs, locks and leadership, for the duration of an ``async with`` block.
 
     A session survives an interruption that is shorter than its timeout, also if its process is excluded meanwhile. The
     end of the block releases what it holds. If its holder fails, that happens after the timeout.

@@ -48,6 +48,7 @@ OWN_TESTS: Final = {
         "models/node/test_lifecycle_records.py",
     ),
     "Ownership": ("models/tools/test_session_rules.py", "models/tools/test_sessions.py"),
+    "GracePeriod": ("models/tools/test_session_locks.py",),
     "Access": ("models/tools/test_protection.py", "models/tools/test_callback_errors.py"),
 }
 """The only checks of the protocols that nodes run, and the simulator of sites does not."""

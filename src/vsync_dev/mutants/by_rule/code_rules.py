@@ -30,6 +30,7 @@ ELSEWHERE: Final = {
     "Watermarks": ("node/site/watermarks.py",),
     "Lifecycle": ("node/lifecycle/*.py",),
     "Ownership": ("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
+    "GracePeriod": ("tools/locking/grace_period.py", "tools/locking/session_*.py"),
     "Access": (
         "node/client/user_code.py",
         "tools/rpc/access.py",

@@ -1,0 +1,137 @@
+"""The members' side of permits that sessions hold: claiming one, releasing it, and the grace period after a restart.
+
+``members.session_expiry`` decides when a session is over. A member of release 8f337303 would release the permit with
+its process. So the first such claim needs all members to be upgraded, and an older one cannot join while there is any.
+
+Spec: Ownership (Take, Settle, Reap), GracePeriod.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from typing import Annotated, Final
+
+from msgspec import Meta, Struct
+
+from vsync.tools.data.hosted import POLL_SECONDS
+from vsync.tools.locking import grace_period
+from vsync.tools.locking.claims import Claim, Outcomes, Refusal, SemaphoresMachine
+from vsync.tools.locking.sessions import Attachments
+from vsync.tools.members.member import Member
+from vsync.tools.members.presence import timeout_of
+from vsync.tools.members.session_expiry import Holdings, SessionExpiry
+from vsync.tools.members.upgrades import UpgradedMembers
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import ALL
+from vsync.tools.rpc.request import Request
+from vsync.types import Address
+
+CLAIM, UNCLAIM, REAP, OPEN, HOLDER = (OWN + each for each in ("claim", "unclaim", "reap claims", "open", "holder"))
+HOLDINGS: Final = OWN + "permits"
+UNCONFIRMED: Final[Refusal] = "invalid", "not all members are known to support locks in a session"
+
+Holder = tuple[bytes, int, Address]
+"""The value, the token and the process of a claim that holds."""
+
+
+class SessionClaim(Struct, array_like=True, frozen=True):
+    """A request for a permit, which may be repeated. ``token`` is 0 unless the session relies on the permit already.
+
+    The ``ticket`` names it in the session. ``number`` and ``task`` are of the process that sends it, and the number is
+    negative so that it is not that of a P.
+    """
+
+    name: str
+    session: Annotated[str, Meta(min_length=1)]
+    ticket: int
+    permits: Annotated[int, Meta(ge=1)]
+    frees: bool
+    value: bytes
+    token: int = 0
+    number: Annotated[int, Meta(lt=0)] = -1
+    task: int = 0
+
+
+class SessionEntries:
+    """The entries at one member. As a transient state, it has no data: its name alone keeps older members out."""
+
+    def __init__(self, member: Member, machine: SemaphoresMachine, tell: Callable[[Outcomes], None]) -> None:
+        self._member, self._machine, self._tell = member, machine, tell
+        self._upgraded, self._expiry = member.share(UpgradedMembers), member.share(SessionExpiry)
+        self._expiry.holdings[HOLDINGS] = Holdings(lambda: machine.of_session, lambda owner: self._ask(REAP, owner))
+        for name, handler in ((CLAIM, self._claim), (UNCLAIM, self._unclaim), (HOLDER, self._holder)):
+            member.share(Attachments).add_entry(name, handler)
+        member.add_member_entry(REAP.removeprefix(OWN), self._reap)
+        member.add_member_entry(OPEN.removeprefix(OWN), self._open)
+        member.rollout.guard("semaphores", CLAIM, UNCLAIM, REAP, OPEN, HOLDER)
+        member.transient["locks in sessions, which need a newer vsync"] = self
+        member.on_create.append(self._begin_grace_period)
+        member.background.append(self._end_grace_period)
+
+    def __bool__(self) -> bool:
+        return bool(self._machine.of_session or self._machine.grace_mark)
+
+    def clear(self) -> None:
+        pass
+
+    def save(self) -> bytes:
+        return b""
+
+    def load(self, data: bytes) -> None:
+        pass
+
+    def _claim(self, request: Request[SessionClaim]) -> int | Refusal:
+        """Reply with the token, or 0 if it has to wait."""
+        asked, request.rank = request.body, 0  # a successor that has no rank yet has the claims, too
+        if not (self or self._upgraded.are_all()):
+            return UNCONFIRMED
+        claim = Claim(request.sender, asked.number, asked.task, asked.permits, asked.frees, asked.token)
+        claim.session, claim.ticket, claim.value = asked.session, asked.ticket, asked.value
+        outcomes = self._machine.claim(asked.name, claim)
+        self._expiry.note(claim.session)
+        self._tell([(each, refusal) for each, refusal in outcomes if each is not claim])
+        return next((refusal or claim.token for each, refusal in outcomes if each is claim), 0)
+
+    def _unclaim(self, request: Request[tuple[str, int]]) -> None:
+        self._tell(self._machine.unclaim(*request.body))
+
+    def _reap(self, request: Request[str]) -> None:
+        self._tell(self._machine.reap(request.body))
+
+    def _open(self, request: Request[None]) -> None:
+        self._tell(self._machine.open())
+
+    async def _holder(self, request: Request[tuple[str, int]]) -> tuple[bool, Holder | None]:
+        """A long poll. Reply whether the first holder has another token than this one, where none is 0, and who."""
+        (name, token), member, request.rank = request.body, self._member, 0
+
+        def answer() -> tuple[bool, Holder | None]:
+            for claim in self._machine.holders(name):
+                return claim.token != token, (claim.value, claim.token, claim.process)
+            return bool(token) and not self._machine.grace_mark, None
+
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(POLL_SECONDS):
+                await member.until(lambda: answer()[0] or member.service._is_stopped)
+        return answer()
+
+    async def _begin_grace_period(self) -> None:
+        self._machine.begin(await grace_period.begin(self._member.process, self._member.name))
+
+    async def _end_grace_period(self) -> None:
+        """Spec: GracePeriod!Lower."""
+        member, machine = self._member, self._machine
+        if mark := machine.grace_mark:
+            seconds = grace_period.seconds_of(mark)
+            member.log.info("no lock is granted while sessions reclaim theirs", group=member.name, seconds=seconds)
+            await asyncio.sleep(seconds)
+            await member.until(lambda: member.group.view.rank == 0)
+            if machine.grace_mark:
+                lower = grace_period.mark_of(mark // grace_period.GENERATION + 1, *map(timeout_of, machine.of_session))
+                await grace_period.raise_mark(member.process, member.name, lower)
+                member.caller.post(member.watch, OPEN, None, "abcast")
+
+    async def _ask(self, entry: str, body: object) -> None:
+        await self._member.caller.ask(self._member.watch, entry, body, "abcast", ALL)

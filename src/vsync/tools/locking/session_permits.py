@@ -1,0 +1,247 @@
+"""The holder's side of a permit that belongs to a session, from its place in line until its release.
+
+The session's guard interrupts the holder before the members can end the session. What this adds is the permit's way
+through changes of process and of members: after each, it repeats its claim. That tells the members where to send
+outcomes, shows whether the permit was revoked meanwhile, and reclaims it from a service that has restarted. It calls as
+a client even in a member's process, since it can outlast the membership.
+
+Spec: Ownership (Take, Begin, Settle), GracePeriod (Cover, Claim, Trust).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+from collections.abc import AsyncIterator, Awaitable, Callable
+from itertools import count
+from typing import Any, Final
+from weakref import WeakKeyDictionary
+
+from msgspec.structs import replace
+
+from vsync.errors import VsyncError
+from vsync.node import Excluded
+from vsync.tools.locking import grace_period
+from vsync.tools.locking.actors import current_actor, number_of
+from vsync.tools.locking.claims import Refusal
+from vsync.tools.locking.refusals import error_of
+from vsync.tools.locking.session_entries import CLAIM, HOLDER, HOLDINGS, UNCLAIM, UNCONFIRMED, Holder, SessionClaim
+from vsync.tools.locking.sessions import ATTACH
+from vsync.tools.locking.sessions import Session as Attachment
+from vsync.tools.members.departure import LockLost
+from vsync.tools.members.presence import timeout_of
+from vsync.tools.members.reconnecting import ClientOfProcess, reconnecting
+from vsync.tools.members.sessions import CHECKS_PER_TIMEOUT, CLOSE_SECONDS, TRUSTED_PART, SessionKeeper
+from vsync.tools.members.upgrades import NotUpgraded, upgraded_view
+from vsync.tools.rpc.background import RETRY_SECONDS, in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.replies import ALL, EntryFailed, Unanswered
+
+TokenCheck = Callable[[Attachment, int], Awaitable[bool]]
+"""Waits until no later token can be smaller than this one, or returns False if it has to be given back."""
+
+
+class SessionPermits:
+    """The permits of one session at one service, each with an event that is set when it has been released."""
+
+    def __init__(self) -> None:
+        self.tickets = count(1)
+        self.all: dict[SessionPermit, asyncio.Event] = {}
+
+    @classmethod
+    def of(cls, session: SessionKeeper, service: str) -> SessionPermits:
+        """Return those of a session."""
+        return _PERMITS.setdefault(session, {}).setdefault(service, cls())
+
+    async def released(self, *, only_ended: bool = False) -> None:
+        """Wait for the release of all permits, or of those whose blocks have ended."""
+        for is_released in [event for each, event in self.all.items() if each.has_ended or not only_ended]:
+            await is_released.wait()
+
+
+_PERMITS: Final = WeakKeyDictionary[SessionKeeper, dict[str, SessionPermits]]()
+
+
+class SessionPermit:
+    """One permit. Its ``claim`` has a token from the moment at which the holder may rely on it."""
+
+    def __init__(self, client: Client, session: SessionKeeper, claim: SessionClaim, is_usable: TokenCheck) -> None:
+        self._siblings = SessionPermits.of(session, client.name)
+        self.claim = replace(claim, ticket=next(self._siblings.tickets))
+        self.has_ended = False
+        self._client, self._session, self._is_usable = client, session, is_usable
+        self._actor, self._timeout = current_actor(), timeout_of(session.name)
+        self._was_sent = False
+        self._granted = self._covered = 0  # the token that the members have last confirmed, and the mark before that
+        self._deadline = math.inf  # no grace period that it has missed ends before this
+        self._is_held, self._is_stale = asyncio.Event(), asyncio.Event()
+        self._refusal: Refusal | None = None
+        self._listening = contextlib.ExitStack()
+
+    @contextlib.asynccontextmanager
+    async def hold(self, what: str) -> AsyncIterator[int]:
+        """Wait for the permit, and hold it during a block."""
+        session = self._session
+        self._siblings.all[self] = asyncio.Event()
+        try:
+            await session.ready()
+            async with session.guard(what), in_background(lambda: self._keep(what)):
+                await self._is_held.wait()
+                yield self.claim.token
+                if self._timeout < grace_period.SECONDS_MIN:  # otherwise the deadline shows that the session lasts
+                    await session.process.confirm()
+                if self._refusal or _now() >= self._deadline:
+                    raise self._lost(what, self._refusal and self._refusal[1])
+        finally:
+            self.has_ended = True
+            releasing = session.start(self._release())
+            if not session.is_in_doubt() and _now() < self._deadline:
+                await asyncio.wait([releasing], timeout=CLOSE_SECONDS)
+
+    async def _keep(self, what: str) -> None:
+        """Get the permit and keep it, or raise."""
+        await self._siblings.released(only_ended=True)  # or its task might seem to wait for itself
+        self._is_stale.set()
+        try:
+            with self._listening:
+                async with asyncio.timeout(None) as limit:
+                    while True:
+                        await self._attend(await self._session.ready(), limit)
+        except TimeoutError:
+            raise self._lost(what, None) from None
+        except VsyncError as error:
+            if self._is_held.is_set():
+                raise self._lost(what, str(error)) from None
+            raise
+
+    async def _attend(self, caller: Caller, limit: asyncio.Timeout) -> None:
+        """Repeat the claim if that is due, extend the deadline, and wait for the next occasion."""
+        seconds = max(self._timeout, grace_period.SECONDS_MIN) / CHECKS_PER_TIMEOUT
+        if self._refusal:
+            raise error_of(self._refusal)
+        try:
+            with caller.repeating():
+                is_answered = not self._is_stale.is_set() or await self._try_to_claim(caller)
+            if self._granted:
+                await self._trust(caller, limit)
+        except Excluded:
+            self._is_stale.set()
+            is_answered = False
+        if not is_answered:
+            await asyncio.sleep(min(seconds, RETRY_SECONDS))
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(seconds if self._granted else None):
+                await self._is_stale.wait()
+
+    async def _try_to_claim(self, caller: Caller) -> bool:
+        """Return False if it has to be tried again, as while there are no members."""
+        try:
+            if await self._claim(await _attached(self._client, caller, CLAIM)):
+                return True
+        except Unanswered:
+            if not (self._was_sent or self._client._waits_for_members):
+                raise
+        self._is_stale.set()
+        return False
+
+    async def _claim(self, attachment: Attachment) -> bool:
+        """Spec: GracePeriod!Cover, Claim."""
+        caller, watch, siblings = attachment.caller, attachment.watch, self._siblings
+        await self._session.use(watch.name, HOLDINGS, lambda caller, owner: siblings.released())
+        covered = await grace_period.cover(caller.process, watch.name, self._timeout)
+        claim = replace(self.claim, number=-next(caller.tickets), task=number_of(self._actor, caller))
+        self._listen(attachment, claim.number)
+        self._was_sent, self._granted = True, claim.token
+        try:
+            outcome = (await caller.ask(watch, CLAIM, claim, "abcast", ALL, int | Refusal))[0].body
+        except EntryFailed:  # an older member has joined, or this process has just been detached
+            outcome = UNCONFIRMED
+        if outcome == UNCONFIRMED:
+            await upgraded_view(caller, watch, ask_again=True)
+            return False
+        if not isinstance(outcome, int):
+            raise error_of(outcome)
+        if outcome and not claim.token and not await self._is_usable(attachment, outcome):
+            attachment.post(UNCLAIM, (claim.session, claim.ticket))
+            return False
+        self._granted, self._covered = outcome, covered
+        return True
+
+    async def _trust(self, caller: Caller, limit: asyncio.Timeout) -> None:
+        """Spec: GracePeriod!Trust."""
+        asked = _now()
+        mark = await grace_period.read_mark(caller.process, self._client.name)
+        await caller.process.confirm()
+        if not grace_period.is_current(self._covered, mark):
+            self._is_stale.set()
+        elif (deadline := asked + grace_period.seconds_of(self._covered) * TRUSTED_PART) > _now():
+            limit.reschedule(deadline)
+            self.claim, self._deadline = replace(self.claim, token=self._granted), deadline
+            self._is_held.set()
+
+    def _listen(self, attachment: Attachment, number: int) -> None:
+        def told(outcome: Any) -> None:
+            self._refusal = self._refusal if isinstance(outcome, int) else outcome
+            self._is_stale.set()
+
+        attachment.check()
+        self._listening.close()
+        self._is_stale.clear()
+        attachment.caller.listeners[number] = told
+        self._listening.callback(attachment.caller.listeners.pop, number)
+        self._listening.enter_context(attachment.watching_end(self._is_stale.set))
+
+    async def _release(self) -> None:
+        """This persists as long as the session does, unless the claim has gone with the members."""
+        try:
+            with contextlib.suppress(VsyncError):
+                while self._was_sent and not await self._try_to_release(await self._session.ready()):
+                    await asyncio.sleep(RETRY_SECONDS)
+        finally:
+            self._siblings.all.pop(self).set()
+
+    async def _try_to_release(self, caller: Caller) -> bool:
+        with contextlib.suppress(Excluded), caller.repeating():
+            await caller.watches.of(self._client.name)
+            with contextlib.suppress(Unanswered, EntryFailed):
+                watch = (await _attached(self._client, caller, UNCLAIM)).watch
+                await caller.ask(watch, UNCLAIM, (self.claim.session, self.claim.ticket), "abcast", ALL)
+                return True
+        return False
+
+    def _lost(self, what: str, cause: str | None) -> LockLost:
+        return LockLost(f"this task may no longer {what}: {cause or 'it was not confirmed within the timeout'}")
+
+
+async def next_holder(client: Client, name: str, token: int, *, persists: bool) -> Holder | None:
+    """Wait until a lock's holder has another token, where none is 0. If it ``persists``, also wait for members."""
+
+    async def ask(caller: Caller) -> Holder | None:
+        while True:
+            try:
+                watch = (await _attached(client, caller, HOLDER)).watch
+                replies = await caller.ask(watch, HOLDER, (name, token), "abcast", 1, tuple[bool, Holder | None])
+            except Unanswered:
+                if not (persists or client._waits_for_members):
+                    raise
+            else:
+                answer: tuple[bool, Holder | None] = replies[0].body
+                if answer[0]:
+                    return answer[1]
+            await asyncio.sleep(RETRY_SECONDS)
+
+    return await reconnecting(Client(client.node, client.name), ask)
+
+
+async def _attached(client: Client, caller: Caller, entry: str) -> Attachment:
+    """Attach a process to upgraded members that have this entry. Raises ``NotUpgraded``, or as a call does."""
+    own = ClientOfProcess(client.node, client.name, caller)
+    if not await upgraded_view(caller, (await Attachment.of(own, ATTACH)).watch):
+        raise NotUpgraded(f"a member of {own.name!r} runs a vsync without locks in sessions: finish the upgrade first")
+    return await Attachment.of(own, entry)
+
+
+def _now() -> float:
+    return asyncio.get_running_loop().time()
