@@ -143,6 +143,8 @@ def start_thread(name: str, run: Callable[[], object], stop: Callable[[], object
             del _with_hubs[ended]
             ended.set(None)
 
+    # The first hub imports gevent's loop. A thread that waits for that import needs a hub to wait, and can deadlock.
+    sys.modules["gevent"].get_hub()
     monkey.get_original("_thread", "start_new_thread")(run_with_own_hub, ())
     return partial(wait_for_any, [ended])
 

@@ -615,3 +615,16 @@ def test_no_thread_is_in_gevent_when_the_interpreter_ends(socket: str) -> None:
     with serving(socket):
         done = subprocess.run([sys.executable, "-c", program], timeout=60, capture_output=True, text=True)
     assert (done.returncode, done.stdout.split(), done.stderr) == (0, ["1", "2"], "")
+
+
+def test_gevent_has_its_first_hub_before_a_thread_starts() -> None:
+    """Two threads that make it at once can deadlock."""
+    program = """if True:
+        from gevent import hub, monkey
+        monkey.patch_all()
+        from vsync.blocking.threads import start_thread
+        monkey.saved["_thread"]["start_new_thread"] = lambda *_: print(hub._get_hub() is not None)
+        start_thread("t", print, print)
+    """
+    done = subprocess.run([sys.executable, "-c", program], timeout=60, capture_output=True, text=True)
+    assert (done.stdout, done.stderr) == ("True\n", "")
