@@ -21,6 +21,7 @@ LEVELS: Final = {
     "state": "joins with state transfer",
 }
 """The levels, each of which includes those before it."""
+_RANK: Final = {level: rank for rank, level in enumerate(LEVELS)}
 
 NETWORK_FAULTS: Final = ("delay", "reorder", "duplicate", "loss", "partition")
 FAULTS: Final = (*NETWORK_FAULTS, "crash", "suspicion")
@@ -116,8 +117,7 @@ class Settings:
 
     def reaches(self, level: str) -> bool:
         """Return whether the level of the test includes this one."""
-        order = list(LEVELS)
-        return order.index(self.level) >= order.index(level)
+        return _RANK[self.level] >= _RANK[level]
 
     def possible_faults(self, features: Iterable[str] = ()) -> tuple[str, ...]:
         """Return the faults that are allowed, and that the level has for a program with these features."""

@@ -18,40 +18,49 @@ class Network:
 
     Attributes:
         faults_until_ms: When the last fault so far ends.
-        effective: The faults that have affected a packet.
     """
 
     def __init__(self, *, is_lossy: bool) -> None:
         self.faults_until_ms = 0
-        self.effective: set[LinkFault | Partition] = set()
         self._is_lossy = is_lossy
-        self._lasting: list[tuple[int, Delay | Lose | Partition]] = []  # each with its end
-        self._for_next_packet: list[Drop | Reorder | Duplicate] = []
+        self._faults: list[LinkFault | Partition] = []
+        self._met: set[int] = set()  # the indexes of those that have met a packet
+        self._lasting: list[tuple[int, int, Delay | Lose | Partition]] = []  # each with its index and its end
+        self._for_next_packet: dict[int, Drop | Reorder | Duplicate] = {}
 
     def add(self, fault: LinkFault | Partition, now_ms: int) -> None:
         """Let a fault begin."""
         if isinstance(fault, Drop | Reorder | Duplicate):
-            self._for_next_packet.append(fault)
+            self._for_next_packet[len(self._faults)] = fault
         else:
-            self._lasting = [each for each in self._lasting if now_ms < each[0]]
-            self._lasting.append((now_ms + fault.ms, fault))
+            self._lasting = [each for each in self._lasting if now_ms < each[1]]
+            self._lasting.append((len(self._faults), now_ms + fault.ms, fault))
             self.faults_until_ms = max(self.faults_until_ms, now_ms + fault.ms)
+        self._faults.append(fault)
+
+    def effective(self) -> list[LinkFault | Partition]:
+        """Return the faults that have affected a packet."""
+        return [fault for index, fault in enumerate(self._faults) if index in self._met]
+
+    def idle(self) -> list[LinkFault | Partition]:
+        """Return the other faults."""
+        return [fault for index, fault in enumerate(self._faults) if index not in self._met]
 
     def arrivals(self, source: str, dest: str, now_ms: int) -> tuple[int, ...]:
         """Return the times at which a packet that is sent now arrives."""
         at_ms = now_ms + LATENCY_MS
         if source == dest:
             return (at_ms,)
-        for until_ms, fault in self._lasting if now_ms < self.faults_until_ms else ():
+        for index, until_ms, fault in self._lasting if now_ms < self.faults_until_ms else ():
             if now_ms < until_ms and _affects(fault, source, dest):
-                self.effective.add(fault)
+                self._met.add(index)
                 if isinstance(fault, Lose) or (isinstance(fault, Partition) and self._is_lossy):
                     return ()
                 at_ms = max(at_ms, until_ms + LATENCY_MS)
-        for once in self._for_next_packet:
+        for index, once in self._for_next_packet.items():
             if _affects(once, source, dest):
-                self._for_next_packet.remove(once)
-                self.effective.add(once)
+                del self._for_next_packet[index]
+                self._met.add(index)
                 if isinstance(once, Drop):
                     self.faults_until_ms = max(self.faults_until_ms, now_ms)
                     return ()

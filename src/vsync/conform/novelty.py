@@ -7,6 +7,7 @@ has shown a rare one is the beginning of later runs.
 
 from __future__ import annotations
 
+import functools
 import re
 from collections import Counter
 from collections.abc import Hashable
@@ -16,8 +17,8 @@ from typing import Final
 import attrs
 
 from vsync.conform.moves import Scenario
-from vsync.conform.protocol import Packet, SetTimer, kind_of
-from vsync.conform.run import Step
+from vsync.conform.protocol import CACHED_LINES, HEAD_BYTES, Packet, SetTimer, kind_of
+from vsync.conform.run import MOMENTS, Step
 
 USUAL_TIMER_MS: Final = 20
 """For a program that sets no timers."""
@@ -37,17 +38,26 @@ Signature = tuple[str, frozenset[str]]
 
 def signature_of(step: Step) -> Signature | None:
     """Return the signature of a step; None if it has no output at which a fault could aim."""
-    outputs, dests = step.moments, set[str]()
+    outputs, dests = set(), set()
     for each in step.outputs:
         if type(each) is Packet:
-            # An encoded packet has no words, so its size must stand in for them.
-            outputs.add(f"{each.kind} {min(len(each.body) // 24, 12)}" if _OPAQUE.search(each.body) else each.kind)
+            outputs.add(_label(each.body[:HEAD_BYTES]))
             dests.add(each.dest)
+        elif type(each) in MOMENTS:
+            outputs.add(MOMENTS[type(each)])
+    if not outputs:
+        return None
     if len(dests) > 1:
         outputs.add(TO_SEVERAL)
     elif dests and step.line.startswith(b'{"src":"%b"' % dests.pop().encode()):
         outputs.add(IN_REPLY)
-    return (kind_of(step.line), frozenset(outputs)) if outputs else None
+    return kind_of(step.line.partition(b'"body":')[2][:-2]), frozenset(outputs)
+
+
+@functools.lru_cache(maxsize=CACHED_LINES)
+def _label(head: bytes) -> str:
+    """Return the kind of a packet. An encoded one has no words, so its size must stand in for them."""
+    return f"{kind_of(head)} {min(len(head) // 24, 12)}" if _OPAQUE.search(head) else kind_of(head)
 
 
 @attrs.define
@@ -108,7 +118,7 @@ class Knowledge:
             for signature, ms in observed.silences.items():
                 self._silences.setdefault(signature, []).append(ms)
             for behaviour, way in observed.behaviours.items():
-                if way and way[1] < self._ways.get(behaviour, (None, 2 * self._steps / self._runs))[1]:
+                if way:
                     self._ways[behaviour] = way
 
     def timeouts_ms(self) -> list[int]:
@@ -131,9 +141,11 @@ class Knowledge:
         weight /= 2 if IN_REPLY in outputs and weight < 0.7 else 1
         return weight * min(max((self._mean_aims + 1) / (self._aims[signature] + 1), 0.5), 1.6)
 
-    def is_rare(self, behaviour: Hashable) -> bool:
-        """Return whether few runs have shown a behaviour."""
-        return 4 * self._seen[behaviour] <= self._runs
+    def wants_way(self, behaviour: Hashable, steps: int) -> bool:
+        """Return whether few runs have shown a behaviour, and none after so few steps."""
+        if 4 * self._seen.get(behaviour, 0) > self._runs:
+            return False
+        return steps < self._ways.get(behaviour, (None, 2 * self._steps / self._runs))[1]
 
     def rare_way(self, chance: Random) -> tuple[Hashable, Scenario] | None:
         """Choose a behaviour, the rarer the likelier, with the moves that lead up to its step."""

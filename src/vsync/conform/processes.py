@@ -95,6 +95,7 @@ class NodeProcess:
 
     def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
         """Give the node an input, and return its outputs up to the end of the step. Raises Misbehaviour."""
+        self.last_lines.clear()  # the `done` of an earlier step would seem to end this one
         self.send(line)
         end, other = (InitOk, Done) if is_init else (Done, InitOk)
         outputs: list[Output] = []

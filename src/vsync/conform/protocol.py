@@ -26,8 +26,12 @@ RUN_STEPS_MAX: Final = 100_000
 RUN_BYTES_MAX: Final = 128 << 20
 RUN_EVENTS_MAX: Final = 10_000
 
+HEAD_BYTES: Final = 500
+"""How much of a packet decides its kind. No longer text is cached."""
+CACHED_LINES: Final = 8_192
+"""Most lines recur from run to run, so what they mean is cached."""
+
 _WORD: Final = re.compile(rb'"(?i:type|kind)"\s*:\s*"?([\w.-]{1,32})|:\s*"([A-Za-z][A-Za-z_-]{1,31})"')
-_KIND_BYTES: Final = 500
 _KIND_WORDS: Final = 3
 
 Name = Annotated[str, Meta(min_length=1, max_length=200)]
@@ -56,10 +60,14 @@ class Packet(Struct, frozen=True):
         return kind_of(self.body)
 
 
-@functools.lru_cache(maxsize=64)  # a body often goes to several nodes
 def kind_of(text: bytes) -> str:
     """Return the first words that are values in a JSON text, such as "data flush". A `type` may also be a number."""
-    words = dict.fromkeys(tag or word for tag, word in _WORD.findall(text, 0, _KIND_BYTES))
+    return _kind_of_head(text[:HEAD_BYTES])
+
+
+@functools.lru_cache(maxsize=CACHED_LINES)
+def _kind_of_head(head: bytes) -> str:
+    words = dict.fromkeys(tag or word for tag, word in _WORD.findall(head))
     return b" ".join([*words][:_KIND_WORDS]).decode() or "packet"
 
 
@@ -192,6 +200,10 @@ def input_line(source: str, node: str, body: bytes, now_ms: int) -> bytes:
 
 def read_output(line: bytes, node: str) -> Output:
     """Return what a line of a node says. Raises Misbehaviour if the protocol has no such line."""
+    return _parse_cached(line, node) if len(line) <= HEAD_BYTES else _parse(line, node)
+
+
+def _parse(line: bytes, node: str) -> Output:
     try:
         envelope = _read_envelope(line)
     except msgspec.ValidationError as error:
@@ -206,6 +218,9 @@ def read_output(line: bytes, node: str) -> Output:
     if not body.startswith(b"{"):
         raise Misbehaviour('wrote a line whose "body" is not an object')
     return Packet(envelope.dest, body) if envelope.dest != HARNESS else _body_of(body)
+
+
+_parse_cached = functools.lru_cache(maxsize=CACHED_LINES)(_parse)
 
 
 def _body_of(text: bytes) -> Body:

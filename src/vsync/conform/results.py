@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import io
 import tempfile
 from collections.abc import Callable, Iterator
@@ -63,7 +64,7 @@ class RunResult:
         settings: What it was tested for.
         scenario: What the harness was to do.
         made: The moves that applied.
-        skipped: The others, such as a multicast of a node that had crashed; also a crash whose moment never came.
+        skipped: The others, such as a multicast of a node that had crashed; also those that met no step or packet.
         extent: How far the run went.
         steps: The inputs and outputs of the nodes.
         events: The service events, as lines of a trace.
@@ -146,15 +147,19 @@ def checked(settings: Settings, scenario: Scenario, features: tuple[str, ...], e
     A run has no gaps, so unless its profile changes the events, they go to the checker directly, in half the time. A
     violation is always that of the file, as `vsync check` reports it.
     """
-    trace = _trace(settings, scenario, features, events, {})
-    reader = TraceReader(io.BytesIO(trace), "the run")
+    reader = TraceReader(io.BytesIO(_bare_header(settings, features)), "the run")
     plan = plan_for(reader.header, CheckOptions())
     if plan.profile == PRIMARY:
         parsed: list[Any] = [reader.event(line, fields) for line, fields in enumerate(events, FIRST_EVENT_LINE)]
         if (result := check_without(parsed, plan.excluded, Ending(complete=True, unpromised=plan.unpromised))).holds:
             return result
-    with trace_file(trace) as path:
+    with trace_file(_trace(settings, scenario, features, events, {})) as path:
         return check_file(path)
+
+
+@functools.lru_cache(maxsize=1)
+def _bare_header(settings: Settings, features: tuple[str, ...]) -> bytes:
+    return _trace(settings, Scenario(2, ()), features, [], {})
 
 
 @contextlib.contextmanager

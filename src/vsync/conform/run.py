@@ -34,7 +34,7 @@ BLOCKED_MS: Final = 500
 """How long a run continues after its faults if the group need not make progress."""
 START_FACTOR: Final = 3
 
-_MOMENTS: Final[dict[type, str]] = {
+MOMENTS: Final[dict[type, str]] = {
     Packet: "send",
     protocol.Deliver: "deliver",
     protocol.Install: "install",
@@ -64,7 +64,7 @@ class Step(Struct):
     @property
     def moments(self) -> set[str]:
         """Which of `send`, `deliver`, `install` and `store` the step does."""
-        return {_MOMENTS[type(output)] for output in self.outputs if type(output) in _MOMENTS}
+        return {MOMENTS[type(output)] for output in self.outputs if type(output) in MOMENTS}
 
     def has(self, kind: str) -> bool:
         """Return whether this is a step that an `Until` waits for."""
@@ -98,7 +98,7 @@ class Run:
         steps: The steps of the nodes so far.
         steps_without_breach: How many there were before the first that broke a rule of the application.
         made: The moves that took effect.
-        skipped: The others, and the crashes that waited for a step which never came.
+        skipped: The others, and those that waited for a step or a packet which never came.
         paused: The step that an `Until` has stopped at, as long as its outputs have not taken effect.
         features: What the program has declared.
         stuck: What the group failed to do, if it had to make progress.
@@ -124,6 +124,7 @@ class Run:
         self._faults = settings.possible_faults()
         self._network = Network(is_lossy="loss" in self._faults)
         self._queue: list[tuple[int, int, Callable[[], object]]] = []
+        self._allowed: dict[object, bool] = {}  # by kind of move
         self._numbers = count()
         self._requests = count(1)
         self._timers: dict[tuple[str, str], int] = {}
@@ -160,6 +161,10 @@ class Run:
         self._leave_out(self.application.lost_in_restarts())
         crashes = (made.move for made in self.made if isinstance(made.move, moves.Crash | moves.Restart))
         self.skipped += [crash for crash in crashes if crash not in self._failures]
+        self.skipped += [fault for fault in self._network.idle() if not self._has_suspicions(fault)]
+
+    def _has_suspicions(self, fault: Move) -> bool:
+        return isinstance(fault, moves.Partition) and fault.suspected and "suspicion" in self._faults
 
     def _leave_out(self, messages: set[str]) -> None:
         """Remove the multicasts of these messages from the events. The checker would take them for causes."""
@@ -187,6 +192,7 @@ class Run:
             self._make(move)
         else:
             self._react("this no longer applies")
+            self.skipped.append(move)
 
     def watch(self, move: moves.Wait | moves.Settle, is_awaited: Callable[[Step], bool]) -> bool:
         """Make a move, but pause at the first awaited step, and return whether one came. If so, it was an `Until`."""
@@ -213,11 +219,14 @@ class Run:
 
     def allows(self, move: Move) -> bool:
         """Return whether the settings and the program's features allow a move."""
-        return not why_impossible(move, self.settings, self.features)
+        kind = type(move), getattr(move, "primitive", ""), self.features
+        if kind not in self._allowed:
+            self._allowed[kind] = not why_impossible(move, self.settings, self.features)
+        return self._allowed[kind]
 
     def extent(self) -> Extent:
         """Return how far the run has gone."""
-        effective = (*self._network.effective, *self._failures)
+        effective = (*self._network.effective(), *self._failures)
         faults = {FAULT_OF[type(move)] for move in effective}
         return Extent(
             fault_ms=max((getattr(move, "ms", 0) for move in effective), default=0),
@@ -285,6 +294,8 @@ class Run:
                 self._is_awaited = lambda step: step.node == node and step.has(kind) and next(seen) == skip
                 self._wait(ms)
                 self._is_awaited = None
+                if self.paused is None:
+                    self.skipped.append(move)
             case moves.Settle():
                 self._settle()
             case moves.Crash(node=node, when="now") | moves.Restart(node=node, when="now"):
@@ -297,7 +308,7 @@ class Run:
                 self._suspect_wrongly([node], self.application.running() if by == ANY else [by], ms)
             case moves.Partition(side=side, ms=ms):
                 self._network.add(move, self.now_ms)
-                if move.suspected and "suspicion" in self._faults:
+                if self._has_suspicions(move):
                     inside = [name for name in self.application.running() if name in side]
                     outside = [name for name in self.application.running() if name not in side]
                     self._suspect_wrongly(inside, outside, ms)
@@ -511,12 +522,13 @@ class Run:
         if crash and crash.when == "store":
             del step.outputs[max(n for n, each in enumerate(step.outputs) if isinstance(each, protocol.Store)) :]
         for output in step.outputs:
+            if type(output) is Packet:  # this and the end of the step are most outputs, and `match` is slow
+                gets_out = crash is None or output.dest in crash.reaching
+                step.arrivals.append(self._send(name, output) if gets_out else ())
+                continue
+            if type(output) is protocol.Done:
+                continue
             match output:
-                case Packet(dest=dest):
-                    gets_out = crash is None or dest in crash.reaching
-                    step.arrivals.append(self._send(name, output) if gets_out else ())
-                case protocol.Done() | protocol.InitOk() | protocol.Error():
-                    pass
                 case protocol.SetTimer(timer=timer, after_ms=after_ms):
                     self._timers[name, timer] = number = next(self._numbers)
                     self._at(self.now_ms + after_ms, partial(self._fire, name, timer, number))
@@ -533,7 +545,7 @@ class Run:
                     self.application.excluded(name)
                     self._stop(name)
                     return
-                case _:
+                case protocol.Deliver() | protocol.MulticastOk() | protocol.Install() | protocol.Safe() | protocol.Left():
                     self.application.told(name, output)
                     if isinstance(output, protocol.Deliver | protocol.Install):
                         self.packets, self.delays = self._arrived, max(self.delays, self._depth[name])

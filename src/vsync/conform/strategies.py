@@ -245,6 +245,8 @@ class Adversary:
                 news_ms = step.at_ms
             elif seen[signature] > len(run.nodes):
                 return False
+            if not eagerness:
+                return False
             if is_hit := self._odds(eagerness * knowledge.worth(signature) * (1 if seen[signature] == 1 else 0.15)):
                 self.observed.aimed_at.append(signature)
             return is_hit
@@ -253,7 +255,7 @@ class Adversary:
 
     def _note(self, behaviour: Hashable) -> None:
         if behaviour not in self.observed.behaviours:
-            way = self._run.way_here() if self._knowledge.is_rare(behaviour) else None
+            way = self._run.way_here() if self._knowledge.wants_way(behaviour, len(self._run.steps)) else None
             self.observed.behaviours[behaviour] = None if way is None else (way, len(self._run.steps))
 
     # -- Requests -------------------------------------------------------------------------------
