@@ -47,6 +47,8 @@ class Member:
     has_crashed: bool = False
     is_doubted: bool = False
     """Whether it took part in a wrong suspicion, on either side. The group may exclude such a node."""
+    has_given_up: bool = False
+    """Whether it has stopped as a joiner, of its own accord. It may have had a vote, so this is like a crash."""
     is_leaving: bool = False
     has_left: bool = False
     first_view: int = 1
@@ -187,6 +189,7 @@ class Application:
         member = self.members[name]
         if not self._settings.reaches("views"):
             raise Misbehaviour(f"wrote excluded, but the group never changes at the level {self._settings.level}")
+        member.has_given_up = member.view is None
         has_cause = member.is_doubted or member.has_left or (member.view is None and not self._can_join(member))
         if not has_cause:
             self._breach(f"{name} says that it is excluded, but it was never suspected")
@@ -270,7 +273,8 @@ class Application:
         settled = {name for view in self._installed.values() if view.id <= oldest.id for name in view.members}
         voters = [m for name, m in self.members.items() if name in oldest.members or name not in settled]
         sure = [m for m in voters if m.name in settled and m.is_running and not (m.is_doubted or m.is_leaving)]
-        return not any(m.has_crashed for m in voters) or len(sure) > sum(not m.is_running for m in voters)
+        has_losses = any(m.has_crashed or m.has_given_up for m in voters)
+        return not has_losses or len(sure) > sum(not m.is_running for m in voters)
 
     def is_in_debt(self) -> bool:
         """Return whether the group has still something to do. The latest messages are the quickest way to tell."""

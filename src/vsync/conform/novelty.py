@@ -24,6 +24,8 @@ USUAL_TIMER_MS: Final = 20
 """For a program that sets no timers."""
 COSTLY_SHARE: Final = 0.25
 """The share of all steps that goes to runs with a large burst or a very long fault."""
+COSTLY_RUNS: Final = {"burst": 8, "long fault": 5}
+"""How many such runs a batch has at most."""
 FIRST_RUNS: Final = 6
 """So many runs only learn: they have neither of those, and continue no other run."""
 
@@ -54,6 +56,11 @@ def signature_of(step: Step) -> Signature | None:
     return kind_of(step.line.partition(b'"body":')[2][:-2]), frozenset(outputs)
 
 
+def is_request(signature: Signature) -> bool:
+    """Return whether the input of a step is the request for a multicast."""
+    return signature[0].startswith("multicast")
+
+
 @functools.lru_cache(maxsize=CACHED_LINES)
 def _label(head: bytes) -> str:
     """Return the kind of a packet. An encoded one has no words, so its size must stand in for them."""
@@ -69,6 +76,7 @@ class Observations:
             that leads up to it, if it was rare, and the number of steps up to there.
         aimed_at: The signatures at which faults were aimed.
         silences: For signatures that a timer causes, how long nothing new had happened before.
+        questions: The choices that it has made in turn.
         origin: The behaviour from which the run has continued an earlier one.
         expense: "burst" or "long fault", if the run has one.
     """
@@ -76,6 +84,7 @@ class Observations:
     behaviours: dict[Hashable, tuple[Scenario, int] | None] = attrs.field(factory=dict)
     aimed_at: list[Signature] = attrs.field(factory=list)
     silences: dict[Signature, int] = attrs.field(factory=dict)
+    questions: list[str] = attrs.field(factory=list)
     origin: Hashable = None
     expense: str = ""
 
@@ -85,13 +94,18 @@ class Knowledge:
 
     Args:
         first: The steps of a first run, which has a few multicasts.
+        seed: That of the batch.
 
     Attributes:
-        usual_steps: How many those are.
+        usual_steps: How many steps that run has.
+        eager_senders: The nodes that sent to several others there, in the very step of a request.
     """
 
-    def __init__(self, first: list[Step]) -> None:
+    def __init__(self, first: list[Step], seed: int = 0) -> None:
+        self._seed, self._asked = seed, Counter[str]()
         self.usual_steps = len(first)
+        requests = ((step.node, each[1]) for step in first if (each := signature_of(step)) and is_request(each))
+        self.eager_senders = {node for node, outputs in requests if TO_SEVERAL in outputs}
         self._runs = self._steps = 0
         self._periods: dict[str, int] = {}
         self._silences: dict[Signature, list[int]] = {}
@@ -100,17 +114,20 @@ class Knowledge:
         self._seen = Counter[Hashable]()
         self._ways: dict[Hashable, tuple[Scenario, int]] = {}
         self._spent = Counter[str]()
-        self._expenses = ["burst", "long fault"]
+        self._runs_with = Counter[str]()
+        self._expenses = [*COSTLY_RUNS]
         self.learn(first, Observations())
 
     def learn(self, steps: list[Step], observed: Observations) -> None:
         """Add a run that has passed."""
         self._runs += 1
         self._steps += len(steps)
+        self._runs_with[observed.expense] += 1
         self._spent[observed.expense] += len(steps)
         for timer in {each for step in steps for each in step.outputs if type(each) is SetTimer}:
             name = _DIGITS.sub("", timer.timer)
             self._periods[name] = min(timer.after_ms, self._periods.get(name, timer.after_ms))
+        self._asked.update(observed.questions)
         self._aims.update(observed.aimed_at)
         self._mean_aims = sum(count**2 for count in self._aims.values()) / max(self._aims.total(), 1)
         self._seen.update([*observed.behaviours, observed.origin])
@@ -155,11 +172,16 @@ class Knowledge:
         (behaviour,) = chance.choices([*self._ways], weights)
         return behaviour, self._ways[behaviour][0]
 
+    def turn(self, question: str) -> int:
+        """Return a number that grows by one with each answer to a question, and with each seed."""
+        return self._seed + self._asked[question]
+
     def affordable(self) -> str:
         """Return the expense whose turn it is, if there are steps to spare for it."""
         if self._runs < FIRST_RUNS or self._steps - self._spent[""] > COSTLY_SHARE * self._steps:
             return ""
-        return min(self._expenses, key=lambda name: self._spent[name] * (1 if name == "burst" else 3), default="")
+        wanted = [name for name in self._expenses if self._runs_with[name] < COSTLY_RUNS[name]]
+        return min(wanted, key=lambda name: self._spent[name] * (1 if name == "burst" else 3), default="")
 
     def give_up(self, expense: str) -> None:
         """Note that the program exceeds the limits of a run with this expense."""

@@ -159,7 +159,7 @@ class NodeProcess:
                     raise Misbehaviour(f"wrote a line of more than {LINE_BYTES_MAX >> 20} MiB", is_costly=True)
             else:
                 raise Misbehaviour(self._how_it_ended("closed its standard output"))
-        return [line for line in lines if line and not line.isspace()]
+        return [*filter(bytes.strip, lines)]
 
     def read(self, line: bytes) -> Output:
         """Return what a line says, and keep it for error messages."""

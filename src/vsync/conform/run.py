@@ -134,6 +134,7 @@ class Run:
         self._watched_from = 0  # the number of steps before the latest `watch`
         self._failures: set[moves.Crash | moves.Restart | moves.Suspect] = set()  # those that took effect
         self._suspicions: dict[tuple[str, str], int] = {}  # by node and suspect: until when
+        self._restarting: set[str] = set()
         self._detected: list[str] = []
         self._victims: set[str] = set()  # the nodes that have crashed, will crash, or were wrongly suspected
         self._faults_until_ms = self._arrived = self._bytes = 0
@@ -344,7 +345,7 @@ class Run:
         application, began_ms, seen = self.application, self.now_ms, (-1, -1)
         while self.paused is None:
             calm_ms = max(began_ms, self._faults_until_ms, self._network.faults_until_ms)
-            if self.now_ms < calm_ms:
+            if self.now_ms < calm_ms or self._restarting:
                 self._next(calm_ms)
                 continue
             if seen != (len(application.events), self._faults_until_ms):
@@ -372,6 +373,7 @@ class Run:
         self._failures |= {crash} if crash else set()
         if isinstance(crash, moves.Restart):
             self.application.suspend(name)
+            self._restarting.add(name)
             self._timers = {key: number for key, number in self._timers.items() if key[0] != name}
             self._after_fault(crash.ms, partial(self._restart, name))
             return
@@ -383,6 +385,7 @@ class Run:
 
     def _restart(self, name: str) -> None:
         self._react(f"{name} restarts")
+        self._restarting.remove(name)
         if "reset" not in self.features or self.settings.real_time:
             logged = bytes(self.nodes[name].stderr)
             self._copies.end_run(keep=True, broken=name)
@@ -545,7 +548,9 @@ class Run:
                     self.application.excluded(name)
                     self._stop(name)
                     return
-                case protocol.Deliver() | protocol.MulticastOk() | protocol.Install() | protocol.Safe() | protocol.Left():
+                case (
+                    protocol.Deliver() | protocol.MulticastOk() | protocol.Install() | protocol.Safe() | protocol.Left()
+                ):
                     self.application.told(name, output)
                     if isinstance(output, protocol.Deliver | protocol.Install):
                         self.packets, self.delays = self._arrived, max(self.delays, self._depth[name])

@@ -1,38 +1,29 @@
-"""How the search chooses the moves of a run, while it watches the program.
+"""How the search composes a run of episodes.
 
 Hypothesis draws a block of bytes for the run, and one for each of its *episodes*; they seed all choices. An episode is
-a few actions in quick succession, after which the group settles. Each episode has only some kinds of actions (Groce et
-al. 2012, Swarm Testing), so that those meet each other often.
-
-Between two actions, the `Adversary` lets the program run until it takes a new kind of step, and stops it before the
-outputs of that step take effect. The next fault then hits this step: some of its packets are held or lost, or its node
-crashes. Later faults prefer the few nodes that know what the others have missed (Alvaro et al. 2015, Lineage-driven
-Fault Injection). All this is recorded as ordinary moves, which repeat the run without the adversary.
+a few actions in quick succession, after which the group settles. Many are a random mix of only some kinds of actions
+(Groce et al. 2012, Swarm Testing), so that those meet each other often. The others have a shape that such a mix seldom
+takes, such as a series of rival leaders. The steps that they hit, and their times, still come from the program.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Sequence
 from random import Random
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
+from vsync.conform.actions import Actions
+from vsync.conform.aiming import SHORT_MS
 from vsync.conform.levels import JOINS_MAX, Settings
 from vsync.conform.moves import (
     ANY,
     MS_MAX,
-    Burst,
     Crash,
     Delay,
     Drop,
     Duplicate,
-    Flush,
     Join,
-    Leave,
     Lose,
-    Moment,
-    Move,
-    Multicast,
     Partition,
     Reorder,
     Restart,
@@ -41,73 +32,57 @@ from vsync.conform.moves import (
     Suspect,
     Wait,
 )
-from vsync.conform.novelty import TO_SEVERAL, Knowledge, Observations, Signature, signature_of
-from vsync.conform.protocol import HARNESS, Packet
+from vsync.conform.novelty import Knowledge
+from vsync.conform.protocol import Deliver, Packet, Store
 from vsync.conform.run import Run, Step
-
-T = TypeVar("T")
 
 Draw = tuple[bytes, ...]
 """The block of a run, and those of its episodes."""
 BLOCK_BYTES: Final = 8
 EPISODES: Final = (3, 6)
 ACTIONS: Final = (1, 2, 2, 3, 3, 4, 4, 5, 6)
-SHORT_MS: Final = (1, 2, 3, 4, 5, 6, 8, 10)
-DETECTION_MS: Final = (1, 1, 1, 2, 3, 5, 20)
-BURSTS: Final = (20, 40, 40, 70, 70, 140, 140, 300, 300)
-CONTINUED_SHARE: Final = 0.25
+BURSTS: Final = (300, 70, 140, 40)
+CONTINUED_SHARE: Final = 0.12
 """How many runs begin with the moves that have led an earlier one to a rare step."""
-HISTORY_SHARE: Final = 0.25
-"""How many of the others begin with multicasts and a change of the view."""
-PROMISE_SHARE: Final = 0.2
-"""With stable storage, how many episodes are about a promise that a restart must not break."""
+LAST_ROUND: Final = 9
+"""Later than any decision."""
+
+Episode = Callable[[], None]
 
 
-class Adversary:
+class Adversary(Actions):
     """Makes the moves of one run.
 
     Attributes:
         beginning: The scenario to play first. Then call `continue_run`.
-        observed: What the run has shown.
     """
 
-    _run: Run
-
     def __init__(self, settings: Settings, features: Sequence[str], knowledge: Knowledge, draw: Draw) -> None:
-        self._settings, self._knowledge, self._episodes = settings, knowledge, draw[1:]
-        self._chance = Random(draw[0])
-        self._features, self._faults = settings.used_features(features), settings.possible_faults(features)
-        self._primitives: Sequence[Any] = settings.used_primitives(features)
-        self._mix: Sequence[Any] = self._primitives
-        self._timeouts_ms = knowledge.timeouts_ms()
-        self._focus: list[str] = []  # the nodes that the latest faults were about
-        self._previous: dict[str, Signature] = {}
-        self._eagerness = 0.5
-        self._keeps_majority = True
-        self._is_quiet = False  # whether the episode is about changes of the view, and has few multicasts
-        self._leader = "n1"  # the last node that a packet or timer has caused to send to several
-        self.observed = Observations(expense=knowledge.affordable())
-        self._expense = self.observed.expense  # until it is used
-        sizes = (3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 2) if settings.reaches("views") else (3, 3, 3, 3, 3, 4, 5, 5, 2)
-        self.beginning = Scenario(settings.nodes or self._pick((2, 3, 3, 3, 4) if self._expense else sizes), ())
-        self._has_history = False
-        if not self._expense and self._odds(CONTINUED_SHARE) and (way := knowledge.rare_way(self._chance)):
-            self.observed.origin, self.beginning = way
-        elif not self._expense and settings.reaches("views") and self._odds(HISTORY_SHARE):
-            self._has_history, self.beginning = True, Scenario(settings.nodes or self._pick((4, 4, 4, 5)), ())
+        super().__init__(settings, features, knowledge, draw[0] + draw[1])
+        self._seeds = [b"%b %d %b" % (draw[0], *each) for each in enumerate(draw[1:])]  # many blocks are all zeros
+        self._first, sizes = self._choose_episode()
+        if self.observed.expense:
+            self._first, sizes = self._overload if self.observed.expense == "burst" else self._outlast, (3,)
+        self.beginning = Scenario(settings.nodes or self._pick(sizes), ())
+        if not self.observed.expense and self._odds(CONTINUED_SHARE) and (way := knowledge.rare_way(self._chance)):
+            self._first, (self.observed.origin, self.beginning) = self._mix_actions, way
 
     def continue_run(self, run: Run) -> None:
         """Play the episodes, and end with a multicast of each member, which shows damage that is still hidden."""
         self._run = run
-        enough = len(run.steps) + self._knowledge.usual_steps
-        for number, block in enumerate(self._episodes):
-            self._chance = Random(block)
-            if number and self._settings.reaches("state") and self._is_alive() and len(self._nodes()) < 3:
+        began, usual = len(run.steps), self._knowledge.usual_steps
+        second = 1 if self._settings.level == "views" else 2  # there, an episode leaves few nodes for another
+        for number, seed in enumerate(self._seeds):
+            self._chance = Random(seed)
+            if number and (not self._is_alive() or len(run.steps) - began >= usual * (second if number == 1 else 1)):
+                break
+            if number and self._settings.reaches("state") and len(self._nodes()) < 3:
                 run.make(Join())
-            is_worth_it = len(self._nodes()) >= min(3, run.scenario.nodes) or self._odds(0.2)
-            if self._is_alive() and is_worth_it and (number < 2 or len(run.steps) < enough):
-                self._episode()
-        if "restart" in self._features and self._odds(0.4):  # what is stored wrongly shows only after a restart
+                self._watch(Settle(), eagerness=self._pick((0, 0, 0.4)))
+            if self._nodes() and (len(self._nodes()) >= min(3, run.scenario.nodes) or self._odds(0.2)):
+                self._play(self._choose_episode(len(self._nodes()))[0] if number else self._first)
+        # What is stored wrongly shows only after a restart.
+        if "restart" in self._features and (self.observed.expense or self._odds(0.4)):
             for node in self._some(self._nodes(), self._pick((1, len(run.nodes), len(run.nodes)))):
                 run.make(Restart(node))
             run.make(Settle())
@@ -119,29 +94,50 @@ class Adversary:
     def _is_alive(self) -> bool:
         return self._run.was_progress_due and not self._run.stuck
 
-    # -- Episodes -------------------------------------------------------------------------------
+    def _choose_episode(self, nodes: int = 0) -> tuple[Episode, tuple[int, ...]]:
+        """Choose a kind of episode, perhaps for so many nodes, and return it with the sizes of group that suit it."""
+        reaches, faults = self._settings.reaches, {*self._faults}
+        fails, blocks = bool(faults & {"crash", "suspicion"}), bool(faults & {"delay", "loss"})
+        elects = "suspicion" in faults and reaches("membership") if reaches("views") else fails
+        small, large = (3, 3, 3, 3, 3, 4, 5, 5), (3, 4, 4, 4, 4, 4, 5, 5) if reaches("views") else (3, 3, 5)
+        kinds: list[tuple[float, Episode, tuple[int, ...]]] = [
+            (5, self._mix_actions, (2, *small, *(4, 4, 5) * reaches("views"))),
+            (7 * (elects and blocks), self._rotate_leaders, small),
+            ((5 if reaches("views") else 2) * fails, self._interrupt_a_change, large),
+            ((2 if elects else 3) * fails, self._build_on_history, large),
+            ((3 if elects else 2) * ("delay" in faults), self._hold_a_packet, (3, 3, 3, 4, 4, 5)),
+            ((2 if elects else 4) * blocks, self._scatter_losses, (3, 3, 4, 4, 5)),
+            (1.5 * (fails and reaches("state")), self._replace_all, (2,)),
+            (2 * ("restart" in self._features), self._leave_behind, small),
+            (4 * ("restart" in self._features), self._contest_a_promise, small),
+        ]
+        suitable = [kind for kind in kinds if kind[0] and (not nodes or min(max(nodes, 2), 5) in kind[2])]
+        return self._chance.choices(suitable, [kind[0] for kind in suitable])[0][1:]
 
-    def _episode(self) -> None:
+    def _play(self, episode: Episode) -> None:
         everything = self._primitives
         mixes: list[Sequence[Any]] = [*((each,) for each in everything), everything[:2], everything, everything]
         self._mix = self._pick(mixes)
         self._eagerness = self._pick((0.3, 0.45, 0.6))
         self._keeps_majority = self._odds(0.9)
-        self._focus = []
-        if "restart" in self._features and not self._expense and self._odds(PROMISE_SHARE):
-            self._contest_a_promise()
-            return
+        self._focus, self._is_quiet = [], False
+        may_elect = "crash" in self._faults and not self._settings.reaches("views")
+        begins_with_election = episode in (self._rotate_leaders, self._contest_a_promise)
+        if may_elect and not (self._run.made or begins_with_election) and self._odds(0.85):
+            self._multicast(self._head())  # so that there is a leader
+            self._watch(Settle(), eagerness=0)
+        episode()
+        self._watch(Settle(), eagerness=0)
+
+    # -- Episodes -------------------------------------------------------------------------------
+
+    def _mix_actions(self) -> None:
+        """A few actions of a few kinds."""
         has_failures = bool({"crash", "suspicion"} & {*self._faults})
-        self._is_quiet = self._settings.reaches("membership") and has_failures and self._odds(0.5)
-        self._is_quiet &= not (self._expense or self._has_history)
+        self._is_quiet = self._settings.reaches("membership") and has_failures and self._odds(0.35)
         busy = 0 if self._is_quiet else self._pick((0, 0, 0.5))
         actions = self._actions()
         swarm = {action: weight for action, weight in actions.items() if self._odds(0.5)} or actions
-        if self._has_history:
-            self._make_history()
-        if self._expense or self._has_history:
-            self._has_history = False
-            self._withhold()
         for left in reversed(range(self._pick(ACTIONS))):
             if not self._nodes():
                 break
@@ -155,15 +151,218 @@ class Adversary:
                 self._request()
         if self._is_quiet and self._odds(0.4):
             self._silence_the_first()
-        self._watch(Settle(), eagerness=0)
 
-    def _make_history(self) -> None:
-        """Fill a view with messages, and change it. What the nodes keep of it may spoil the next one."""
-        for node in self._run.active():
-            self._multicast(node, self._pick((1, 1, 2, 4)))
-        self._watch(Wait(self._lasting_ms()), eagerness=0)
-        self._make_one_of(Crash(self._pick(self._nodes())), Crash(self._nodes()[-1]), Join())
-        self._watch(Settle(), eagerness=self._pick((0, 0, 0.2)))
+    def _rotate_leaders(self) -> None:
+        """One bare majority after another tries to agree. Each leader is stopped in a round, and then left out."""
+        run, has_views = self._run, self._settings.reaches("views")
+        ms = min(self._timeouts_ms[-1] * (2 if has_views else 3), self._settings.patience_ms, MS_MAX)
+        if has_views and self._odds(0.25):
+            self._request()
+        attempts = self._pick((1, 2, 2, 2, 2, 3) if has_views else (1, 1, 2, 2, 3))
+        for left in reversed(range(attempts + 1)):
+            if len(self._nodes()) < 3:
+                break
+            end_ms, is_heard = run.now_ms + ms, has_views and self._odds(0.5)
+            majority = self._leave_out_a_minority(ms, is_heard=is_heard)
+            if not has_views:
+                self._multicast(self._pick(majority))
+            if not left:
+                break
+            number = LAST_ROUND if left == 1 and attempts > 1 and self._odds(0.8) else self._pick((1, 1, 2, 2, 2, 2, 3))
+            is_first = number == 1
+            if is_heard and not is_first and self._odds(0.85) and (step := self._await_round(Wait(ms), 1, majority)):
+                number -= 1  # the minority hears only the first round, or the later ones have another majority
+                self._wait(1)
+                voters = [name for name in majority if name != step.node]
+                for node in self._others(*majority) if self._odds(0.75) else voters:
+                    self._block(step.node, node, self._pick((ms, 2 * ms, 2 * ms)))
+            if step := self._await_round(Wait(max(1, end_ms - run.now_ms)), number, majority):
+                self._stop_a_round(step, majority, max(1, end_ms - run.now_ms), ms, is_first=is_first)
+            self._wait(end_ms - run.now_ms)
+        if "restart" in self._features and self._focus:
+            self._restart_while_catching_up(self._focus[0])
+
+    def _leave_out_a_minority(self, ms: int, *, is_heard: bool) -> list[str]:
+        """Separate mostly those who know of the last attempt, or let only the next leader suspect them."""
+        nodes = self._nodes()
+        informed = [name for name in self._focus if name in nodes and self._odds(0.95)]
+        minority = [*informed, *self._some(self._others(*informed), len(nodes))][: (len(nodes) - 1) // 2]
+        majority, has_views = self._others(*minority), self._settings.reaches("views")
+        if "partition" in self._faults and not is_heard:
+            self._run.make(Partition(tuple(sorted(minority)), ms, has_views))
+            return majority
+        for node in minority:
+            self._run.make(Suspect(node, ms, majority[0]))
+            if not is_heard:
+                self._block(node, majority[0] if has_views else ANY, ms)
+        return majority
+
+    def _stop_a_round(self, step: Step, majority: list[str], left_ms: int, turn_ms: int, *, is_first: bool) -> None:
+        """Nobody learns of a decision. Another step reaches only some, or a reply to it is late.
+
+        What is held back arrives early in the next leader's turn, or in the turn after that.
+        """
+        run, leader, others = self._run, step.node, [name for name in majority if name != step.node]
+        ms = min(left_ms + self._pick((0, turn_ms, turn_ms)) + self._pick((0, 1, 2, 3, 4)), MS_MAX)
+        self._focus = [leader]
+        if self._decision in step.moments:
+            if self._has_spare() and "crash" in self._faults and self._odds(0.5):
+                run.make(Crash(leader, self._decision))
+            else:
+                self._block(leader, ANY, left_ms + turn_ms)
+        elif "delay" in self._faults and self._odds(0.8 if is_first else 0.2):
+            run.make(Delay(self._pick(others), leader, ms))
+        elif len(others) > 1 and "partition" in self._faults and self._odds(0.75):
+            self._focus += self._some(others, len(others) - 1)
+            run.make(Partition(tuple(sorted(self._focus)), ms))
+        else:
+            self._block(leader, ANY, ms)
+        if not self._settings.reaches("views") and self._odds(0.7):
+            self._multicast(leader, self._pick((1, 2, 5)))
+        if "restart" in self._features and self._odds(0.7 if self._decision in step.moments else 0.4):
+            self._wait(1)
+            for node in others if self._decision in step.moments or self._odds(0.6) else [leader]:
+                run.make(Restart(node))
+
+    def _leave_behind(self) -> None:
+        """A node misses some multicasts, and restarts while it catches up."""
+        node, ms = self._pick(self._others(self._head()) or self._nodes()), self._lasting_ms(self._timeouts_ms[0])
+        self._make_one_of(*[Lose(ANY, node, ms)] * 2, Restart(node, ms=ms))
+        self._request()
+        self._restart_while_catching_up(node)
+
+    def _restart_while_catching_up(self, node: str) -> None:
+        """A node that was left out restarts in or after one of the steps in which it corrects what it has stored."""
+        run = self._run
+
+        def is_target(step: Step) -> bool:
+            return step.node == node and step.sent_in >= 0 and "store" in step.moments and self._odds(0.55)
+
+        for _ in range(self._pick((1, 1, 2))):
+            if not run.watch(Settle(), is_target):
+                return
+            informant = run.steps[run.steps[-1].sent_in].node
+            writes = [type(each) for each in run.steps[-1].outputs if type(each) in (Packet, Store, Deliver)]
+            is_torn = Store in writes[1:] and self._odds(0.8)  # a crash before the first output is only a loss
+            run.make(Restart(node, "store", (informant,)) if is_torn else Restart(node))
+            if self._odds(0.4):
+                self._fail(informant)
+
+    def _interrupt_a_change(self) -> None:
+        """A change of the view or the leader begins, and meets another failure or a request in one of its rounds."""
+        are_views_given = self._settings.level == "views"
+        if self._odds(0.8 if are_views_given else 0.25):
+            senders = self._lose_multicasts()
+            self._change(senders[0] if senders and self._odds(0.5) else "")
+        else:
+            self._change()
+        for _ in range(self._pick((0, 1, 1, 1, 1, 1, 2, 2))):
+            if self._odds(0.45 if are_views_given else 0.1):
+                self._wait(self._chance.randint(1, 3 * len(self._run.nodes)))
+            else:
+                self._await_round(Settle(), self._pick((1, 1, 2, LAST_ROUND, LAST_ROUND)))
+            sender, dests = self._target()
+            reached = self._witnesses(dests)
+            if self._run.paused and self._has_spare() and self._odds(0.65):
+                self._run.make(Crash(sender, "send", tuple(reached)))
+            else:
+                for dest in dests if self._odds(0.7) else ():
+                    if dest not in reached:
+                        self._block(sender, dest)
+                self._wait(self._pick((0, 0, 1, 2)))
+                self._pick((self._change, self._change, self._request))()
+            if self._odds(0.4):
+                self._wait(1)
+                self._multicast(self._pick(reached or [self._node()]))
+
+    def _build_on_history(self) -> None:
+        """Messages become stable, and views or leaders change. What the nodes keep of that may spoil a recovery."""
+        run = self._run
+        for node in self._some(run.active(), 3):
+            self._multicast(node, self._pick((2, 3, 3, 4)))
+        self._watch(Settle(), eagerness=0)
+        self._wait(self._lasting_ms(self._timeouts_ms[0]))
+        for number in range(self._pick((0, 1, 1, 1, 1, 2))):
+            if number:
+                self._request()
+            if len(self._nodes()) > 3 or "restart" in self._features:
+                self._change(self._pick(["", *self._nodes()[-2:]]))
+            else:
+                run.make(Join())
+            self._watch(Settle(), eagerness=self._pick((0, 0, 0.2)))
+        self._pick((self._withhold, *[self._scatter_losses] * 4))()
+
+    def _scatter_losses(self) -> None:
+        """Of several multicasts, each node misses others. Then some of those who have sent them fail."""
+        if self._odds(0.2):
+            victims = self._lose_a_cause()[: self._pick((1, 2, 2))]
+        else:
+            victims = self._lose_multicasts()[: self._pick((0, 0, 1, 1, 1, 1, 1, 2, 2, 2, 3))]
+        for node in victims:
+            if self._has_spare() and self._odds(0.85):
+                self._make_one_of(Crash(node), Restart(node))
+            else:
+                self._run.make(Suspect(node, self._lasting_ms()))
+        if not victims and self._odds(0.6):
+            self._change()
+
+    def _hold_a_packet(self) -> None:
+        """A packet is in flight while the group moves on, and arrives when it does something similar again."""
+        run, ms = self._run, min(2 * self._lasting_ms(self._timeouts_ms[-1]), MS_MAX)
+        stir, is_reply = self._pick((self._request, self._change)), False
+        if self._settings.reaches("state") and self._odds(0.3):
+            sender, dests = f"n{len(run.nodes) + 1}", self._nodes()
+        elif self._odds(0.6 if "restart" in self._features else 0.25):
+            sender = self._node()
+            dests = self._others(sender) if sender == self._head() or self._odds(0.3) else [self._head()]
+        else:
+            stir()
+            if self._odds(0.5) and (step := self._await_round(Settle(), self._pick((1, 2, 2)))):
+                is_reply = True
+                sender, dests = self._pick(self._dests(step) or [step.node]), [step.node]
+            else:
+                self._watch(Settle(), 0.6)
+                sender, dests = self._target()
+        dest, end_ms = self._pick(dests or [ANY]), run.now_ms + ms
+        self._make_one_of(
+            *(kind(sender, dest, ms) for kind in (Delay, Reorder, Duplicate) if kind is Delay or sender in run.nodes)
+        )
+        if sender not in run.nodes:
+            run.make(Join())
+            self._wait(2 * SHORT_MS[-1])
+        elif not run.paused:
+            self._multicast(sender, self._pick((1, 1, 2, 8)))
+        self._wait(self._pick((1, 3, 10)))
+        self._change(sender if self._odds(0.4 if is_reply else 0.8) else "")
+        if self._odds(0.7):
+            self._wait(ms // 4)
+            self._multicast(sender)
+        self._wait(end_ms - run.now_ms - self._pick((0, 1, 2, 3, 4)))
+        if self._odds(0.6):
+            stir()
+        self._wait(2 * SHORT_MS[-1])  # an excluded node would be stopped as soon as the group settles
+
+    def _replace_all(self) -> None:
+        """Nodes join, and the earlier members crash one by one: before a slow joiner is in, or as they install."""
+        run, members, ms = self._run, self._run.active(), self._lasting_ms(self._timeouts_ms[0])
+        self._request()
+        if self._odds(0.4):
+            for lag in self._some((1, 5), 2):
+                self._block(f"n{len(run.nodes) + 1}", ANY, lag * ms)
+                run.make(Join())
+            run.make(Join())  # it overtakes the two, which do not know it
+            self._wait(3 * ms)
+            for member in members:
+                run.make(Crash(member))
+                self._wait(ms // 2)
+            return
+        for _ in range(self._pick((2, 2, JOINS_MAX))):
+            run.make(Join())
+        for number, member in enumerate(members):
+            self._await_round(Settle(), LAST_ROUND, [member])
+            self._wait(self._pick((0, 1, 1, 2) if number else (0, 0, 1)))
+            run.make(Crash(member))
+            self._wait(self._pick((0, 3, 3, 3)))
 
     def _contest_a_promise(self) -> None:
         """A stored proposal reaches a bare majority, which restarts before it hears a rival. Then all multicast."""
@@ -176,378 +375,51 @@ class Adversary:
         self._narrow_quorum(must_restart=True)
         for node in run.active():
             self._multicast(node)
+
+    # -- Costly episodes ------------------------------------------------------------------------
+
+    def _overload(self) -> None:
+        """A burst piles up somewhere. It is then caught up on, or recovered after a crash, and a node joins."""
+        run, count = self._run, self._in_turn("burst", BURSTS)
+        case = self._in_turn(f"burst of {count}", ("lag", "lag, crash", "backlog", "backlog, crash", "lag, change"))
+        head, ms = self._head(), self._lasting_ms()
+        others = self._others(head) or [head]
+        if "lag" in case:  # one node misses all, and another may have to buffer all but the first
+            self._make_one_of((Lose if "loss" in self._faults else Delay)(head, others[-1], ms))
+            if self._odds(0.6):
+                run.make(Drop(head, others[0]))
+            self._multicast(head, count)
+        else:
+            sender = self._pick(others)
+            self._block(*self._pick(((sender, head), (sender, head), (head, sender))), ms)
+            self._multicast(sender, count)
+        if "crash" in case or "change" in case:
+            self._wait(ms - 1)
+            self._make_one_of(*[Crash(head)] if "crash" in case else [Join(), Restart(head), Crash(others[0])])
         self._watch(Settle(), eagerness=0)
+        run.make(Join())
 
-    def _stir(self) -> None:
-        """Give the group something to do."""
-        reaches = self._settings.reaches
-        changes = [self._fail] * reaches("views") + [self._join] * reaches("state")
-        changes += [self._suspect, self._suspect, self._separate, self._separate] * self._is_quiet
-        self._pick(changes if self._is_quiet else [self._request, self._request, *changes])()
-
-    def _actions(self) -> dict[Callable[[], None], int]:
-        """Return the actions that this test allows, with their weights."""
-        faults, reaches = {*self._faults}, self._settings.reaches
-        blocks = bool(faults & {"delay", "loss"})
-        quiet = self._is_quiet
-        has_quorums = reaches("membership") or ("crash" in faults and not reaches("views"))
-        weights = {
-            self._request: 1 if quiet else 2,
-            self._withhold: 5 * blocks,
-            self._cut: 3 * blocks,
-            self._narrow_quorum: (3 if reaches("views") else 6) * (blocks and has_quorums),
-            self._silence_the_first: 2 * ("crash" in faults),
-            self._disturb: (1 if quiet else 3) * bool(faults & {"loss", "reorder", "duplicate"}),
-            self._separate: 2 * blocks,
-            self._partition: (5 if quiet else 2) * ("partition" in faults),
-            self._fail: (5 if quiet else 4) * bool(faults & {"crash", "suspicion"}),
-            self._restart: 3 * ("restart" in self._features and "crash" in faults),
-            self._suspect: 2 * ("suspicion" in faults and reaches("membership")),
-            self._inform_late: 1 * ("delay" in faults and reaches("views")),
-            self._join: 2 * reaches("state"),
-            self._leave: 1 * ("leave" in self._features),
-            self._flush: 1 * ("flush" in self._features and not quiet),
-        }
-        return {action: weight for action, weight in weights.items() if weight}
-
-    # -- Watching the program -------------------------------------------------------------------
-
-    def _pass_time(self) -> None:
-        """Let time pass up to the next action: mostly up to a new kind of step, or else none or a little."""
-        choice = self._chance.random()
-        if choice < 0.65 or (self._is_quiet and choice > 0.88):
-            if not self._watch(Settle(), self._eagerness) and self._odds(0.2):
-                self._watch(Wait(self._lasting_ms()), self._eagerness)
-        elif choice < 0.8:
-            self._watch(Wait(self._pick(SHORT_MS)), eagerness=0)
-        elif choice < 0.84:
-            self._watch(Wait(max(1, self._lasting_ms() // 2)), eagerness=0)
-
-    def _watch(self, move: Wait | Settle, eagerness: float) -> bool:
-        """Let time pass, and perhaps stop at a step whose signature is new since then. Return whether it did."""
-        run, knowledge, seen = self._run, self._knowledge, Counter[Signature]()
-        news_ms = run.now_ms
-
-        def is_target(step: Step) -> bool:
-            nonlocal news_ms
-            if (signature := signature_of(step)) is None:
-                return False
-            seen[signature] += 1
-            self._note(signature)
-            if previous := self._previous.get(step.node):
-                self._note((previous[1], signature[1]))
-            self._previous[step.node] = signature
-            if TO_SEVERAL in signature[1] and not signature[0].startswith("multicast"):
-                self._leader = step.node
-            if seen[signature] == 1:
-                if signature[0].startswith("timer"):
-                    self.observed.silences.setdefault(signature, step.at_ms - news_ms)
-                news_ms = step.at_ms
-            elif seen[signature] > len(run.nodes):
-                return False
-            if not eagerness:
-                return False
-            if is_hit := self._odds(eagerness * knowledge.worth(signature) * (1 if seen[signature] == 1 else 0.15)):
-                self.observed.aimed_at.append(signature)
-            return is_hit
-
-        return run.watch(move, is_target)
-
-    def _note(self, behaviour: Hashable) -> None:
-        if behaviour not in self.observed.behaviours:
-            way = self._run.way_here() if self._knowledge.wants_way(behaviour, len(self._run.steps)) else None
-            self.observed.behaviours[behaviour] = None if way is None else (way, len(self._run.steps))
-
-    # -- Requests -------------------------------------------------------------------------------
-
-    def _request(self) -> None:
-        """One or several members multicast at once."""
-        for node in self._some(self._run.active(), self._pick((1, 1, 1, 2, 2, 3))):
-            self._multicast(node, self._pick((1, 1, 1, 1, 1, 1, 2, 2, 3, 8)))
-
-    def _multicast(self, node: str, count: int = 1) -> None:
-        primitive = self._pick(self._mix)
-        if self._expense == "burst" and node in self._run.active():
-            count, self._expense = self._pick(BURSTS), ""
-        self._run.make(Burst(node, count, primitive) if count > 1 else Multicast(node, primitive))
-
-    def _join(self) -> None:
-        """Nodes join. One of them may be slow, and if they outnumber the members, those may all crash."""
-        members = self._run.active()
-        for _ in range(self._pick((1, 1, 1, 2, 2, JOINS_MAX))):
-            joiner = f"n{len(self._run.nodes) + 1}"
-            if "delay" in self._faults and self._odds(0.3):
-                other = self._pick([ANY, *members])
-                self._block(*self._pick(((joiner, other), (other, joiner))))
-            self._run.make(Join())
-        self._focus = [*members[:1], *self._nodes()[-2:]]
-        if len(self._nodes()) > 2 * len(members) and self._odds(0.7):
-            self._watch(Wait(self._pick(range(6, 16))), eagerness=0)
-            for member in members:
-                if self._odds(0.5):
-                    self._block(*self._pick(((member, self._pick(self._nodes())), (ANY, member))))
-            self._pass_time()
-            for member in members:
-                self._run.make(Crash(member))
-
-    def _leave(self) -> None:
-        node = self._node()
-        if self._odds(0.5):
-            self._multicast(node)
-        self._run.make(Leave(node))
-
-    def _flush(self) -> None:
-        self._multicast(node := self._node())
-        self._run.make(Flush(node))
-
-    # -- Faults of the network ------------------------------------------------------------------
-
-    def _cut(self) -> None:
-        """Some nodes miss what one sends from this step on."""
-        sender, dests = self._target()
-        missing = self._some(dests, self._pick((1, 1, len(dests) - 1, len(dests) - 1, len(dests))) or 1)
-        witnesses = [name for name in dests if name not in missing]
-        ms = self._lasting_ms() if self._expense or self._odds(0.7) else None
-        is_one_packet = "loss" in self._faults and not self._expense and self._odds(0.2)
-        for dest in missing:
-            if is_one_packet:
-                self._run.make(Drop(sender, dest))
-            else:
-                self._block(sender, dest, ms if self._odds(0.8) else None)
-        if witnesses and self._odds(0.2):
-            self._run.make(Delay(sender, self._pick(witnesses), self._pick(SHORT_MS)))
-        self._focus = [sender, *self._some(witnesses, 1)]
-        self._provoke(sender)
-
-    def _withhold(self) -> None:
-        """Some nodes miss a step. The others build on it, and then those who know of it may fail."""
-        has_burst = self._expense == "burst"
-        self._cut()
-        sender, witness = self._focus[0], self._focus[-1]
-        if has_burst and self._odds(0.7):
-            self._watch(Wait(self._pick((5, 15, max(1, self._timeouts_ms[0] // 2)))), eagerness=0)
-        if self._odds(0.35) and not self._is_quiet:
-            self._watch(Wait(self._pick(SHORT_MS[:4])), eagerness=0)
-            if self._odds(0.3):
-                self._cut()
-            self._multicast(witness)
-        if not {"crash", "suspicion"} & {*self._faults}:
-            return
-        for victim in self._pick(([sender], [sender], [sender, witness], [sender, witness], [witness], [])):
-            if self._odds(0.7):
-                self._watch(Wait(self._pick((2, 4, 8, self._lasting_ms()))), 0.5)
-            self._fail(victim, is_witness=victim != sender)
-
-    def _narrow_quorum(self, *, must_restart: bool = False) -> None:
-        """A step reaches a bare majority, or one node less. Then its sender is silent, and the others take over."""
-        sender, _ = self._target()
-        others, ms = [name for name in self._nodes() if name != sender], self._lasting_ms(self._timeouts_ms[-1])
-        is_short = not must_restart and self._odds(0.5 if len(self._nodes()) > 4 else 0.25)
-        witnesses = self._some(others, max(len(self._nodes()) // 2 - is_short, 0))
-        for dest in others:
-            if dest not in witnesses:
-                self._block(sender, dest, ms)
-        self._focus = [sender, *witnesses]
-        forgets = self._pick(("now" if must_restart else "", "now", "now", "store"))
-        for witness in witnesses if forgets == "store" else ():
-            self._run.make(Restart(witness, "store", (sender,), self._pick(SHORT_MS)))
-        self._provoke(sender)
-        self._watch(Wait(self._pick((1, 1, 1, 2, 3))), eagerness=0)
-        if self._odds(0.2 if is_short else 0.85):
-            self._block(sender, ANY, ms)
-            self._run.make(Suspect(sender, ms))
-        else:
-            self._run.make(Partition(tuple(sorted(self._focus)), ms, "suspicion" in self._faults))
-        for witness in witnesses if forgets == "now" else ():
-            self._run.make(Restart(witness, ms=self._pick(SHORT_MS)))
-
-    def _disturb(self) -> None:
-        """One packet is lost, late or duplicated, at one node or at all but one."""
-        sender, dests = self._target()
-        for dest in self._some(dests, self._pick((1, 1, len(dests) - 1)) or 1):
-            ms = self._any_ms()
-            self._make_one_of(Drop(sender, dest), Reorder(sender, dest, ms), Duplicate(sender, dest, ms))
-        self._focus = [sender]
-        self._provoke(sender)
-
-    def _separate(self) -> None:
-        """The link between two nodes fails both ways, so each may think that it must take over from the other."""
-        if len(pair := self._nodes()[:2] if self._odds(0.5) else self._some(self._nodes(), 2)) < 2:
-            return
-        ms, is_noticed = self._lasting_ms(), self._settings.reaches("membership") and self._odds(0.8)
-        for one, other in (pair, pair[::-1]):
-            self._block(one, other, ms)
-        for one, other in self._some([pair, pair[::-1]], 2) if is_noticed else ():
-            self._run.make(Suspect(one, ms, other))
-            if self._odds(0.3):
-                self._watch(Wait(self._pick(SHORT_MS[:3])), eagerness=0)
-        self._focus = pair
-        if not is_noticed:
-            self._provoke(self._pick(pair))
-
-    def _partition(self) -> None:
-        sender, dests = self._target()
-        side = tuple(sorted({sender, *self._some(dests, self._pick((0, 1, 1)) if len(self._nodes()) > 3 else 0)}))
-        is_noticed = "suspicion" in self._faults and self._odds(0.9 if self._is_quiet else 0.6)
-        self._run.make(Partition(side, self._lasting_ms() if self._odds(0.8) else self._any_ms(), is_noticed))
-        self._focus = [*side]
-        self._provoke(sender)
-
-    def _block(self, source: str, dest: str, ms: int | None = None) -> None:
-        ms = ms or self._any_ms()
-        is_long = ms > 10 * self._timeouts_ms[-1]  # all retransmissions would arrive at the end of a delay
-        may_delay = not is_long or "loss" not in self._faults
-        self._make_one_of(Lose(source, dest, ms), *[Delay(source, dest, ms)] * may_delay)
-
-    def _provoke(self, sender: str) -> None:
-        """See to it that a fault has packets to act on."""
-        if self._expense == "burst" or not (self._run.paused or self._is_quiet):
-            others = self._some(self._run.active(), self._pick((0, 0, 1, 1, 2)))
-            for node in dict.fromkeys([sender] * (not others or self._odds(0.6)) + others):
-                self._multicast(node, self._pick((1, 1, 1, 1, 2, 3)))
-
-    def _inform_late(self) -> None:
-        self._run.make(Delay(HARNESS, self._pick(self._nodes()), self._any_ms()))
-        self._fail()
-
-    # -- Failures of nodes ----------------------------------------------------------------------
-
-    def _fail(self, node: str = "", *, is_witness: bool = False) -> None:
-        """A node crashes, or the others lose it in another way."""
-        node = node or self._node()
-        kinds = ["crash", "crash", "mute"] if self._has_spare() else ["mute"]
-        if "restart" in self._features:
-            kinds = ["restart"] * 4 + ["crash"] if is_witness else ["restart", "crash", "mute", "mute"]
-        match self._pick(kinds):
-            case "restart":
-                self._restart(node)
-            case "crash" if "crash" in self._faults:
-                crash = Crash(node, *self._moment(node), self._pick(DETECTION_MS))
-                for dest in crash.reaching if self._odds(0.5) else ():  # its last packets arrive during the recovery
-                    self._run.make(Delay(node, dest, crash.ms + self._pick(SHORT_MS[:4])))
-                self._run.make(crash)
-                if crash.when in ("send", "deliver") and not (self._run.paused or self._is_quiet):
-                    self._multicast(node if crash.when == "send" else self._node())
-                elif not self._settings.reaches("views") and self._odds(0.7):
-                    self._request()
-            case _:
-                ms = self._lasting_ms()
-                if self._odds(0.7) or not self._settings.reaches("views"):
-                    self._block(node, ANY, ms)
-                self._run.make(Suspect(node, ms))
-
-    def _silence_the_first(self) -> None:
-        """The first node that installs a view or delivers a message tells nobody, so the others must agree unaided."""
-        run, moment = self._run, "install" if self._is_quiet else "deliver"
-        if not run.paused and not self._is_quiet:
+    def _outlast(self) -> None:
+        """A fault, or a time without requests, lasts as long as the patience."""
+        run, ms = self._run, min(self._settings.patience_ms, MS_MAX)
+        if "loss" not in self._faults:  # each retransmission will arrive, and take a step
+            ms = min(ms, 50 * self._timeouts_ms[-1])
+        case = self._in_turn("long fault", ("link", "idle", "change", "node", "partition"))
+        if case == "change":
+            self._change()
+            self._watch(Settle(), 0.6)
+        elif case == "idle" or self._odds(0.5):
             self._request()
-        if not (run.paused and moment in run.paused.moments):
-            run.watch(Settle(), lambda step: moment in step.moments)
-        if step := run.paused:
-            self._focus, ms = [step.node], self._lasting_ms()
-            if self._has_spare() and self._odds(0.6):
-                run.make(Crash(step.node, "install" if self._is_quiet else "deliver"))
-            else:
-                self._block(step.node, ANY, ms)
-                run.make(Suspect(step.node, ms))
-
-    def _restart(self, node: str = "") -> None:
-        """A node restarts, or sometimes several or all."""
-        nodes = [node or self._node()]
-        if not node and self._odds(0.15):
-            nodes = self._some(self._nodes(), self._pick((2, len(self._nodes()))))
-        if has_straggler := self._odds(0.2):  # a packet from before the restart arrives after those that follow it
-            self._run.make(Reorder(nodes[0], ANY, self._lasting_ms()))
-            self._multicast(nodes[0])
-        for each in nodes:
-            self._run.make(Restart(each, *self._moment(each), self._pick((*SHORT_MS[:4], self._lasting_ms()))))
-        self._focus = nodes
-        if has_straggler or self._odds(0.4):
-            self._watch(Wait(self._pick(SHORT_MS[3:])), eagerness=0)
-            self._multicast(nodes[0])
-
-    def _suspect(self) -> None:
-        """One node wrongly suspects another, perhaps only for a moment."""
-        node = self._node()
-        if others := [name for name in self._nodes() if name != node]:
-            self._focus = [node, others[0] if self._odds(0.5) else self._pick(others)]
-            self._run.make(Suspect(node, self._any_ms(), self._focus[1]))
-
-    def _moment(self, node: str) -> tuple[Moment, tuple[str, ...]]:
-        """Choose when a node crashes, and whom its last packets reach."""
-        step = self._run.paused
-        if step and step.node == node:
-            moments: Sequence[Any] = [*sorted(step.moments) * 2, "now"]
-            dests = self._dests(step)
+            self._watch(Settle(), 0 if case == "idle" else 0.4)
+        sender, dests = self._target()
+        if case == "idle":
+            self._wait(ms)
+        elif case == "partition" and "partition" in self._faults:
+            run.make(Partition((sender,), ms, self._odds(0.3) and "suspicion" in self._faults))
+        elif case == "node" and self._settings.reaches("state") and self._odds(0.6):
+            self._block(f"n{len(run.nodes) + 1}", ANY, ms)
+            run.make(Join())
         else:
-            later = ("install",) * self._settings.reaches("views") + ("store",) * ("restart" in self._features)
-            moments, dests = (
-                ("now",) * 4 + ("send", "send", "send", "deliver", *later),
-                [n for n in self._nodes() if n != node],
-            )
-        if (when := self._pick(moments)) == "now":
-            return when, ()
-        count = len(dests) if when == "store" else self._pick((0, 1, 1, 1, max(len(dests) - 1, 0)))
-        return when, tuple(sorted(self._some(dests, count)))
-
-    def _has_spare(self) -> bool:
-        """Whether a majority would remain after another crash, or need not."""
-        members = self._run.application.in_group()
-        if not (self._keeps_majority and self._settings.reaches("membership") and members):
-            return True
-        return 2 * (len(members) - 1) > max(len(member.view.members) for member in members if member.view)
-
-    # -- Choices --------------------------------------------------------------------------------
-
-    def _nodes(self) -> list[str]:
-        return self._run.application.running()
-
-    def _node(self) -> str:
-        """Choose a node: that of the step, one that earlier faults were about, or any, with a bias for a leader."""
-        nodes, step = self._nodes() or [*self._run.nodes], self._run.paused
-        if step and self._odds(0.6):
-            return step.node
-        focus = [name for name in self._focus if name in nodes]
-        return self._pick(
-            focus if focus and self._odds(0.6) else [nodes[0], *[self._leader] * (self._leader in nodes), *nodes]
-        )
-
-    def _target(self) -> tuple[str, list[str]]:
-        """Choose a sender, mostly that of the step, and return it with those to whom it sends."""
-        step = self._run.paused
-        if step and self._odds(0.85) and (dests := self._dests(step)):
-            return step.node, dests
-        sender = self._node()
-        return sender, [name for name in self._nodes() if name != sender] or [ANY]
-
-    def _dests(self, step: Step) -> list[str]:
-        dests = {each.dest for each in step.outputs if type(each) is Packet}
-        return [name for name in self._nodes() if name in dests and name != step.node]
-
-    def _lasting_ms(self, timeout_ms: int = 0) -> int:
-        """Choose a time that outlasts one of the program's timeouts; once in a while, up to the patience."""
-        longest_ms = min(self._settings.patience_ms, MS_MAX)
-        if self._expense == "long fault":
-            self._expense = ""
-            if "loss" not in self._faults:  # each retransmission will arrive, and take a step
-                longest_ms = min(longest_ms, 50 * self._timeouts_ms[-1])
-            return max(1, longest_ms // self._pick((1, 1, 2, 4)))
-        slowest = [] if self._settings.reaches("views") else self._timeouts_ms[-1:] * 2  # it may detect failures
-        timeout_ms = timeout_ms or self._pick([*self._timeouts_ms, *slowest])
-        return min(int(timeout_ms * self._pick((1.5, 2, 3))), longest_ms)
-
-    def _any_ms(self) -> int:
-        return self._pick(SHORT_MS) if self._odds(0.5) else self._lasting_ms()
-
-    def _make_one_of(self, *moves: Move) -> None:
-        if possible := [move for move in moves if self._run.allows(move)]:
-            self._run.make(self._pick(possible))
-
-    def _pick(self, options: Sequence[T]) -> T:
-        return self._chance.choice(options)
-
-    def _some(self, options: Sequence[T], count: int) -> list[T]:
-        return self._chance.sample(options, min(count, len(options)))
-
-    def _odds(self, probability: float) -> bool:
-        return self._chance.random() < probability
+            self._block(sender, ANY if case == "node" else self._pick(dests), ms)
+        self._multicast(sender)
+        self._request()

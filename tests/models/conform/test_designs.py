@@ -12,7 +12,8 @@ from models.conform.designs.planting import SOURCE, build, read_bugs
 from vsync.conform import check_program, run_scenario
 from vsync.conform.application import RULES
 
-pytestmark = pytest.mark.slow
+# A fault of a scripted run may meet a packet only with the bug, or only without it.
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:these moves did not apply")]
 
 # The names of the held-out bugs would give them away.
 BUGS = {str(bug): bug for bug in read_bugs("open")}

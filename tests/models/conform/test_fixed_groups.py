@@ -139,6 +139,16 @@ def test_a_crash_whose_moment_never_comes_counts_as_skipped():
     assert run(never, replaced, Restart("n2", "deliver"), Multicast("n1")).skipped == (never, replaced)
 
 
+def test_an_until_or_a_link_fault_that_meets_nothing_counts_as_skipped():
+    until, early, drop = Until("n1", "no such kind", 5), Lose("n1", "n2", 1), Drop("n1", "n1")
+    assert run(Wait(1), early, until, drop, early, Multicast("n1")).skipped == (until, early, drop)
+
+
+def test_the_group_has_not_settled_before_all_have_restarted():
+    restarts = (Restart("n1"), Restart("n2"), Restart("n3"))
+    assert run(*restarts, Settle(), Multicast("n3")).skipped == ()
+
+
 @pytest.mark.parametrize(("name", "value"), [("runs", 0), ("runs", -5), ("seed", -1), ("cores", 0)])
 def test_the_python_api_refuses_the_numbers_that_the_command_refuses(name, value):
     with pytest.raises(InputError, match=f"{name} must be at least"):

@@ -12,7 +12,20 @@ from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch, each_draw
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.levels import LEVELS
-from vsync.conform.moves import Burst, Crash, Delay, Flush, Join, Leave, Multicast, Partition, Settle, Suspect, Wait
+from vsync.conform.moves import (
+    Burst,
+    Crash,
+    Delay,
+    Flush,
+    Join,
+    Leave,
+    Lose,
+    Multicast,
+    Partition,
+    Settle,
+    Suspect,
+    Wait,
+)
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
 from vsync_dev.conformance.mutant import program_for
@@ -130,6 +143,14 @@ def test_progress_is_demanded_unless_the_majority_may_be_lost():
     assert "MulticastLiveness" in one_by_one.exercised
     even_split = run("membership", 4, Partition(("n1", "n2"), 50, suspected=True), Wait(5), Multicast("n1", "abcast"))
     assert "MulticastLiveness" in even_split.exercised
+
+
+def test_joiners_that_give_up_may_cost_the_group_its_majority():
+    """The two joiners outvote n1, and then stop, because nobody is left to admit them to the group."""
+    stalled = (Multicast("n2"), Wait(30), Lose("n2", "n1", 162), Suspect("n1", 1), Wait(162))
+    joins = (Join(), Wait(6), Join(), Wait(137))
+    doubts = (Suspect("n2", 10, "n1"), Wait(4), Partition(("n1", "n2"), 10, suspected=True))
+    assert run("state", 2, *stalled, *joins, *doubts).failure is None
 
 
 def test_a_crash_in_a_step_lets_only_some_packets_out():

@@ -11,6 +11,7 @@ from vsync.conform.moves import Burst, Delay, Lose, Multicast, Restart, Until, W
 from vsync.conform.novelty import Knowledge, Observations
 from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play
+from vsync.conform.strategies import Adversary
 
 pytestmark = pytest.mark.slow
 
@@ -81,6 +82,27 @@ def test_a_run_ends_with_a_multicast_of_each_member():
     for run in searched_runs(ReferenceNodes(repeater()), FIFO, 5):
         last = run.scenario.moves[-run.scenario.nodes :]
         assert [move.node for move in last if isinstance(move, Multicast)] == [f"n{n + 1}" for n in range(len(last))]
+
+
+def test_draws_that_differ_only_in_their_first_block_give_different_episodes():
+    nodes, settings = ReferenceNodes(repeater()), Settings(level="fifo", nodes=3)
+    adversaries = [Adversary(settings, (), Knowledge([]), (bytes([n]), bytes(8))) for n in range(10)]
+    assert len({play(nodes, settings, each.beginning, each.continue_run).scenario for each in adversaries}) == 10
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        Settings(level="state", nodes=2),
+        Settings(level="state", faults="crash"),
+        Settings(level="membership", faults="delay,suspicion", failures=1),
+        Settings(level="views", faults=(), concurrent=False),
+    ],
+)
+def test_the_search_keeps_to_narrow_settings(settings):
+    for run in searched_runs(ReferenceNodes(), settings, 10):
+        assert run.failure is None
+        assert run.extent.faults <= {*settings.faults}
 
 
 def test_the_timeouts_are_the_programs_own():

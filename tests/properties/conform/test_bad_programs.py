@@ -103,6 +103,11 @@ def test_a_reply_that_a_library_drops_is_named(program):
     assert "send packets without in_reply_to, or give --real-time" in failure.sentence
 
 
+def test_the_last_lines_are_only_those_of_the_step_that_has_failed(program):
+    failure = run_scenario(program(on_delivery("print('debugging')")), Settings(level="fifo"), ONE_MESSAGE).failure
+    assert "init_ok" not in "".join(failure.details)
+
+
 def test_a_delivery_needs_multicast_ok(program):
     command = program(('        self.tell("multicast_ok", message=message)\n', ""))
     failure = run_scenario(command, Settings(level="fifo"), ONE_MESSAGE).failure

@@ -27,7 +27,7 @@ from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, save
 from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
-from vsync.conform.search import check_program, first_failing, run_scenario
+from vsync.conform.search import check_program, first_failing, replayed
 from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
@@ -114,7 +114,7 @@ def _search(task: Task, test: Search) -> StageResult:
 
 
 def _budget(task: Task, test: Budget) -> StageResult:
-    run = run_scenario(task.words, test.settings, test.scenario)
+    run = replayed(task.words, test.settings, test.scenario)
     if run.failure:
         return _failed_run(task, sliced(run))
     if not (found := [*excesses(test, run)]):

@@ -1,0 +1,193 @@
+"""How the search watches a run, and chooses the step, the node and the length of a fault.
+
+It lets the program run until it takes a new kind of step, and stops it before the outputs of that step take effect. The
+next fault then hits this step. Later faults prefer the few nodes that know what the others have missed (Alvaro et al.
+2015, Lineage-driven Fault Injection). All this is recorded as ordinary moves, which repeat the run without the search.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from random import Random
+from typing import Any, Final, TypeVar
+
+from vsync.conform.levels import Settings
+from vsync.conform.moves import (
+    ANY,
+    MS_MAX,
+    Moment,
+    Move,
+    Settle,
+    Wait,
+)
+from vsync.conform.novelty import TO_SEVERAL, Knowledge, Observations, Signature, is_request, signature_of
+from vsync.conform.protocol import Packet
+from vsync.conform.run import Run, Step
+
+T = TypeVar("T")
+
+SHORT_MS: Final = (1, 2, 3, 4, 5, 6, 8, 10)
+
+
+class Aiming:
+    """The part of an `Adversary` that lets time pass and makes choices.
+
+    Attributes:
+        observed: What the run has shown.
+    """
+
+    _run: Run
+
+    def __init__(self, settings: Settings, features: Sequence[str], knowledge: Knowledge, seed: bytes) -> None:
+        self._settings, self._knowledge, self._chance = settings, knowledge, Random(seed)
+        self._features, self._faults = settings.used_features(features), settings.possible_faults(features)
+        self._primitives: Sequence[Any] = settings.used_primitives(features)
+        self._mix: Sequence[Any] = self._primitives
+        self._timeouts_ms = knowledge.timeouts_ms()
+        self._focus: list[str] = []  # the nodes that the latest faults were about
+        self._previous: dict[str, Signature] = {}
+        self._decision: Moment = "install" if settings.reaches("views") else "deliver"
+        self._eagerness = 0.5
+        self._keeps_majority = True
+        self._is_quiet = False  # whether the episode is about changes of the view, and has few multicasts
+        self._leader = "n1"  # the last node that a packet or timer has caused to send to several
+        self.observed = Observations(expense=knowledge.affordable())
+
+    # -- Watching the program -------------------------------------------------------------------
+
+    def _pass_time(self) -> None:
+        """Let time pass up to the next action: mostly up to a new kind of step, or else none or a little."""
+        choice = self._chance.random()
+        if choice < 0.65 or (self._is_quiet and choice > 0.88):
+            if not self._watch(Settle(), self._eagerness) and self._odds(0.2):
+                self._watch(Wait(self._lasting_ms()), self._eagerness)
+        elif choice < 0.8:
+            self._wait(self._pick(SHORT_MS))
+        elif choice < 0.84:
+            self._wait(max(1, self._lasting_ms() // 2))
+
+    def _watch(self, move: Wait | Settle, eagerness: float) -> bool:
+        """Let time pass, and perhaps stop at a step whose signature is new since then. Return whether it did."""
+        run, knowledge, seen = self._run, self._knowledge, Counter[Signature]()
+        news_ms = run.now_ms
+
+        def is_target(step: Step) -> bool:
+            nonlocal news_ms
+            if (signature := signature_of(step)) is None:
+                return False
+            seen[signature] += 1
+            self._note(signature)
+            if previous := self._previous.get(step.node):
+                self._note((previous[1], signature[1]))
+            self._previous[step.node] = signature
+            if TO_SEVERAL in signature[1] and not is_request(signature):
+                self._leader = step.node
+            if seen[signature] == 1:
+                if signature[0].startswith("timer"):
+                    self.observed.silences.setdefault(signature, step.at_ms - news_ms)
+                news_ms = step.at_ms
+            elif seen[signature] > len(run.nodes):
+                return False
+            if not eagerness:
+                return False
+            if is_hit := self._odds(eagerness * knowledge.worth(signature) * (1 if seen[signature] == 1 else 0.15)):
+                self.observed.aimed_at.append(signature)
+            return is_hit
+
+        return run.watch(move, is_target)
+
+    def _await_round(self, move: Wait | Settle, number: int, among: Sequence[str] = ()) -> Step | None:
+        """Let time pass up to a round of an agreement, from 1, or up to its decision if that comes first.
+
+        A round begins with a new kind of step that sends to several nodes, and stores something if the program can.
+        """
+        seen = set()
+        needed = {TO_SEVERAL, "store"} if "restart" in self._features else {TO_SEVERAL}
+
+        def is_target(step: Step) -> bool:
+            if (among and step.node not in among) or (signature := signature_of(step)) is None:
+                return False
+            if needed <= signature[1] and "deliver" not in signature[1]:
+                seen.add(signature[1])
+            return len(seen) == number or self._decision in signature[1]
+
+        self._run.watch(move, is_target)
+        return self._run.paused
+
+    def _wait(self, ms: int) -> None:
+        if ms > 0:
+            self._watch(Wait(min(ms, MS_MAX)), eagerness=0)
+
+    def _note(self, behaviour: Hashable) -> None:
+        if behaviour not in self.observed.behaviours:
+            way = self._run.way_here() if self._knowledge.wants_way(behaviour, len(self._run.steps)) else None
+            self.observed.behaviours[behaviour] = None if way is None else (way, len(self._run.steps))
+
+    # -- Choices --------------------------------------------------------------------------------
+
+    def _nodes(self) -> list[str]:
+        return self._run.application.running()
+
+    def _others(self, *nodes: str) -> list[str]:
+        return [name for name in self._nodes() if name not in nodes]
+
+    def _head(self) -> str:
+        """Return the node that probably leads: the oldest if there are views, or else the last that acted so."""
+        nodes = self._nodes() or [*self._run.nodes]
+        return self._leader if self._leader in nodes and not self._settings.reaches("views") else nodes[0]
+
+    def _node(self) -> str:
+        """Choose a node: that of the step, one that earlier faults were about, or any, with a bias for a leader."""
+        nodes, step = self._nodes() or [*self._run.nodes], self._run.paused
+        if step and self._odds(0.6):
+            return step.node
+        focus = [name for name in self._focus if name in nodes]
+        return self._pick(
+            focus if focus and self._odds(0.6) else [nodes[0], *[self._leader] * (self._leader in nodes), *nodes]
+        )
+
+    def _target(self) -> tuple[str, list[str]]:
+        """Choose a sender, mostly that of the step, and return it with those to whom it sends."""
+        step = self._run.paused
+        if step and self._odds(0.85) and (dests := self._dests(step)):
+            return step.node, dests
+        sender = self._node()
+        return sender, self._others(sender) or [ANY]
+
+    def _witnesses(self, dests: list[str]) -> list[str]:
+        """Choose whom a step reaches: nobody, one, or all but one. Mostly not the oldest, which may take over."""
+        count = min(self._pick((0, 1, 1, 1, 1, len(dests))), max(len(dests) - 1, 0))
+        return sorted(self._some(dests[1:] if self._odds(0.6) else dests, count))
+
+    def _dests(self, step: Step) -> list[str]:
+        dests = {each.dest for each in step.outputs if type(each) is Packet}
+        return [name for name in self._nodes() if name in dests and name != step.node]
+
+    def _lasting_ms(self, timeout_ms: int = 0) -> int:
+        """Choose a time that outlasts one of the program's timeouts."""
+        longest_ms = min(self._settings.patience_ms, MS_MAX)
+        slowest = [] if self._settings.reaches("views") else self._timeouts_ms[-1:] * 2  # it may detect failures
+        timeout_ms = timeout_ms or self._pick([*self._timeouts_ms, *slowest])
+        return min(int(timeout_ms * self._pick((1.5, 2, 3))), longest_ms)
+
+    def _any_ms(self) -> int:
+        return self._pick(SHORT_MS) if self._odds(0.5) else self._lasting_ms()
+
+    def _make_one_of(self, *moves: Move) -> None:
+        if possible := [move for move in moves if self._run.allows(move)]:
+            self._run.make(self._pick(possible))
+
+    def _in_turn(self, question: str, options: Sequence[T]) -> T:
+        """Choose each option in turn, across runs and seeds. Chance would leave out some of a rare question."""
+        self.observed.questions.append(question)
+        return options[(self._knowledge.turn(question) + self.observed.questions.count(question)) % len(options)]
+
+    def _pick(self, options: Sequence[T]) -> T:
+        return self._chance.choice(options)
+
+    def _some(self, options: Sequence[T], count: int) -> list[T]:
+        return self._chance.sample(options, min(count, len(options)))
+
+    def _odds(self, probability: float) -> bool:
+        return self._chance.random() < probability
