@@ -193,7 +193,7 @@ class Actions(Aiming):
     def _lose_a_cause(self) -> list[str]:
         """A multicast reaches one member, which multicasts in turn. Return both, once the second has sent."""
         run, eager = self._run, self._knowledge.eager_senders
-        sender = self._pick(self._nodes() if len(eager) > 1 else self._others(self._head()) or [self._head()])
+        sender = self._pick((self._nodes() if len(eager) > 1 else self._others(self._head())) or [self._head()])
         packets = Counter[str]()
         if len(eager) < 2:
             self._multicast(sender)
@@ -211,6 +211,18 @@ class Actions(Aiming):
         self._multicast(witness)
         self._wait(self._pick((1, 1, 2)))
         return [sender, witness]
+
+    def _lose_an_order(self) -> list[str]:
+        """A node, mostly the leader, orders concurrent multicasts, but hardly anybody hears it. Return it."""
+        node, ms = self._head() if self._odds(0.75) else self._node(), self._lasting_ms()
+        others = self._others(node)
+        for dest in [ANY] if self._odds(0.6) else self._others(node, *self._witnesses(others)):
+            self._block(node, dest, ms)
+        self._mix = [self._pick(self._primitives[1:] or self._primitives)]
+        for sender in self._some(others, self._pick((2, 2, 3))):
+            self._multicast(sender)
+        self._wait(self._pick(SHORT_MS[:4]))
+        return [node]
 
     def _narrow_quorum(self, *, must_restart: bool = False) -> None:
         """A step reaches a bare majority, or one node less. Then its sender is silent, and the others take over."""

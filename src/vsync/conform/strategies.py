@@ -106,7 +106,7 @@ class Adversary(Actions):
             ((5 if reaches("views") else 2) * fails, self._interrupt_a_change, large),
             ((2 if elects else 3) * fails, self._build_on_history, large),
             ((3 if elects else 2) * ("delay" in faults), self._hold_a_packet, (3, 3, 3, 4, 4, 5)),
-            ((2 if elects else 4) * blocks, self._scatter_losses, (3, 3, 4, 4, 5)),
+            ((2 if elects else 5) * blocks, self._scatter_losses, (3, 3, 4, 4, 5)),
             (1.5 * (fails and reaches("state")), self._replace_all, (2,)),
             (2 * ("restart" in self._features), self._leave_behind, small),
             (4 * ("restart" in self._features), self._contest_a_promise, small),
@@ -226,7 +226,7 @@ class Adversary(Actions):
 
     def _leave_behind(self) -> None:
         """A node misses some multicasts, and restarts while it catches up."""
-        node, ms = self._pick(self._others(self._head()) or self._nodes()), self._lasting_ms(self._timeouts_ms[0])
+        node, ms = self._pick(self._others(self._head()) or [self._head()]), self._lasting_ms(self._timeouts_ms[0])
         self._make_one_of(*[Lose(ANY, node, ms)] * 2, Restart(node, ms=ms))
         self._request()
         self._restart_while_catching_up(node)
@@ -294,8 +294,8 @@ class Adversary(Actions):
 
     def _scatter_losses(self) -> None:
         """Of several multicasts, each node misses others. Then some of those who have sent them fail."""
-        if self._odds(0.2):
-            victims = self._lose_a_cause()[: self._pick((1, 2, 2))]
+        if self._odds(0.3):
+            victims = self._pick((self._lose_a_cause, self._lose_an_order))()[: self._pick((1, 2, 2))]
         else:
             victims = self._lose_multicasts()[: self._pick((0, 0, 1, 1, 1, 1, 1, 2, 2, 2, 3))]
         for node in victims:

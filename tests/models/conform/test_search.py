@@ -7,7 +7,7 @@ from support.searches import searched_runs
 from vsync.conform import Extent, Scenario, Settings, protocol
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Burst, Delay, Lose, Multicast, Restart, Until, Wait
+from vsync.conform.moves import Burst, Delay, Lose, Multicast, Partition, Restart, Until, Wait
 from vsync.conform.novelty import Knowledge, Observations
 from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play
@@ -66,7 +66,7 @@ def search(node, settings=FIFO, runs=100):
 def test_a_mistake_that_needs_a_long_fault_a_burst_or_a_restart_is_found(node, needed):
     moves = [made.move for made in search(node).failed.made]
     assert len(moves) <= 4
-    assert any(isinstance(move, needed | Delay if needed is Lose else needed) for move in moves)
+    assert any(isinstance(move, needed | Delay | Partition if needed is Lose else needed) for move in moves)
 
 
 @pytest.mark.parametrize(("node", "level"), [(ReferenceNode, "state"), (gossip_node(), "causal")])
