@@ -137,7 +137,7 @@ class Run:
         self._restarting: set[str] = set()
         self._detected: list[str] = []
         self._victims: set[str] = set()  # the nodes that have crashed, will crash, or were wrongly suspected
-        self._faults_until_ms = self._arrived = self._bytes = 0
+        self._faults_until_ms = self._stored_ms = self._arrived = self._bytes = 0
         self._depth: dict[str, int] = {}  # the longest chain of packets that has reached each node
 
     def play(self, continue_run: Callable[[Run], object] = lambda run: None) -> None:
@@ -358,6 +358,8 @@ class Run:
                     return
                 continue
             since_ms = max(calm_ms, application.delivered_ms)
+            # Elections with random timeouts may fail many times in a row, and each of them stores a vote.
+            since_ms = max(since_ms, min(self._stored_ms, since_ms + self.settings.patience_ms))
             if not self._next(since_ms + (self.settings.patience_ms if self.was_progress_due else BLOCKED_MS)):
                 self.stuck = next(application.debts()) if self.was_progress_due else None
                 return
@@ -542,6 +544,7 @@ class Run:
                 case protocol.Store(values=values):
                     self._count_bytes(sum(len(key) + len(value) for key, value in values.items()))
                     self._stored[name] |= values
+                    self._stored_ms = self.now_ms
                     for key in (key for key, value in values.items() if bytes(value) == b"null"):
                         del self._stored[name][key]
                 case protocol.Excluded():

@@ -168,7 +168,7 @@ class Adversary(Actions):
                 self._multicast(self._pick(majority))
             if not left:
                 break
-            number = LAST_ROUND if left == 1 and attempts > 1 and self._odds(0.8) else self._pick((1, 1, 2, 2, 2, 2, 3))
+            number = LAST_ROUND if left == 1 and attempts > 1 and self._odds(0.8) else self._pick((1, 1, 1, 2, 2, 2, 2, 2, 3))
             is_first = number == 1
             if is_heard and not is_first and self._odds(0.85) and (step := self._await_round(Wait(ms), 1, majority)):
                 number -= 1  # the minority hears only the first round, or the later ones have another majority

@@ -10,6 +10,7 @@ from vsync.conform import Scenario, Settings, check_program, run_scenario, save
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import Burst, Crash, Drop, Join, Lose, Multicast, Restart, Settle, Suspect, Until, Wait
 from vsync.conform.reference import Speaker
+from vsync.conform.reference import Speaker
 from vsync.conform.results import play
 from vsync.errors import InputError
 
@@ -142,6 +143,25 @@ def test_a_crash_whose_moment_never_comes_counts_as_skipped():
 def test_an_until_or_a_link_fault_that_meets_nothing_counts_as_skipped():
     until, early, drop = Until("n1", "no such kind", 5), Lose("n1", "n2", 1), Drop("n1", "n1")
     assert run(Wait(1), early, until, drop, early, Multicast("n1")).skipped == (until, early, drop)
+
+
+@pytest.mark.parametrize(("stores", "ticks", "passes"), [(True, 15, True), (False, 15, False), (True, 25, False)])
+def test_a_group_that_keeps_storing_has_twice_the_patience(stores, ticks, passes):
+    class Electing(Speaker):
+        term = 0
+
+        def step(self, source, body):
+            if body["type"] == "multicast":
+                self.tell("multicast_ok", message="m1")
+                return
+            self.term += 1
+            self.tell("set_timer", timer="election", after_ms=1_000)
+            if stores:
+                self.tell("store", values={"term": self.term})
+            if self.term == ticks:
+                self.tell("deliver", message="m1", sender="n1")
+
+    assert (play(ReferenceNodes(Electing), CAUSAL, Scenario(2, (Multicast("n1"),))).failure is None) == passes
 
 
 def test_the_group_has_not_settled_before_all_have_restarted():
