@@ -168,7 +168,11 @@ class Adversary(Actions):
                 self._multicast(self._pick(majority))
             if not left:
                 break
-            number = LAST_ROUND if left == 1 and attempts > 1 and self._odds(0.8) else self._pick((1, 1, 1, 2, 2, 2, 2, 2, 3))
+            number = (
+                LAST_ROUND
+                if left == 1 and attempts > 1 and self._odds(0.8)
+                else self._pick((1, 1, 1, 2, 2, 2, 2, 2, 3))
+            )
             is_first = number == 1
             if is_heard and not is_first and self._odds(0.85) and (step := self._await_round(Wait(ms), 1, majority)):
                 number -= 1  # the minority hears only the first round, or the later ones have another majority
@@ -180,7 +184,21 @@ class Adversary(Actions):
                 self._stop_a_round(step, majority, max(1, end_ms - run.now_ms), ms, is_first=is_first)
             self._wait(end_ms - run.now_ms)
         if "restart" in self._features and self._focus:
-            self._restart_while_catching_up(self._focus[0])
+            if self._odds(0.6):
+                self._restart_while_catching_up(self._focus[0])
+            else:
+                self._decide_with(self._focus[0], ms)
+
+    def _decide_with(self, former: str, ms: int) -> None:
+        """After the current turn, a former leader is needed for a majority, and must then vouch for its decision."""
+        self._wait(ms)
+        head = self._head()
+        self._focus = self._others(former, head)
+        if len(self._nodes()) > 2:
+            majority = self._leave_out_a_minority(ms // 2 + 1, is_heard=False)
+            self._multicast(head)
+            if step := self._await_round(Wait(ms), LAST_ROUND, [head]):
+                self._stop_a_round(step, majority, ms // 2, ms, is_first=False)
 
     def _leave_out_a_minority(self, ms: int, *, is_heard: bool) -> list[str]:
         """Separate mostly those who know of the last attempt, or let only the next leader suspect them."""
@@ -393,6 +411,8 @@ class Adversary(Actions):
             sender = self._pick(others)
             self._block(*self._pick(((sender, head), (sender, head), (head, sender))), ms)
             self._multicast(sender, count)
+        if count < 100 and self._odds(0.5):
+            self._multicast(self._pick(others), count // 2)
         if "crash" in case or "change" in case:
             self._wait(ms - 1)
             self._make_one_of(*[Crash(head)] if "crash" in case else [Join(), Restart(head), Crash(others[0])])

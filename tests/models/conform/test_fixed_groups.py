@@ -10,7 +10,6 @@ from vsync.conform import Scenario, Settings, check_program, run_scenario, save
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import Burst, Crash, Drop, Join, Lose, Multicast, Restart, Settle, Suspect, Until, Wait
 from vsync.conform.reference import Speaker
-from vsync.conform.reference import Speaker
 from vsync.conform.results import play
 from vsync.errors import InputError
 
@@ -155,7 +154,7 @@ def test_a_group_that_keeps_storing_has_twice_the_patience(stores, ticks, passes
                 self.tell("multicast_ok", message="m1")
                 return
             self.term += 1
-            self.tell("set_timer", timer="election", after_ms=1_000)
+            self.tell("set_timer", timer="election", after_ms=CAUSAL.patience_ms // 10)
             if stores:
                 self.tell("store", values={"term": self.term})
             if self.term == ticks:
