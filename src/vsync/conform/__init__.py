@@ -23,7 +23,6 @@ So, unless the test is in real time, a deterministic program always gives the sa
 program is deterministic, and `cost` counts the packets of each operation. Then Hypothesis, in `batches`, draws
 the bytes from which the adversary of `strategies` chooses its moves while a run goes on; `isolation` keeps Hypothesis's
 global state from influencing them. `novelty` is what the adversary has learned of the program in earlier runs.
-Its episodes consist of the requests and faults of `actions`, which `aiming` directs at the program's steps.
 
 A failing run is shrunk in three stages. The loop of the first two is in `batches`: Hypothesis shrinks its draw, and
 then `batches` tries the smaller candidates that `shrinking` proposes, move by move. Last, `slicing` cuts the run down

@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from vsync.conform.aiming import SHORT_MS, Aiming
 from vsync.conform.moves import (
     ANY,
     MS_MAX,
@@ -30,6 +29,7 @@ from vsync.conform.moves import (
     Wait,
 )
 from vsync.conform.protocol import HARNESS, Packet
+from vsync.conform.strategies.aiming import SHORT_MS, Aiming
 
 DETECTION_MS: Final = (1, 1, 1, 2, 3, 5, 20)
 

@@ -12,8 +12,6 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any, Final
 
-from vsync.conform.actions import Actions
-from vsync.conform.aiming import SHORT_MS
 from vsync.conform.levels import JOINS_MAX, Settings
 from vsync.conform.moves import (
     ANY,
@@ -35,6 +33,8 @@ from vsync.conform.moves import (
 from vsync.conform.novelty import Knowledge
 from vsync.conform.protocol import Deliver, Packet, Store
 from vsync.conform.run import Run, Step
+from vsync.conform.strategies.actions import Actions
+from vsync.conform.strategies.aiming import SHORT_MS
 
 Draw = tuple[bytes, ...]
 """The block of a run, and those of its episodes."""
