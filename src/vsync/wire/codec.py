@@ -78,12 +78,17 @@ def decode(data: bytes, bytes_max: int = BYTES_MAX) -> Packets:
     Raises:
         RemoteProtocolError: If ``data`` is not exactly what ``encode`` returns for a valid packet.
     """
-    body = _body(data, bytes_max)
-    packet = _packet(body)
+    packet = decode_any_form(data, bytes_max)
+    if not _is_canonical(_body(data, bytes_max), packet):
+        raise _invalid(f"this is not the canonical encoding of a {type(packet).__name__}")
+    return packet
+
+
+def decode_any_form(data: bytes, bytes_max: int = BYTES_MAX) -> Packets:
+    """Like ``decode``, but accept any encoding of a valid packet. Sites use this, and save encoding each one again."""
+    packet = _packet(_body(data, bytes_max))
     if rule := broken_rule(packet):
         raise _invalid(f"in {type(packet).__name__}, {rule}")
-    if not _is_canonical(body, packet):
-        raise _invalid(f"this is not the canonical encoding of a {type(packet).__name__}")
     return packet
 
 

@@ -34,10 +34,10 @@ from vsync.messages import (
     messages_in,
 )
 from vsync.types import MessageId
-from vsync.wire.codec import PACKET_BYTES_MAX, decode, encode
+from vsync.wire.codec import PACKET_BYTES_MAX, decode_any_form, encode
 
-PART_BYTES: Final = 1 << 18
-"""How many bytes of an encoding are sent at once."""
+PART_BYTES: Final = 1_024_000
+"""How many bytes of an encoding are sent at once: more than a full batch, and less than a link accepts."""
 
 OMITTED: Final = Omitted()
 
@@ -106,7 +106,7 @@ class Parts:
             return None
         data = b"".join(self.received)
         self.received, self.bytes = [], 0
-        packet = decode(data, PACKET_BYTES_MAX)
+        packet = decode_any_form(data, PACKET_BYTES_MAX)
         if isinstance(packet, Part | Bundle | Vouch):
             kind = type(packet).__name__.lower()
             raise RemoteProtocolError(f"invalid packet: a {kind} cannot be sent in parts")

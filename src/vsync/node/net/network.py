@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Final, cast
 
 from vsync.errors import InputError, RemoteProtocolError
+from vsync.node.host.allocator import keep_free_buffers
 from vsync.node.host.log import Log
 from vsync.node.net import sockets
 from vsync.node.net.keys import Keys, peer_key_of
@@ -129,6 +130,7 @@ class Connection(asyncio.BufferedProtocol):
         self.data_received(self._space[:nbytes])
         if nbytes == len(self._space) < SPACE_BYTES_MAX:
             self._space = memoryview(bytearray(4 * nbytes))
+            keep_free_buffers()
 
     def data_received(self, data: bytes | memoryview) -> None:
         """Handle bytes that have arrived."""

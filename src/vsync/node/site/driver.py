@@ -6,7 +6,8 @@ the application runs inside a step: events go to queues, and their readers are w
 The site's votes are stored, and its trace and recording written, before any datagram that follows from them is sent.
 
 While a site holds few messages and nobody waits in ``flush``, it acknowledges deliveries as late as it may: those
-packets would add to the latency of single messages. When somebody does wait, it acknowledges at the end of the step.
+packets would add to the latency of single messages. When somebody does wait, or a sender's window is filling up, it
+acknowledges at the end of the step.
 
 The site is *active* while it holds a lease (``vsync.node.site.leases``). Only then does it serve its processes.
 
@@ -44,7 +45,7 @@ from vsync.node.site.recording import SiteRecorder
 from vsync.node.site.recording_format import new_site
 from vsync.node.values.calls import Call, NoticeListener
 from vsync.node.values.settings import Settings
-from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
+from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_BYTES_MAX, UNSTABLE_MAX
 from vsync.site import Site
 from vsync.site.batching import BATCH_TIMER
 from vsync.site.linked_site import LinkedEffect
@@ -56,6 +57,8 @@ EXCLUDED: Final = "the other nodes have excluded this one: it was partitioned, o
 LIGHT_MESSAGES_MAX: Final = UNSTABLE_MAX // 4
 LIGHT_BYTES_MAX: Final = 1 << 16
 """While a site holds so few messages, and has received so little, senders do not wait for its acknowledgement."""
+URGENT_BYTES_MIN: Final = UNSTABLE_BYTES_MAX // 3
+"""After so many bytes it acknowledges at once, so that a sender's window stays open."""
 
 ClientEffect = ToProcess | TakeState | GiveState | StateLost
 
@@ -231,7 +234,7 @@ class Driver:
             if self._awaits_more and not self.ended:
                 self._awaits_more = False
                 self._carry_out(self.linked.timer_fired(BATCH_TIMER, self._now_ms))
-            if self._acknowledging and self.site.is_acknowledgement_awaited() and not self.ended:
+            if self._acknowledging and self._is_urgent() and not self.ended:
                 self._acknowledging.cancel()
                 self._fire(ACKNOWLEDGE, self._now_ms)
         except Exception as error:
@@ -356,8 +359,12 @@ class Driver:
             self._waited_ms = self._received_bytes = 0
         self._carry_out(self.linked.timer_fired(timer, self._now_ms))
 
+    def _is_urgent(self) -> bool:
+        """Whether somebody waits for the acknowledgement of deliveries, or a sender soon would."""
+        return self._received_bytes >= URGENT_BYTES_MIN or self.site.is_acknowledgement_awaited()
+
     def _may_wait(self) -> bool:
-        """Whether the acknowledgement of deliveries is not urgent."""
+        """Whether the acknowledgement of deliveries can wait for another period."""
         return (
             self._waited_ms < ACKNOWLEDGE_MS[1]
             and self._received_bytes <= LIGHT_BYTES_MAX
