@@ -118,6 +118,9 @@ class _Player:
     async def has_lease(self) -> bool:
         return True  # if not, the journal has told the process so
 
+    async def check_view(self) -> bool:
+        return False
+
     def check_lease(self) -> None:
         pass
 

@@ -22,9 +22,17 @@ DELAY_SECONDS: Final = 0.0004
 NOT_COUNTED: Final = re.compile(r"vsync/(testing|traces)/|/(recorder|recording|append_file|random|call_cost)\.py|json/")
 
 Operation = Callable[["tools.Map[bytes]"], Awaitable[object]]
+
+
+async def _put_and_get(table: tools.Map[bytes]) -> None:
+    await table.put("key", bytes(64))
+    await table.get("key")
+
+
 OPERATIONS: Final[dict[str, Operation]] = {
     "put": lambda table: table.put("key", bytes(64)),
     "get": lambda table: table.get("key"),
+    "put and get": _put_and_get,
 }
 
 
@@ -67,7 +75,7 @@ def cost_of(operation: Operation, times: int = 50) -> Cost:
         async with service:
             await asyncio.sleep(2)
             if node.number == 1:
-                await table.put("key", bytes(64))
+                await _put_and_get(table)
                 previous, sys._getframe().f_trace_opcodes = sys.gettrace(), True  # Python 3.12 needs that first
                 sys.settrace(tracer)
                 try:
@@ -81,7 +89,7 @@ def cost_of(operation: Operation, times: int = 50) -> Cost:
     simulate(main, directories=True, delay_seconds=(DELAY_SECONDS, DELAY_SECONDS))
     return Cost(
         multicasts=tracer.calls_of("Site.multicast") / times,
-        packets=tracer.calls_of("LinkMachine.transmit") / times,
+        packets=(tracer.calls_of("LinkMachine.transmit") + tracer.calls_of("ViewChecks.received")) / times,
         calls=tracer.calls.total() / times,
         bytecodes=tracer.bytecodes.total() / times,
         files=len({code.co_filename for code in tracer.calls if code.co_filename.endswith(".py")}),

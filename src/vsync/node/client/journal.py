@@ -163,6 +163,9 @@ class _RecordingLine:
     async def has_lease(self) -> bool:
         return await self.line.has_lease()
 
+    async def check_view(self) -> bool:
+        return False  # the answer is no notice, so a replay would lack it
+
     def check_lease(self) -> None:
         self.line.check_lease()
 

@@ -20,7 +20,7 @@ from vsync.errors import InputError, RemoteProtocolError
 from vsync.node.host.log import Log
 from vsync.node.lifecycle.roster import Roster, restored_at
 from vsync.node.net.network import Connection, Network, describe_error
-from vsync.node.values.frames import LEASES_VERSION, Datagrams, Frame, Hello, LeaseFrame, Ping, Status
+from vsync.node.values.frames import LEASES_VERSION, BackFrame, Datagrams, Frame, Hello, Ping, Status
 from vsync.node.values.settings import normalized
 from vsync.types import Address
 
@@ -57,7 +57,7 @@ class Listener(Protocol):
 
     def serve(self, connection: Connection, frame: Frame) -> None: ...
 
-    def lease_frame_received(self, frame: LeaseFrame) -> None: ...
+    def back_frame_received(self, frame: BackFrame) -> None: ...
 
 
 class Peers:
@@ -151,7 +151,7 @@ class Peers:
         if overtakes and number in self.heard and self.heard[number].system == self.hello.system:
             self.send_back(number, frame)
 
-    def send_back(self, number: int, frame: LeaseFrame | Datagrams) -> None:
+    def send_back(self, number: int, frame: BackFrame | Datagrams) -> None:
         """Send a frame on the connection that a node has dialled, if it supports leases; otherwise drop it."""
         for connection, hello in self._accepted.items():
             if (
@@ -244,8 +244,8 @@ class Peers:
                     self.listener.reconnected(number)
             elif isinstance(frame, Status) and frame.fields:
                 self.statuses[number] = frame.fields
-            elif isinstance(frame, LeaseFrame) and has_worked:
-                self.listener.lease_frame_received(frame)
+            elif isinstance(frame, BackFrame) and has_worked:
+                self.listener.back_frame_received(frame)
             elif isinstance(frame, Datagrams) and has_worked and number in self.heard:
                 self.listener.datagrams_received(self.heard[number], frame.datagrams)
             if self.hello.unreached:

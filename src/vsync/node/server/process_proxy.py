@@ -83,6 +83,10 @@ class ProcessProxy:
         """Return whether the site holds a lease now."""
         return self.driver.check_activity()
 
+    async def check_view(self) -> bool:
+        """Return whether a majority confirms that the site was not excluded before this call."""
+        return await self.services.view_checks.check()
+
     def check_lease(self) -> None:
         """Notify the process now if the lease has expired."""
         self.driver.check_activity()

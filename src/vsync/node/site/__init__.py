@@ -16,6 +16,7 @@ While the site runs:
 
 - ``leases``: renews the site's lease on a timer, grants those of the others, and tells the site whom it may vote out.
   The rules that it follows are in ``vsync.protocols.lease``.
+- ``view_checks``: asks a majority whether the site's view is still the latest, for reads that rely on no clock.
 - ``flow``: flow control. It announces which destinations have a slow reader here, and tells the local processes for
   which ones they must wait.
 - ``watermarks``: counters that all nodes share and store, and that only grow. Fencing tokens and the recovery of logs

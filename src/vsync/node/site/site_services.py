@@ -21,6 +21,7 @@ from vsync.node.site.holders import Holders
 from vsync.node.site.leases import Leases
 from vsync.node.site.notices import Notices
 from vsync.node.site.transfers import Key, Pipe, Upload
+from vsync.node.site.view_checks import ViewChecks
 from vsync.node.site.watermarks import Watermarks
 from vsync.node.values import calls
 from vsync.node.values.events import LOBBY
@@ -56,6 +57,7 @@ class SiteServices:
         self.settings = owner.settings
         self.start = owner.start
         self.leases = Leases(driver, system, owner.peers, owner.settings)
+        self.view_checks = ViewChecks(driver, system, owner.peers)
         self.holders = Holders(driver, system, owner.peers, owner.settings, owner.start)
         self.flow = FlowControl(driver, system, owner.peers, owner.review)
         self.uploads: dict[Key, Upload] = {}

@@ -47,11 +47,12 @@ from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.node.values.frames import (
     NODES_VERSION,
     VERSIONS,
+    BackFrame,
     Frame,
     Hello,
-    LeaseFrame,
     Status,
     Tunnel,
+    ViewCheck,
 )
 from vsync.node.values.settings import Settings
 from vsync.node.values.watermark_names import VIEW, doubts_about, has_logs
@@ -268,9 +269,13 @@ class SiteSupervisor:
             if not self.machine.stored.guarded and self.machine.is_bound:
                 asyncio.get_running_loop().call_soon(self.reconsider)
 
-    def lease_frame_received(self, frame: LeaseFrame) -> None:
-        """Pass a lease frame from another node to the site."""
-        if self.services:
+    def back_frame_received(self, frame: BackFrame) -> None:
+        """Pass a frame about leases or view checks to the site."""
+        if not self.services:
+            return
+        if isinstance(frame, ViewCheck):
+            self.services.view_checks.received(frame)
+        else:
             self.services.leases.received(frame)
 
     def withholds_acknowledgements(self) -> bool:
@@ -365,6 +370,7 @@ class SiteSupervisor:
             versions=(NODES_VERSION if self.roster.listed.version else oldest, min(newest, self.version_max)),
             unreached=() if hello.system else self.peers.unreached(),
             done=self._is_done,
+            checks_views=self.version_max >= NODES_VERSION,
             watermarks=self.watermarks.values,
             logs=self.watermarks.logs,
         )

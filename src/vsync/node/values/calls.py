@@ -381,6 +381,9 @@ class Line(Protocol):
     async def has_lease(self) -> bool:
         """Return whether the site holds a lease now. If not, the process has been sent ``Majority``."""
 
+    async def check_view(self) -> bool:
+        """Return True if a majority confirms that the site was not excluded before this call; False if unsure."""
+
     def check_lease(self) -> None:
         """Send the process ``Majority`` now if its own clock shows that the lease has expired."""
 

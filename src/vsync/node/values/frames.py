@@ -99,7 +99,8 @@ class Hello(_Frame, frozen=True, kw_only=True):
     A node is ``strict`` if it needs half of the listed voters once the cluster has a logged service. Until it is a
     site, it announces what it has ``stored``, and the generation that it has ``promised``. A proposal of a system has
     ``doubts`` if too few of its nodes have their disks to vouch for the watermarks. If it has installed or confirmed
-    the list ``nodes``, then ``confirmed_in`` names the last system in which it has been a site.
+    the list ``nodes``, then ``confirmed_in`` names the last system in which it has been a site. Only a node that
+    ``checks_views`` may be sent a ``ViewCheck``.
     """
 
     versions: tuple[int, int]
@@ -133,6 +134,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     promised: int = 0
     doubts: bool = False
     confirmed_in: str = ""
+    checks_views: bool = False
 
     def as_json(self) -> dict[str, Any]:
         """Return whose announcement this is, for a recorded step."""
@@ -208,6 +210,16 @@ class LeaseReturn(_Frame, frozen=True):
 
     system: str
     site: Address
+
+
+class ViewCheck(_Frame, frozen=True):
+    """A site asks whether its view is still the latest one; or, with ``by``, another site confirms that."""
+
+    system: str
+    site: Address
+    view: int
+    number: int
+    by: Address | None = None
 
 
 class Fetch(_Frame, frozen=True):
@@ -291,8 +303,10 @@ class Status(_Frame, frozen=True):
 
 
 LeaseFrame = LeaseRequest | LeaseGrant | LeaseReturn
+BackFrame = LeaseFrame | ViewCheck
+"""What goes on the connection that the receiver has dialled, where it waits behind no multicast."""
 Frame = (
-    Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | ForceQuorum | LeaseFrame | Fetch
+    Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | ForceQuorum | BackFrame | Fetch
     | StatePiece | Credit | Evict | RaiseWatermark | Tunnel | Nodes
 )  # fmt: skip
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, cast
 from vsync.node import Refused
 from vsync.node.values.bodies import encoded
 from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
-from vsync.tools.data.replicated import LOGGED, Item, Replicated, item_of_tool
+from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.reconnecting import ClientOfProcess
 from vsync.tools.members.replica import ITEM
@@ -27,6 +27,7 @@ from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper
 from vsync.tools.members.upgrades import NotUpgraded, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed
 from vsync.tools.rpc.request import Request

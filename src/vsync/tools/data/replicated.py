@@ -2,9 +2,10 @@
 
 An update completes when all members have applied it, and a member reads only under a lease. So no read is older than a
 completed update. But a read can show an update that other members have still to apply, and a later read there can miss
-it. A linearizable read closes that gap afterwards: it waits until all members have what it has read.
+it. A linearizable read closes that gap afterwards: it waits until all members have what it has read. A member that
+knows this from an earlier read only checks that it has not been excluded.
 
-Spec: Recovery (Acknowledge), if the service has a log.
+Spec: Reads; Recovery (Acknowledge), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.6.
 """
 
@@ -25,12 +26,10 @@ from vsync.tools.members.service import Service
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.entries import Entry
-from vsync.tools.rpc.envelopes import ENTRIES, OWN, raw
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, raw
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import Replies, Unanswered
 
-LOGGED: Final = OWN + "logged"
-"""The entry that replies when the member has logged all earlier updates."""
 ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
 """Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
 
@@ -243,8 +242,11 @@ class Item(Generic[D]):
             return await self._read_one(query, returns)
         caller, watch, _ = await self.client._resolve(f"read {self.name}")
         result = await self._read_one(query, returns)
-        await caught_up_everywhere(caller, watch)
+        await self._confirm_read(caller, watch)
         return result
+
+    async def _confirm_read(self, caller: Caller, watch: GroupWatch) -> None:
+        await caught_up_everywhere(caller, watch)
 
     async def _read_one(self, query: object, returns: Any) -> Any:
         return await self.client.call(f"read {self.name}", query, returns=returns)
@@ -319,6 +321,15 @@ class Replicated(Item[Own]):
         result = decoder_of(returns)(raw(self._replica.read(raw(query))))
         await self._member.doubts.settled()
         return result
+
+    async def _confirm_read(self, caller: Caller, watch: GroupWatch) -> None:
+        """Spec: Reads!PassCheck, Barrier."""
+        member, seen = self._member, self._member.applied
+        if self._reads == "cbcast" and seen <= member.everywhere and await member.process.line.check_view():
+            member.check_not_excluded()
+        else:
+            await caught_up_everywhere(caller, watch)
+            member.everywhere = max(member.everywhere, seen)
 
 
 class _UnfilteredItem(Item[Any]):

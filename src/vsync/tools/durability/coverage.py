@@ -17,14 +17,13 @@ from typing import Final
 
 from vsync.node.values.events import TOO_FEW
 from vsync.node.values.watermark_names import STARTS, VIEW
-from vsync.tools.data.replicated import LOGGED
 from vsync.tools.durability.holders import Holders
 from vsync.tools.durability.log_writer import WRITTEN, LogWriter
 from vsync.tools.logs.marks import Mark
 from vsync.tools.logs.restart import position
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.rpc.background import RETRY_SECONDS
-from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.envelopes import LOGGED, OWN
 from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.tools.rpc.request import Request
 

@@ -24,7 +24,6 @@ from msgspec.structs import replace
 
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
-from vsync.tools.data.replicated import LOGGED
 from vsync.tools.logs.log import CHANGES, LogFile, Record, Staging, extend, parts_of
 from vsync.tools.logs.marks import Mark
 from vsync.tools.logs.restart import position, restarted
@@ -33,7 +32,7 @@ from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.service import Service
 from vsync.tools.members.states import AttributeState
 from vsync.tools.rpc.background import in_background
-from vsync.tools.rpc.envelopes import Ask, raw
+from vsync.tools.rpc.envelopes import LOGGED, Ask, raw
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 

@@ -26,7 +26,6 @@ from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.storage.database import DamagedError, StorageError, set_aside, was_set_aside
 from vsync.node.values.events import LOBBY, NoGroup, StateLost
 from vsync.node.values.watermark_names import STARTS, forced_start
-from vsync.tools.data.replicated import LOGGED
 from vsync.tools.durability import lobby
 from vsync.tools.durability.backup_source import BackupSource
 from vsync.tools.durability.coverage import Coverage
@@ -42,6 +41,7 @@ from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.client import checked_client
+from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.replies import Unanswered
 
 COPIED_BYTES_PER_SECOND: Final = 1 << 22

@@ -38,7 +38,7 @@ from vsync.tools.rpc.access import check_is_member
 from vsync.tools.rpc.background import Work, in_background
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.entries import Entries, Entry, Handler, body_of
-from vsync.tools.rpc.envelopes import ENTRIES, LISTS, OWN, Answer, Ask, Envelope
+from vsync.tools.rpc.envelopes import ENTRIES, LISTS, LOGGED, OWN, Answer, Ask, Envelope
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
@@ -61,6 +61,8 @@ class Member:
         self.name = service.name
         self.members: tuple[Address, ...] = ()
         self.is_open = False
+        self.applied = 0  # counts the events that may have changed a replica: all but barriers
+        self.everywhere = 0  # that count, as far as a barrier has shown that all members have these events
         self.log = Log(service.node.address)
         self.waiters = Waiters()
         self.doubts = Doubts(self)
@@ -287,6 +289,8 @@ class Member:
                 await asyncio.sleep(0)
 
     def _dispatch(self, event: Event) -> None:
+        if type(event) is not Message or type(ask := event.body) is not Ask or ask.entry not in (LOGGED, ENTRIES):
+            self.applied += 1
         if type(event) is Message and type(ask := event.body) is Ask and self._may_run(ask):
             event = self.runs[ask.entry](event, self.group._membership.at_hand())
         if type(event) is Message and type(ask := event.body) is Ask:  # faster than a pattern, and most events are such

@@ -16,6 +16,8 @@ from vsync.node.values.events import Refused
 from vsync.types import Address
 
 ENTRIES: Final = OWN + "entries"
+LOGGED: Final = OWN + "logged"
+"""The entry that replies when the member has logged all earlier updates."""
 TOOLS: Final = OWN + "tools"
 """The entry that replies with the names of a member's states."""
 LISTS: Final = OWN + "lists"
