@@ -29,7 +29,7 @@ class Group(Generic[T]):
     ``Group[T]`` sends and delivers bodies of type ``T``; a bare ``Group`` accepts any body. A body is anything that
     msgspec can encode, including addresses, up to just under 1 MiB.
 
-    A multicast returns when the node has accepted the message, not when others have it. It waits only under
+    A multicast returns when the message is queued in this process, not when others have it. It waits only under
     backpressure from slow readers, and sends nothing if it is cancelled. Consecutive multicasts of the same kind in one
     event-loop iteration are batched.
 

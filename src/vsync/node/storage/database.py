@@ -6,6 +6,7 @@ says that it ``may_be_short``, because the record by which it could tell is gone
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import errno
 import os
@@ -30,10 +31,10 @@ COMPANIONS: Final = (PROGRESS_SUFFIX, "-wal", "-journal")
 """The suffixes of the files that are copied, moved and deleted with a database."""
 PRAGMAS: Final = (
     "locking_mode = EXCLUSIVE",
+    "synchronous = {sync}",
     "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps
     "journal_mode = WAL",
     "journal_size_limit = 8000000",
-    "synchronous = FULL",
     "fullfsync = ON",
     "secure_delete = FAST",  # some builds would write each page that is freed
 )
@@ -116,7 +117,8 @@ class Database:
         if self.may_be_short:
             with _failures(self.path):
                 record_progress(self._progress_file, self._progress)
-                os.fsync(self._progress_file.fileno())
+                if not _is_simulated():
+                    os.fsync(self._progress_file.fileno())
                 sync_directory(companion(self.path, PROGRESS_SUFFIX).parent)
             self.may_be_short = False
 
@@ -129,7 +131,7 @@ class Database:
     def _prepare(self, sql: sqlite3.Connection) -> bool:
         """Make the tables that a new file lacks, or one of an older release. Return False for either."""
         for pragma in PRAGMAS:
-            sql.execute(f"PRAGMA {pragma}")
+            sql.execute(f"PRAGMA {pragma}".format(sync="OFF" if _is_simulated() else "FULL"))
         with sql:
             sql.execute("BEGIN IMMEDIATE")
             if not (tables := integrity.tables_of(sql)):
@@ -192,7 +194,7 @@ def sync_directory(directory: Path) -> None:
 
     Windows cannot open a directory, nor can a user who may only write to it. Some file systems cannot sync one.
     """
-    if sys.platform == "win32":
+    if sys.platform == "win32" or _is_simulated():
         return
     try:
         descriptor = os.open(directory, os.O_RDONLY)
@@ -205,6 +207,14 @@ def sync_directory(directory: Path) -> None:
             raise
     finally:
         os.close(descriptor)
+
+
+def _is_simulated() -> bool:
+    """Whether this runs in virtual time. A simulated crash keeps what was written, so a sync would only take time."""
+    try:
+        return getattr(asyncio.get_running_loop(), "is_virtual", False)
+    except RuntimeError:
+        return False
 
 
 @contextlib.contextmanager

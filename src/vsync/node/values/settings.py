@@ -35,7 +35,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             resolves to them. Once the list of nodes has been changed, it is only the first list.
         machines: A name for the host of each node, in the order of ``cluster``; without such a list, for this node's
             host alone. Defaults to the hosts in the addresses.
-        socket: The Unix socket of a daemon. An application that uses a daemon needs no other setting.
+        socket: The Unix socket of a daemon. An application that uses a daemon needs only this, and a
+            ``directory`` if it has logs.
         directory: The data directory, where the node stores its views, votes and watermarks.
         listen: The address to listen on, if it differs from ``address``. ``:7001`` means all interfaces.
         keys: Key files created by ``vsync key``. The node presents the first and accepts all, and reloads them when
