@@ -56,4 +56,5 @@ def hooked(hook):
     with pytest.MonkeyPatch.context() as patch, contextlib.ExitStack() as registered:
         registered.callback(system.unregister)
         patch.setattr(database.sqlite3, "connect", Connection)
+        patch.setattr(database, "_is_simulated", lambda: False)  # so that it syncs as on a real node
         yield
