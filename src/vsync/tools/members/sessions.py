@@ -54,7 +54,7 @@ class SessionKeeper:
     def __init__(self, process: Process, node: Node | None = None, timeout: float = 0) -> None:
         self.name = session_name(process, next(Caller.of(process).tickets), timeout) if node else name_of(process)
         self.process = process  # the last one whose membership all services know of
-        self.ended = ""
+        self.ended = self._closing = ""
         self.on_loss: Callable[[], object] = lambda: None
         self.unlogged: dict[str, object] = {}  # by service without a log: the system and the group that have its keys
         self._node, self._timeout = node, timeout
@@ -131,7 +131,7 @@ class SessionKeeper:
     @property
     def cause_of_doubt(self) -> str:
         """Why a block is interrupted."""
-        return self.ended or self.process.ended or "its node has lost the majority"
+        return self.ended or self._closing or self.process.ended or "its node has lost the majority"
 
     def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run work that no cancellation may interrupt, and for which ``close`` waits."""
@@ -141,13 +141,14 @@ class SessionKeeper:
 
     async def close(self) -> None:
         """End the session, and have what it holds released at once. If that fails, its timeout does it."""
+        self._closing = "the session was closed"
         try:
             if not self.ended and not self.is_in_doubt():
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(CLOSE_SECONDS):
                         await self._release()
         finally:
-            self.end("the session was closed")
+            self.end(self._closing)
 
     def end(self, reason: str) -> None:
         """Stop keeping the session. The members release what it holds after its timeout."""
