@@ -158,7 +158,7 @@ def a_packet(size: int) -> Data:
 
 @pytest.mark.parametrize(("size", "number"), [(PART_BYTES, 1), (PART_BYTES + 1, 2), (2 * PART_BYTES, 2)])
 def test_a_large_encoding_goes_in_parts(size: int, number: int) -> None:
-    """An encoding of 256 KiB is sent as it is; a larger one in parts, of which the last completes the packet."""
+    """An encoding of `PART_BYTES` is sent as it is; a larger one in parts, of which the last completes the packet."""
     packet = a_packet(size)
     sent = in_parts(encode(packet))
     assert len(sent) == number

@@ -25,6 +25,7 @@ from vsync.node.client.process import Process
 from vsync.sim.campaign import Verdict
 from vsync.testing.campaign.progress import Progress, now
 from vsync.types import Address
+from vsync.wire.parts import PART_BYTES
 
 CALLS_PER_SECOND: Final = 10
 """Of all processes together."""
@@ -92,7 +93,7 @@ class GroupCalls:
         self.groups = [f"group {number}" for number in range(chance.choice((1, 2, 3, 3, 12)))]
         self.processes = chance.randint(1, 2)  # at each node
         self.state_bytes = chance.choice((0, 0, 0, 1000, 40_000, 300_000))
-        self.flood_bytes = chance.choice((0, 0, 60_000, 500_000, 1_000_000))
+        self.flood_bytes = chance.choice((0, 0, 60_000, 500_000, PART_BYTES))  # the last is sent in parts
         self.reconfigures_forever = chance.random() < 0.1  # whether a member configures its group again and again
 
     async def main(self, node: Node) -> None:

@@ -22,6 +22,7 @@ from vsync.testing.campaign.premises import RECOVERY_SECONDS
 from vsync.testing.campaign.progress import now, within
 from vsync.testing.node_faults import Partition
 from vsync.testing.virtual_loop import block
+from vsync.wire.parts import PART_BYTES
 
 SCENARIOS: Final = (
     "upgrade",
@@ -315,6 +316,7 @@ async def _multicast_and_flush(group: Group) -> None:
 
 
 async def _flood(group: Group) -> None:
-    for _ in range(80):
-        await group.cbcast(bytes(400_000))
-        await asyncio.sleep(0.01)
+    """Multicast 32 MB, in messages that are just large enough to be sent in parts."""
+    for _ in range(32):
+        await group.cbcast(bytes(PART_BYTES))
+        await asyncio.sleep(0.025)
