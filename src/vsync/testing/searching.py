@@ -21,7 +21,7 @@ from attrs import evolve
 from vsync.errors import InputError
 from vsync.jobs.runner import first_failure
 from vsync.node.client.group import Group
-from vsync.node.client.state import run_synchronously, transferable
+from vsync.node.client.state import transferable
 from vsync.node.node import Node
 from vsync.node.running import Main
 from vsync.node.values.events import Event, Message, State, View
@@ -193,7 +193,7 @@ class _Comparison:
                 self.members[member := _WatchedGroup(group, state, self)] = None
                 try:
                     yield member
-                    member.note()
+                    await member.note()
                     self.left.append(member)
                 finally:
                     del self.members[member]
@@ -225,15 +225,15 @@ class _WatchedGroup(Group):
     def __aiter__(self) -> _WatchedGroup:
         return self
 
-    def note(self) -> None:
+    async def note(self) -> None:
         """Record the state after the last event."""
         if self.current_event:
-            saved = run_synchronously(self._state.save_whole())
+            saved = await self._state.save_whole()
             self.trail.add(self.current_event, comparable(self._service, saved) if self._service else saved)
             self.current_event = ""
 
     async def __anext__(self) -> Event:
-        self.note()
+        await self.note()
         event = await super().__anext__()
         self.has_read = self._comparison.has_compared = True
         if isinstance(event, View):

@@ -99,3 +99,15 @@ def test_the_callback_names_still_import_but_are_not_listed() -> None:
     imported: dict[str, object] = {}
     exec("from vsync.testing import *", imported)
     assert imported["Application"] is callbacks.Application
+
+
+@pytest.mark.slow
+def test_a_state_whose_save_awaits_is_compared() -> None:
+    class Slow(Sold):
+        async def save(self):
+            await asyncio.sleep(0.01)
+            return super().save()
+
+    search(seller("abcast", Slow), runs=2)
+    with pytest.raises(ReplicasDiffer):
+        search(seller("cbcast", Slow), faults=0)
