@@ -258,11 +258,11 @@ class Application:
 
     # -- Progress -------------------------------------------------------------------------------
 
-    def is_progress_due(self) -> bool:
+    def is_progress_due(self, crashing: str = "") -> bool:
         """Return whether the group must make progress, because it cannot have lost its majority.
 
         The harness does not see which views the nodes have agreed on but not installed. So it assumes the worst: that
-        any doubted node may be out of them, and any joiner in them.
+        any doubted node may be out of them, and any joiner in them. The node `crashing` counts as crashed.
         """
         if not self._settings.reaches("membership"):
             return True
@@ -272,9 +272,10 @@ class Application:
         oldest = min(views, key=lambda view: view.id)
         settled = {name for view in self._installed.values() if view.id <= oldest.id for name in view.members}
         voters = [m for name, m in self.members.items() if name in oldest.members or name not in settled]
-        sure = [m for m in voters if m.name in settled and m.is_running and not (m.is_doubted or m.is_leaving)]
-        has_losses = any(m.has_crashed or m.has_given_up for m in voters)
-        return not has_losses or len(sure) > sum(not m.is_running for m in voters)
+        running = [m for m in voters if m.is_running and m.name != crashing]
+        sure = [m for m in running if m.name in settled and not (m.is_doubted or m.is_leaving)]
+        has_losses = any(m.has_crashed or m.has_given_up or m.name == crashing for m in voters)
+        return not has_losses or len(sure) > len(voters) - len(running)
 
     def is_in_debt(self) -> bool:
         """Return whether the group has still something to do. The latest messages are the quickest way to tell."""

@@ -20,7 +20,7 @@ COST_NODES: Final = 4
 
 @attrs.frozen(kw_only=True)
 class Cost:
-    """The cost of one operation among four nodes.
+    """The cost of one operation among four nodes, or among as many as the settings prescribe.
 
     Attributes:
         operation: A primitive, `"crash"` or `"join"`.
@@ -37,13 +37,19 @@ class Cost:
     reference_delays: int
 
 
+def cost_nodes(settings: Settings) -> int:
+    """Return among how many nodes the costs are measured."""
+    return settings.nodes or COST_NODES
+
+
 def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iterator[tuple[RunResult, Cost]]:
     """Yield a run for each operation of the level, with its cost. That means nothing if the run has failed."""
+    count = cost_nodes(settings)
     operations: dict[str, Move] = {name: Multicast("n2", name) for name in settings.used_primitives(features)}  # type: ignore[arg-type]
-    operations |= {"crash": Crash(f"n{COST_NODES}")} if settings.reaches("views") and "crash" in settings.faults else {}
+    operations |= {"crash": Crash(f"n{count}")} if settings.reaches("views") and "crash" in settings.faults else {}
     operations |= {"join": Join()} if settings.reaches("state") else {}
     for operation, move in operations.items():
-        scenario = Scenario(COST_NODES, (move,))
+        scenario = Scenario(count, (move,))
         own = play(nodes, settings, scenario)
         reference = play(ReferenceNodes(), attrs.evolve(settings, real_time=False), scenario)
         figures = {"reference_packets": reference.packets, "reference_delays": reference.delays}

@@ -143,12 +143,15 @@ class Lose(_OnLink, frozen=True):
 
 
 class Drop(_Move, frozen=True):
-    """The next packet on a link is lost."""
+    """The next packet on a link is lost, or the one after `skip` others."""
 
     source: str
     dest: str
+    skip: Annotated[int, Meta(ge=0)] = 0
 
     def __str__(self) -> str:
+        if self.skip:
+            return f"of the next {self.skip + 1} packets{_link(self.source, self.dest)}, the last is lost"
         return f"the next packet{_link(self.source, self.dest)} is lost"
 
 
@@ -197,13 +200,14 @@ class Crash(_Move, frozen=True):
 class Restart(_Move, frozen=True):
     """A node crashes, as with `Crash`, and comes back after `ms` with what it has stored.
 
-    With `when="store"`, it crashes just before the last `store` of the step.
+    With `when="store"`, it crashes just before a `store`, so that the last `lost` stores of the step are lost.
     """
 
     node: str
     when: Moment = "now"
     reaching: tuple[str, ...] = ()
     ms: Ms = 1
+    lost: Annotated[int, Meta(ge=1)] = 1
 
     def __str__(self) -> str:
         return f"{_crash_sentence(self)}; it restarts after {self.ms} ms"
@@ -214,7 +218,9 @@ def _crash_sentence(crash: Crash | Restart) -> str:
         return f"{crash.node} crashes"
     packets = f"reach only {', '.join(crash.reaching)}" if crash.reaching else "are not sent"
     if crash.when == "store":
-        return f"{crash.node} will crash just before it stores; the earlier packets of that step {packets}"
+        count = crash.lost if isinstance(crash, Restart) else 1
+        stores = f"the last {count} stores of a step" if count > 1 else "it stores"
+        return f"{crash.node} will crash just before {stores}; the earlier packets of that step {packets}"
     return f"{crash.node} will crash in its next step that {crash.when}s, whose packets {packets}"
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from msgspec.structs import replace
+
 from vsync.conform.moves import ANY, Delay, Drop, Duplicate, LinkFault, Lose, Partition, Reorder
 from vsync.conform.protocol import HARNESS
 
@@ -58,7 +60,11 @@ class Network:
                     return ()
                 at_ms = max(at_ms, until_ms + LATENCY_MS)
         for index, once in self._for_next_packet.items():
-            if _affects(once, source, dest):
+            if not _affects(once, source, dest):
+                continue
+            if isinstance(once, Drop) and once.skip:
+                self._for_next_packet[index] = replace(once, skip=once.skip - 1)
+            else:
                 del self._for_next_packet[index]
                 self._met.add(index)
                 if isinstance(once, Drop):

@@ -22,9 +22,9 @@ from vsync.conform.run import MOMENTS, Step
 
 USUAL_TIMER_MS: Final = 20
 """For a program that sets no timers."""
-COSTLY_SHARE: Final = 0.25
+COSTLY_SHARE: Final = 0.2
 """The share of all steps that goes to runs with a large burst or a very long fault."""
-COSTLY_RUNS: Final = {"burst": 8, "long fault": 5}
+COSTLY_RUNS: Final = {"burst": 6, "long fault": 5}
 """How many such runs a batch has at most."""
 FIRST_RUNS: Final = 6
 """So many runs only learn: they have neither of those, and continue no other run."""

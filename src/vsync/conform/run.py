@@ -394,7 +394,8 @@ class Run:
             self.nodes |= self._copies.start([name])
             self.nodes[name].stderr += logged
         first = self.application.given[0]
-        self._init(name, first.members, first, stored=self._stored[name], delivered=self.application.resume(name))
+        history = {"stored": self._stored[name], "delivered": self.application.resume(name)}
+        self._init(name, first.members, first, faults=self.settings.possible_faults(self.features), **history)
 
     def _detect(self, name: str) -> None:
         if self.settings.level == "views":
@@ -525,7 +526,8 @@ class Run:
         if crash and not (crash.when in step.moments and self._may_crash(crash)):
             crash = None
         if crash and crash.when == "store":
-            del step.outputs[max(n for n, each in enumerate(step.outputs) if isinstance(each, protocol.Store)) :]
+            stores = [n for n, each in enumerate(step.outputs) if type(each) is protocol.Store]
+            del step.outputs[min(stores[-getattr(crash, "lost", 1) :]) :]
         for output in step.outputs:
             if type(output) is Packet:  # this and the end of the step are most outputs, and `match` is slow
                 gets_out = crash is None or output.dest in crash.reaching

@@ -19,10 +19,12 @@ from vsync.conform.moves import (
     Burst,
     Crash,
     Delay,
+    Drop,
     Join,
     Lose,
     Move,
     Multicast,
+    Partition,
     Restart,
     Scenario,
     Settle,
@@ -108,6 +110,15 @@ def _with_link_held(result: RunResult) -> Iterator[Scenario]:
             yield Scenario(scenario.nodes, (*moves[:place], Delay(source, dest, HELD_MS), *moves[place:]))
 
 
+def _with_one_link(result: RunResult) -> Iterator[Scenario]:
+    """Of all the links that a partition cuts, the failure may need only one."""
+    names = node_names(result.scenario.nodes)
+    for place, move in enumerate(applied(result).moves):
+        for source, dest in permutations(names, 2):
+            if isinstance(move, Partition) and (source in move.side) != (dest in move.side):
+                yield _spliced(result, place, 1, Delay(source, dest, max(move.ms, HELD_MS)))
+
+
 def _spliced(result: RunResult, start: int, length: int, *new: Move) -> Scenario:
     moves = applied(result).moves
     return Scenario(result.scenario.nodes, (*moves[:start], *new, *moves[start + length :]))
@@ -156,6 +167,10 @@ def _plainer(move: Move) -> Iterator[Move]:
         yield replace(move, primitive="cbcast")
     if isinstance(move, Crash | Restart) and move.when != "now":
         yield type(move)(move.node, ms=move.ms)
+    if isinstance(move, Drop) and move.skip:
+        yield replace(move, skip=0)
+    if isinstance(move, Restart) and move.lost > 1:
+        yield replace(move, lost=1)
     if isinstance(move, Lose):  # a retransmission takes many steps
         yield Delay(move.source, move.dest, max(move.ms, HELD_MS))
     if isinstance(move, Suspect):
@@ -185,4 +200,4 @@ _SIMPLER: Final[tuple[Variants, ...]] = (
     _with_plainer_moves,
 )
 FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
-FEW_STEPS: Final = Goal(_steps_first, (_rearranged, *_SIMPLER, _with_shorter_times, _with_link_held))
+FEW_STEPS: Final = Goal(_steps_first, (_rearranged, _with_one_link, *_SIMPLER, _with_shorter_times, _with_link_held))

@@ -172,3 +172,35 @@ def test_the_group_has_not_settled_before_all_have_restarted():
 def test_the_python_api_refuses_the_numbers_that_the_command_refuses(name, value):
     with pytest.raises(InputError, match=f"{name} must be at least"):
         check_program(["never started"], CAUSAL, **{name: value})
+
+
+@pytest.mark.parametrize(("lost", "stored"), [(1, {"a": 1, "b": 2}), (2, {"a": 1}), (3, {}), (4, {})])
+def test_a_node_may_crash_before_any_store_of_a_step(lost, stored):
+    class Node(Speaker):
+        def step(self, source, body):
+            if body["type"] == "init":
+                self.tell("features", features=["restart"])
+            else:
+                for number, key in enumerate("abc", 1):
+                    self.tell("store", values={key: number})
+
+    result = play(ReferenceNodes(Node), CAUSAL, Scenario(2, (Restart("n1", "store", lost=lost), Multicast("n1"))))
+    assert [init["stored"] for init in restarts(result)] == [stored]
+
+
+def test_the_init_of_a_restart_names_crashes_among_the_faults():
+    assert ["crash" in init["faults"] for init in restarts(run(Restart("n2")))] == [True]
+
+
+@pytest.mark.slow
+def test_all_runs_have_the_prescribed_number_of_nodes():
+    """Those that measure the costs do, too."""
+    report = check_program([*PROGRAM, "reset"], Settings(level="causal", nodes=3), runs=5)
+    assert (report.passed, report.extent.nodes) == (True, 3)
+
+
+def test_a_drop_can_skip_packets():
+    """n1 offers m1, and then m1 with m2. Without the second offer, m2 has to wait for the retransmission."""
+    for skip, times in ((0, [1, 1]), (1, [1, 21])):
+        result = run(Drop("n1", "n2", skip), Burst("n1", 2), nodes=2)
+        assert [event["at_ms"] for event in result.events if event["process"] == "n2"][1:] == times

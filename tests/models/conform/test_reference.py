@@ -146,7 +146,10 @@ def test_progress_is_demanded_unless_the_majority_may_be_lost():
 
 
 def test_joiners_that_give_up_may_cost_the_group_its_majority():
-    """The two joiners outvote n1, and then stop, because nobody is left to admit them to the group."""
+    """The two joiners outvote n1, and then stop, because nobody is left to admit them to the group.
+
+    If their sites kept running, as those of real nodes do, n1 would learn from them that it is excluded.
+    """
     stalled = (Multicast("n2"), Wait(30), Lose("n2", "n1", 162), Suspect("n1", 1), Wait(162))
     joins = (Join(), Wait(6), Join(), Wait(137))
     doubts = (Suspect("n2", 10, "n1"), Wait(4), Partition(("n1", "n2"), 10, suspected=True))

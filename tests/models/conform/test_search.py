@@ -71,7 +71,7 @@ def test_a_mistake_that_needs_a_long_fault_a_burst_or_a_restart_is_found(node, n
 
 @pytest.mark.parametrize(("node", "level"), [(ReferenceNode, "state"), (gossip_node(), "causal")])
 def test_the_recorded_moves_repeat_a_run_without_the_search(node, level):
-    nodes, settings = ReferenceNodes(node), Settings(level=level, patience_ms=1_000)
+    nodes, settings = ReferenceNodes(node), Settings(level=level)
     runs = searched_runs(nodes, settings, 6)
     assert any(isinstance(move, Until) for run in runs for move in run.scenario.moves)
     assert [run.failure for run in runs if run.failure] == []

@@ -11,7 +11,7 @@ from vsync.check.results import Status
 from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Crash, Delay, Join, Lose, Multicast, Wait
+from vsync.conform.moves import Crash, Delay, Join, Lose, Multicast, Partition, Wait
 from vsync.conform.protocol import HARNESS, Packet
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play, trace_file
@@ -86,11 +86,12 @@ def test_a_lack_of_progress_keeps_all_steps():
     [
         ("delivers_before_the_causes", Scenario(2, (Join(), Wait(5), *ANSWER_FIRST)), 8),
         ("delivers_before_the_causes", Scenario(3, (Lose("n1", "n3", 1), *ANSWER_FIRST[1:])), 8),
+        ("delivers_before_the_causes", Scenario(3, (Partition(("n3",), 1), *ANSWER_FIRST[1:])), 8),
         ("forgets_what_it_has_delivered", Scenario(3, (Crash("n1", "send", ("n2",)), Multicast("n1"))), 15),
     ],
 )
 def test_a_run_with_the_fewest_moves_is_shrunk_to_fewer_steps(name, scenario, steps):
-    """A joiner becomes a founder, a loss becomes a delay, and a suspicion that does not matter comes too late."""
+    """A joiner becomes a founder, a loss or a partition a delay, and a needless suspicion comes too late."""
     with planted(name) as nodes:
         found = play(nodes, CBCAST, scenario)
         shrunk = Batch(nodes, found, is_repeatable=True, on_run=lambda _: None).shrink(found).failed

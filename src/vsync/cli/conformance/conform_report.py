@@ -15,7 +15,7 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.explain import render_explanation
 from vsync.cli.traces.junit import TestCase, junit_text
 from vsync.conform.application import RULES
-from vsync.conform.cost import COST_NODES
+from vsync.conform.cost import cost_nodes
 from vsync.conform.evidence import explained, told_moves
 from vsync.conform.extent import Extent
 from vsync.conform.levels import LEVELS
@@ -158,7 +158,7 @@ def _not_tried(extent: Extent) -> list[str]:
 
 def _costs(report: Report) -> Table:
     table = Table(box=None, pad_edge=False)
-    table.add_column(f"Cost with {COST_NODES} nodes")
+    table.add_column(f"Cost with {cost_nodes(report.settings)} nodes")
     for heading in ("packets", "reference", "delays", "reference"):
         table.add_column(heading, justify="right")
     for cost in report.costs:

@@ -48,24 +48,11 @@ class Aiming:
         self._focus: list[str] = []  # the nodes that the latest faults were about
         self._previous: dict[str, Signature] = {}
         self._decision: Moment = "install" if settings.reaches("views") else "deliver"
-        self._eagerness = 0.5
         self._keeps_majority = True
-        self._is_quiet = False  # whether the episode is about changes of the view, and has few multicasts
         self._leader = "n1"  # the last node that a packet or timer has caused to send to several
         self.observed = Observations(expense=knowledge.affordable())
 
     # -- Watching the program -------------------------------------------------------------------
-
-    def _pass_time(self) -> None:
-        """Let time pass up to the next action: mostly up to a new kind of step, or else none or a little."""
-        choice = self._chance.random()
-        if choice < 0.65 or (self._is_quiet and choice > 0.88):
-            if not self._watch(Settle(), self._eagerness) and self._odds(0.2):
-                self._watch(Wait(self._lasting_ms()), self._eagerness)
-        elif choice < 0.8:
-            self._wait(self._pick(SHORT_MS))
-        elif choice < 0.84:
-            self._wait(max(1, self._lasting_ms() // 2))
 
     def _watch(self, move: Wait | Settle, eagerness: float) -> bool:
         """Let time pass, and perhaps stop at a step whose signature is new since then. Return whether it did."""
@@ -77,12 +64,7 @@ class Aiming:
             if (signature := signature_of(step)) is None:
                 return False
             seen[signature] += 1
-            self._note(signature)
-            if previous := self._previous.get(step.node):
-                self._note((previous[1], signature[1]))
-            self._previous[step.node] = signature
-            if TO_SEVERAL in signature[1] and not is_request(signature):
-                self._leader = step.node
+            self._follow(step, signature)
             if seen[signature] == 1:
                 if signature[0].startswith("timer"):
                     self.observed.silences.setdefault(signature, step.at_ms - news_ms)
@@ -119,12 +101,24 @@ class Aiming:
         if ms > 0:
             self._watch(Wait(min(ms, MS_MAX)), eagerness=0)
 
+    def _follow(self, step: Step, signature: Signature) -> None:
+        """Note the behaviour of a step, and whether its node acts as a leader."""
+        self._note(signature)
+        if previous := self._previous.get(step.node):
+            self._note((previous[1], signature[1]))
+        self._previous[step.node] = signature
+        if TO_SEVERAL in signature[1] and not is_request(signature):
+            self._leader = step.node
+
     def _note(self, behaviour: Hashable) -> None:
         if behaviour not in self.observed.behaviours:
             way = self._run.way_here() if self._knowledge.wants_way(behaviour, len(self._run.steps)) else None
             self.observed.behaviours[behaviour] = None if way is None else (way, len(self._run.steps))
 
     # -- Choices --------------------------------------------------------------------------------
+
+    def _is_alive(self) -> bool:
+        return self._run.was_progress_due and not self._run.stuck
 
     def _nodes(self) -> list[str]:
         return self._run.application.running()

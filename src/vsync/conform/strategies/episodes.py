@@ -1,9 +1,9 @@
 """How the search composes a run of episodes.
 
 Hypothesis draws a block of bytes for the run, and one for each of its *episodes*; they seed all choices. An episode is
-a few actions in quick succession, after which the group settles. Many are a random mix of only some kinds of actions
-(Groce et al. 2012, Swarm Testing), so that those meet each other often. The others have a shape that such a mix seldom
-takes, such as a series of rival leaders. The steps that they hit, and their times, still come from the program.
+a series of requests and faults, after which the group settles. The most common kind is random (`sustained`). The others
+have a shape that chance seldom gives, such as a series of rival leaders. The steps that they hit, and their times,
+still come from the program.
 """
 
 from __future__ import annotations
@@ -33,14 +33,13 @@ from vsync.conform.moves import (
 from vsync.conform.novelty import Knowledge
 from vsync.conform.protocol import Deliver, Packet, Store
 from vsync.conform.run import Run, Step
-from vsync.conform.strategies.actions import Actions
 from vsync.conform.strategies.aiming import SHORT_MS
+from vsync.conform.strategies.sustained import Sustained
 
 Draw = tuple[bytes, ...]
 """The block of a run, and those of its episodes."""
 BLOCK_BYTES: Final = 8
 EPISODES: Final = (3, 6)
-ACTIONS: Final = (1, 2, 2, 3, 3, 4, 4, 5, 6)
 BURSTS: Final = (300, 70, 140, 40)
 CONTINUED_SHARE: Final = 0.12
 """How many runs begin with the moves that have led an earlier one to a rare step."""
@@ -50,7 +49,7 @@ LAST_ROUND: Final = 9
 Episode = Callable[[], None]
 
 
-class Adversary(Actions):
+class Adversary(Sustained):
     """Makes the moves of one run.
 
     Attributes:
@@ -65,13 +64,13 @@ class Adversary(Actions):
             self._first, sizes = self._overload if self.observed.expense == "burst" else self._outlast, (3,)
         self.beginning = Scenario(settings.nodes or self._pick(sizes), ())
         if not self.observed.expense and self._odds(CONTINUED_SHARE) and (way := knowledge.rare_way(self._chance)):
-            self._first, (self.observed.origin, self.beginning) = self._mix_actions, way
+            self._first, (self.observed.origin, self.beginning) = self._sustain, way
 
     def continue_run(self, run: Run) -> None:
         """Play the episodes, and end with a multicast of each member, which shows damage that is still hidden."""
         self._run = run
         began, usual = len(run.steps), self._knowledge.usual_steps
-        second = 1 if self._settings.level == "views" else 2  # there, an episode leaves few nodes for another
+        second = 2 if "restart" in self._features else 1  # what one episode has stored may spoil the next
         for number, seed in enumerate(self._seeds):
             self._chance = Random(seed)
             if number and (not self._is_alive() or len(run.steps) - began >= usual * (second if number == 1 else 1)):
@@ -91,9 +90,6 @@ class Adversary(Actions):
             if not self._settings.concurrent:
                 run.make(Settle())
 
-    def _is_alive(self) -> bool:
-        return self._run.was_progress_due and not self._run.stuck
-
     def _choose_episode(self, nodes: int = 0) -> tuple[Episode, tuple[int, ...]]:
         """Choose a kind of episode, perhaps for so many nodes, and return it with the sizes of group that suit it."""
         reaches, faults = self._settings.reaches, {*self._faults}
@@ -101,13 +97,13 @@ class Adversary(Actions):
         elects = "suspicion" in faults and reaches("membership") if reaches("views") else fails
         small, large = (3, 3, 3, 3, 3, 4, 5, 5), (3, 4, 4, 4, 4, 4, 5, 5) if reaches("views") else (3, 3, 5)
         kinds: list[tuple[float, Episode, tuple[int, ...]]] = [
-            (5, self._mix_actions, (2, *small, *(4, 4, 5) * reaches("views"))),
+            (11 if fails else 5, self._sustain, (2, *small, *(4, 4, 5) * reaches("views"))),
             (7 * (elects and blocks), self._rotate_leaders, small),
             ((5 if reaches("views") else 2) * fails, self._interrupt_a_change, large),
             ((2 if elects else 3) * fails, self._build_on_history, large),
             ((3 if elects else 2) * ("delay" in faults), self._hold_a_packet, (3, 3, 3, 4, 4, 5)),
             ((2 if elects else 5) * blocks, self._scatter_losses, (3, 3, 4, 4, 5)),
-            (1.5 * (fails and reaches("state")), self._replace_all, (2,)),
+            (3 * (fails and reaches("state")), self._replace_all, (2,)),
             (2 * ("restart" in self._features), self._leave_behind, small),
             (4 * ("restart" in self._features), self._contest_a_promise, small),
         ]
@@ -118,9 +114,8 @@ class Adversary(Actions):
         everything = self._primitives
         mixes: list[Sequence[Any]] = [*((each,) for each in everything), everything[:2], everything, everything]
         self._mix = self._pick(mixes)
-        self._eagerness = self._pick((0.3, 0.45, 0.6))
         self._keeps_majority = self._odds(0.9)
-        self._focus, self._is_quiet = [], False
+        self._focus = []
         may_elect = "crash" in self._faults and not self._settings.reaches("views")
         begins_with_election = episode in (self._rotate_leaders, self._contest_a_promise)
         if may_elect and not (self._run.made or begins_with_election) and self._odds(0.85):
@@ -130,27 +125,6 @@ class Adversary(Actions):
         self._watch(Settle(), eagerness=0)
 
     # -- Episodes -------------------------------------------------------------------------------
-
-    def _mix_actions(self) -> None:
-        """A few actions of a few kinds."""
-        has_failures = bool({"crash", "suspicion"} & {*self._faults})
-        self._is_quiet = self._settings.reaches("membership") and has_failures and self._odds(0.35)
-        busy = 0 if self._is_quiet else self._pick((0, 0, 0.5))
-        actions = self._actions()
-        swarm = {action: weight for action, weight in actions.items() if self._odds(0.5)} or actions
-        for left in reversed(range(self._pick(ACTIONS))):
-            if not self._nodes():
-                break
-            if not self._run.paused and self._odds(0.9 if self._is_quiet else 0.35):
-                self._stir()
-                self._pass_time()
-            self._chance.choices([*swarm], [*swarm.values()])[0]()
-            if left:
-                self._pass_time()
-            if self._odds(busy):
-                self._request()
-        if self._is_quiet and self._odds(0.4):
-            self._silence_the_first()
 
     def _rotate_leaders(self) -> None:
         """One bare majority after another tries to agree. Each leader is stopped in a round, and then left out."""
@@ -262,9 +236,12 @@ class Adversary(Actions):
             informant = run.steps[run.steps[-1].sent_in].node
             writes = [type(each) for each in run.steps[-1].outputs if type(each) in (Packet, Store, Deliver)]
             is_torn = Store in writes[1:] and self._odds(0.8)  # a crash before the first output is only a loss
-            run.make(Restart(node, "store", (informant,)) if is_torn else Restart(node))
+            if is_torn:
+                self._reboot(node, "store", (informant,))
+            else:
+                run.make(Restart(node))
             if self._odds(0.4):
-                self._fail(informant)
+                self._change(informant)
 
     def _interrupt_a_change(self) -> None:
         """A change of the view or the leader begins, and meets another failure or a request in one of its rounds."""
@@ -308,7 +285,7 @@ class Adversary(Actions):
             else:
                 run.make(Join())
             self._watch(Settle(), eagerness=self._pick((0, 0, 0.2)))
-        self._pick((self._withhold, *[self._scatter_losses] * 4))()
+        self._scatter_losses()
 
     def _scatter_losses(self) -> None:
         """Of several multicasts, each node misses others. Then some of those who have sent them fail."""
@@ -361,26 +338,25 @@ class Adversary(Actions):
         self._wait(2 * SHORT_MS[-1])  # an excluded node would be stopped as soon as the group settles
 
     def _replace_all(self) -> None:
-        """Nodes join, and the earlier members crash one by one: before a slow joiner is in, or as they install."""
+        """Nodes join, and the earlier members crash: before a slow joiner is in, amid the joins, or as they install."""
         run, members, ms = self._run, self._run.active(), self._lasting_ms(self._timeouts_ms[0])
         self._request()
-        if self._odds(0.4):
-            for lag in self._some((1, 5), 2):
+        case = self._in_turn("replacement", ("install", "amid", "before", "install", "amid"))
+        for lag in (*self._some((1, 5), 2), 0) if case == "before" else [0] * self._pick((2, *[JOINS_MAX] * 3)):
+            if lag:  # the last joiner overtakes this one, which does not know it
                 self._block(f"n{len(run.nodes) + 1}", ANY, lag * ms)
-                run.make(Join())
-            run.make(Join())  # it overtakes the two, which do not know it
-            self._wait(3 * ms)
-            for member in members:
-                run.make(Crash(member))
-                self._wait(ms // 2)
-            return
-        for _ in range(self._pick((2, 2, JOINS_MAX))):
             run.make(Join())
+        if case == "amid":  # the joiners then get further than the members
+            self._wait(self._chance.randint(len(run.nodes), 3 * len(run.nodes)))
+            for member in members:
+                self._block(ANY, member, ms)
+        self._wait({"before": 3 * ms, "amid": 2, "install": 0}[case])
         for number, member in enumerate(members):
-            self._await_round(Settle(), LAST_ROUND, [member])
-            self._wait(self._pick((0, 1, 1, 2) if number else (0, 0, 1)))
+            if case == "install":
+                self._await_round(Settle(), LAST_ROUND, [member])
+                self._wait(self._pick((0, 1, 1, 2) if number else (0, 0, 1)))
             run.make(Crash(member))
-            self._wait(self._pick((0, 3, 3, 3)))
+            self._wait({"before": ms // 2, "amid": 0, "install": self._pick((0, 3, 3, 3))}[case])
 
     def _contest_a_promise(self) -> None:
         """A stored proposal reaches a bare majority, which restarts before it hears a rival. Then all multicast."""
