@@ -143,7 +143,10 @@ class Lose(_OnLink, frozen=True):
 
 
 class Drop(_Move, frozen=True):
-    """The next packet on a link is lost, or the one after `skip` others."""
+    """The next packet on a link is lost, or the one after `skip` others.
+
+    A packet that an earlier `Drop`, `Reorder` or `Duplicate` takes does not count.
+    """
 
     source: str
     dest: str
@@ -200,7 +203,8 @@ class Crash(_Move, frozen=True):
 class Restart(_Move, frozen=True):
     """A node crashes, as with `Crash`, and comes back after `ms` with what it has stored.
 
-    With `when="store"`, it crashes just before a `store`, so that the last `lost` stores of the step are lost.
+    With `when="store"`, it crashes just before a `store`, so that the last `lost` stores of the step are lost, or all
+    if it has fewer.
     """
 
     node: str
@@ -219,7 +223,7 @@ def _crash_sentence(crash: Crash | Restart) -> str:
     packets = f"reach only {', '.join(crash.reaching)}" if crash.reaching else "are not sent"
     if crash.when == "store":
         count = crash.lost if isinstance(crash, Restart) else 1
-        stores = f"the last {count} stores of a step" if count > 1 else "it stores"
+        stores = f"the last {count} stores of a step, or all that it has" if count > 1 else "it stores"
         return f"{crash.node} will crash just before {stores}; the earlier packets of that step {packets}"
     return f"{crash.node} will crash in its next step that {crash.when}s, whose packets {packets}"
 
@@ -283,6 +287,21 @@ def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> s
     if isinstance(move, Multicast | Burst) and move.primitive not in settings.used_primitives(features):
         return f"the primitives of this test are only {', '.join(settings.used_primitives(features))}"
     return "nodes join only at the level state" if isinstance(move, Join) and not settings.reaches("state") else ""
+
+
+def idle_arguments(scenario: Scenario, settings: Settings) -> list[str]:
+    """Return the arguments of a scripted run that have no effect, each with the reason."""
+    found = []
+    if settings.nodes not in (None, scenario.nodes):
+        found.append(f"`nodes` of the settings has no effect, because the scenario begins with {scenario.nodes}")
+    for move in scenario.moves:
+        if isinstance(move, Crash | Restart) and move.reaching and move.when == "now":
+            found.append(f'`reaching` of {type(move).__name__} has no effect with when="now"')
+        if isinstance(move, Restart) and move.lost > 1 and move.when != "store":
+            found.append('`lost` of Restart has no effect without when="store"')
+        if isinstance(move, Partition) and move.suspected and "suspicion" not in settings.possible_faults():
+            found.append("`suspected` of Partition has no effect without the fault 'suspicion'")
+    return found
 
 
 def unknown_nodes(scenario: Scenario) -> list[str]:

@@ -11,6 +11,7 @@ import time
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterable
+from copy import copy
 from functools import partial
 from itertools import count
 from typing import Any, Final
@@ -131,7 +132,7 @@ class Run:
         self._armed: dict[str, moves.Crash | moves.Restart] = {}
         self._stored: defaultdict[str, dict[str, Raw]] = defaultdict(dict)
         self._is_awaited: Callable[[Step], object] | None = None
-        self._watched_from = 0  # the number of steps before the latest `watch`
+        self._watched: list[Step] = []  # the steps of the latest `watch`, before a crash has cut any of them short
         self._failures: set[moves.Crash | moves.Restart | moves.Suspect] = set()  # those that took effect
         self._suspicions: dict[tuple[str, str], int] = {}  # by node and suspect: until when
         self._restarting: set[str] = set()
@@ -198,8 +199,13 @@ class Run:
     def watch(self, move: moves.Wait | moves.Settle, is_awaited: Callable[[Step], bool]) -> bool:
         """Make a move, but pause at the first awaited step, and return whether one came. If so, it was an `Until`."""
         self._resume()
-        self._watched_from, began_ms = len(self.steps), self.now_ms
-        self._is_awaited = lambda step: self.now_ms - began_ms <= MS_MAX and is_awaited(step)
+        self._watched, began_ms = [], self.now_ms
+
+        def sees(step: Step) -> bool:
+            self._watched.append(copy(step))
+            return self.now_ms - began_ms <= MS_MAX and is_awaited(step)
+
+        self._is_awaited = sees
         self.make(move)
         self._is_awaited = None
         if self.paused:
@@ -214,8 +220,7 @@ class Run:
         """Return the move that finds a step. Its limit is generous, so that it outlasts the removal of other moves."""
         kinds = [each.kind for each in step.outputs if type(each) is Packet]
         kind = "install" if "install" in step.moments else max(kinds, key=len) if kinds else min(step.moments)
-        earlier = self.steps[self._watched_from : -1]
-        skip = sum(each.node == step.node and each.has(kind) for each in earlier)
+        skip = sum(each.node == step.node and each.has(kind) for each in self._watched[:-1])
         return moves.Until(step.node, kind, min(self.now_ms + 20, MS_MAX), skip)
 
     def allows(self, move: Move) -> bool:
@@ -527,7 +532,7 @@ class Run:
             crash = None
         if crash and crash.when == "store":
             stores = [n for n, each in enumerate(step.outputs) if type(each) is protocol.Store]
-            del step.outputs[min(stores[-getattr(crash, "lost", 1) :]) :]
+            step.outputs = step.outputs[: min(stores[-getattr(crash, "lost", 1) :])]
         for output in step.outputs:
             if type(output) is Packet:  # this and the end of the step are most outputs, and `match` is slow
                 gets_out = crash is None or output.dest in crash.reaching

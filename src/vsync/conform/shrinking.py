@@ -170,7 +170,7 @@ def _plainer(move: Move) -> Iterator[Move]:
     if isinstance(move, Drop) and move.skip:
         yield replace(move, skip=0)
     if isinstance(move, Restart) and move.lost > 1:
-        yield replace(move, lost=1)
+        yield replace(move, lost=move.lost - 1)
     if isinstance(move, Lose):  # a retransmission takes many steps
         yield Delay(move.source, move.dest, max(move.ms, HELD_MS))
     if isinstance(move, Suspect):

@@ -15,6 +15,7 @@ import attrs
 from msgspec.structs import replace
 
 from vsync.check.results import CheckResult
+from vsync.conform.moves import Restart
 from vsync.conform.results import FIRST_EVENT_LINE, RunResult, checked
 from vsync.conform.run import Step
 
@@ -32,6 +33,7 @@ def sliced(result: RunResult) -> RunResult:
         return cut if _checked(cut).accepted else result
     violations = result.check_result.violations
     events = [line - FIRST_EVENT_LINE for line in violations[0].lines]
+    events += _first_deliveries(result, events)
     needed = [n for n, step in enumerate(result.steps) if any(event in step.events for event in events)]
     up_to_there = [n for n, step in enumerate(result.steps) if step.first_event <= max(events)]
     for roots in (needed, up_to_there):
@@ -43,6 +45,20 @@ def sliced(result: RunResult) -> RunResult:
             sentence = check_result.violations[0].sentence  # it may name lines
             return attrs.evolve(cut, check_result=check_result, failure=attrs.evolve(failure, sentence=sentence))
     return result
+
+
+def _first_deliveries(result: RunResult, events: list[int]) -> list[int]:
+    """Return a delivery of each message that these events multicast, if its sender may have lost it in a restart.
+
+    A message that nobody delivers may be lost so. A cut without the delivery would look like such a legal run.
+    """
+    restarted = {made.move.node for made in result.made if isinstance(made.move, Restart)}
+    first: dict[str, int] = {}
+    for number, event in enumerate(result.events):
+        if event["event"] == "deliver":
+            first.setdefault(event["message"], number)
+    sent = (each for each in map(result.events.__getitem__, events) if each["event"] == "multicast")
+    return [first[each["message"]] for each in sent if each["process"] in restarted and each["message"] in first]
 
 
 def _checked(cut: RunResult) -> CheckResult:

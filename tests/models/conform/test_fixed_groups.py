@@ -1,5 +1,6 @@
 """Crashes and restarts in a fixed group, and the moves that aim at one step."""
 
+import itertools
 import json
 import sys
 
@@ -8,9 +9,23 @@ import pytest
 from support import gossip_node as gossip
 from vsync.conform import Scenario, Settings, check_program, run_scenario, save
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Burst, Crash, Drop, Join, Lose, Multicast, Restart, Settle, Suspect, Until, Wait
+from vsync.conform.moves import (
+    Burst,
+    Crash,
+    Drop,
+    Join,
+    Lose,
+    Multicast,
+    Partition,
+    Restart,
+    Settle,
+    Suspect,
+    Until,
+    Wait,
+)
 from vsync.conform.reference import Speaker
 from vsync.conform.results import play
+from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 
 CAUSAL = Settings(level="causal", patience_ms=200)
@@ -204,3 +219,50 @@ def test_a_drop_can_skip_packets():
     for skip, times in ((0, [1, 1]), (1, [1, 21])):
         result = run(Drop("n1", "n2", skip), Burst("n1", 2), nodes=2)
         assert [event["at_ms"] for event in result.events if event["process"] == "n2"][1:] == times
+
+
+def test_a_recorded_until_counts_a_step_whose_store_a_crash_has_prevented():
+    """In the replay, that step still has its store when the `Until` looks at it."""
+
+    def continue_run(run):
+        stores = itertools.count()
+        assert run.watch(Settle(), lambda step: step.node == "n2" and step.has("store") and next(stores) == 1)
+        run.make(Multicast("n2"))
+
+    nodes = ReferenceNodes(gossip.gossip_node())
+    first = play(nodes, CAUSAL, Scenario(2, (Restart("n2", "store"), Multicast("n1"))), continue_run)
+    assert play(nodes, CAUSAL, first.scenario).steps == first.steps
+
+
+def test_a_report_keeps_the_delivery_that_forbids_the_loss_of_a_message_in_a_restart():
+    """Without n3's delivery of m1, n2 could rightly deliver m2 alone."""
+
+    class Skipping(gossip.gossip_node()):
+        def learn(self, entries):
+            super().learn([each for each in entries if (self.name, each[0]) != ("n2", "m1")])
+
+        def tell(self, kind, **fields):
+            if (kind, self.name) != ("deliver", "n1"):
+                super().tell(kind, **fields)
+
+    slow = (Lose("n1", "n3", 10), Lose("n2", "n3", 50))
+    moves = (*slow, Multicast("n1"), Restart("n1"), Wait(2), Multicast("n1"))
+    cut = sliced(play(ReferenceNodes(Skipping), CAUSAL, Scenario(3, moves)))
+    assert (cut.failure.rule, delivered(cut, "n2"), delivered(cut, "n3")[:1]) == ("ReliableFIFO", ["m2"], ["m1"])
+    assert cut.steps_left_out
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("move", "nodes", "ignored"),
+    [
+        (Restart("n1", reaching=("n2",)), None, "`reaching` of Restart"),
+        (Restart("n1", "send", lost=2), None, "`lost` of Restart"),
+        (Partition(("n1",), 5, suspected=True), None, "`suspected` of Partition"),
+        (Wait(1), 3, "`nodes` of the settings"),
+    ],
+)
+def test_the_python_api_warns_of_an_argument_without_effect(move, nodes, ignored):
+    settings = Settings(level="causal", nodes=nodes)
+    with pytest.warns(UserWarning, match=f"{ignored} has no effect"):
+        run_scenario([*PROGRAM, "restart"], settings, Scenario(2, (Multicast("n2"), move, Multicast("n2"))))
