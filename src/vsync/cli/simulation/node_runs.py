@@ -33,8 +33,12 @@ def replay_nodes(reader: TraceReader, terminal: Terminal, *, step: bool) -> Outc
     recorded, difference = replay_trace(reader)
     if step:
         terminal.show(*map(Text, recorded.timeline))
-    failure = "" if difference else recorded.run.failure
-    if difference and not is_from_this_version(reader.header):
+    departure = None if is_from_this_version(reader.header) else difference
+    failure = recorded.run.failure if departure or not difference else ""
+    if departure and failure:
+        result, code = ReplayResult.FAILED, Exit.VIOLATED
+        text = Text(f"another version recorded it, and the run that its seed gives now fails: {failure}", "bold red")
+    elif departure:
         result, code = ReplayResult.DEPARTED, Exit.NOT_CHECKED
         text = Text(f"another version recorded it, and its seed gives a different run now, from {difference}", "yellow")
     elif difference:
@@ -53,7 +57,7 @@ def replay_nodes(reader: TraceReader, terminal: Terminal, *, step: bool) -> Outc
         "release": getattr(reader.header, "release", None),
         "moves": 0,
         "skipped": 0,
-        "departure": attrs.asdict(difference) if difference and result is ReplayResult.DEPARTED else None,
+        "departure": attrs.asdict(departure) if departure else None,
         "lines": recorded.run.lines - 1,
         "truncated": reader.truncated,
         "difference": attrs.asdict(difference) if difference else None,

@@ -404,6 +404,22 @@ def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys, 
 
 
 @pytest.mark.slow
+def test_a_replay_on_nodes_that_departs_reports_its_own_failure(tmp_path: Path, capsys, monkeypatch) -> None:
+    """Another version's trace leads to another run, which is checked all the same."""
+    path = tmp_path / "run.jsonl"
+    words = ["--nodes", "--seed", "1", "--workload", "locks", "--mutant", "tokens_begin_again", "-o", str(path)]
+    assert main(["simulate", *words]) == 1
+    lines = path.read_text().splitlines(keepends=True)
+    path.write_text("".join([*lines[:2], *lines[3:]]))
+    monkeypatch.setattr("vsync.sim.replaying.replay.PROTOCOLS", 0)
+    capsys.readouterr()
+    assert main(["replay", str(path), "--json"]) == 1
+    answer = json.loads(capsys.readouterr().out)
+    assert (answer["result"], answer["departure"]["line"]) == ("failed", 3)
+    assert "mutual exclusion" in answer["failure"]["sentence"]
+
+
+@pytest.mark.slow
 def test_a_campaign_stops_at_a_planted_bug_and_says_how_to_repeat_it(tmp_path: Path, capsys) -> None:
     """The command that it names fails in the same way; the timeline is kept beside the trace."""
     words = ["--nodes", "--mutant", "each_service_has_its_own_order", "--cores", "1", "--keep", str(tmp_path)]
