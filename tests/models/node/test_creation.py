@@ -1,6 +1,7 @@
 """A cluster that is created once, and whose nodes have only `join`, never bootstraps again."""
 
 import asyncio
+import contextlib
 import json
 from pathlib import Path
 
@@ -9,6 +10,9 @@ import pytest
 import vsync
 from vsync.cli import main
 from vsync.node.host.environment import overridden
+from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.storage.database import StorageError
+from vsync.node.storage.persistent_state import PersistentState
 from vsync.testing import SteppedCluster
 from vsync.testing.hosts import address_of
 
@@ -84,3 +88,21 @@ def test_bad_input_leaves_nothing_behind(
     assert main(["member", *arguments]) == 2
     assert problem in capsys.readouterr().err
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("grows", [False, True])
+def test_votes_that_may_be_lost_stop_a_node_whose_settings_name_no_other_voter(grows: bool) -> None:
+    """It could vote twice if it continued, and would bootstrap a second cluster if it set its state aside."""
+    with SteppedCluster(idle, nodes=1, directories=True) as stepped:
+        cluster = stepped.cluster
+        settings = cluster._settings_of(1)
+        if grows:
+            stepped.step(lambda cluster: cluster.add())
+        voters_seen_by_all(stepped)
+        stepped.step(lambda cluster: cluster.crash(*cluster.numbers))
+        stepped.wait(1)
+        (cluster.directory(1) / "memory.sqlite-progress").unlink()
+        outcome = pytest.raises(StorageError, match="set join to") if grows else contextlib.nullcontext()
+        with contextlib.closing(PersistentState(LifecycleMachine(settings, "name"))) as state, outcome:
+            state.open()
+        assert not list(cluster.directory(1).glob("*.damaged"))

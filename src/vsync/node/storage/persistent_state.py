@@ -86,11 +86,16 @@ class PersistentState:
         self.write()
 
     def _load(self, path: Path, is_alone: bool) -> None:
-        """Votes that may be lost matter only to other nodes."""
+        """Votes that may be lost matter only to other nodes: those of the settings, and those that were added."""
         self._database = database = _open(path)
         self._written = _read(database)
-        if database.may_be_short and self._written.system and not is_alone:
-            raise DamagedError(f"{path}{PROGRESS_SUFFIX} is missing or damaged, so {path.name} may lack its last votes")
+        lists = filter(None, (self._written.latest_list, *self._written.proposed))
+        has_grown = any(len(each.nodes) > 1 for each in lists)
+        if database.may_be_short and self._written.system and (has_grown or not is_alone):
+            advice = ": set join to the other nodes in place of cluster, so that they repair it" if is_alone else ""
+            raise DamagedError(
+                f"{path}{PROGRESS_SUFFIX} is missing or damaged, so {path.name} may lack its last votes{advice}"
+            )
         database.take_as_complete()
 
 
