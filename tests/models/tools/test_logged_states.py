@@ -186,3 +186,31 @@ def test_the_data_of_a_removed_tool_is_reported_and_deleted_only_on_request(tmp_
     reported = [(each.event.split()[0], each.fields["item"]) for each in caplog.records if "item" in each.fields]
     assert reported == [("discarding", "counter b"), ("keeping", "counter c")]
     assert release(["a", "b", "c"]) == [3, 1, 2]
+
+
+def test_a_filter_does_not_drop_the_replies_to_a_logged_configuration() -> None:
+    async def main(node):
+        setting = switch(service := tools.Service(node, "s"))
+        tools.Recovery(service)
+        async with service, node.spawn() as other, tools.filtering(other, lambda arrival: False):
+            await switch(tools.Client(other, "s")).set("second")
+            return setting.value
+
+    assert simulate(main, nodes=1, directories=True, seconds=10).results == {1: "second"}
+
+
+def test_a_configuration_that_was_sent_is_not_refused_if_its_member_leaves() -> None:
+    """`Refused` would say that nothing has changed."""
+
+    async def main(node):
+        setting = switch(service := tools.Service(node, "s"))
+        async with service:
+            await asyncio.sleep(1 if node.number == 2 else 3)
+            if node.number == 1:
+                return setting.value
+            change = asyncio.create_task(setting.set("second"))
+            await asyncio.sleep(0)
+        with pytest.raises(tools.CallFailed, match="may have taken effect"):
+            await change
+
+    assert simulate(main, nodes=2, seconds=6).results == {1: "second", 2: None}

@@ -12,14 +12,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from vsync.node import Refused
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.tools.data.replicated import caught_up_everywhere
 from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.service import Service
-from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.client import ANY, Client
 from vsync.tools.rpc.envelopes import OWN, raw
+from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
@@ -99,18 +101,22 @@ class Configuration(Generic[T]):
 
         Raises:
             Refused: The value has another type, or the service is not a member.
-            CallFailed: The service of a client has no members, or refuses it.
+            CallFailed: The service of a client has no members, or refuses it; or this member has left meanwhile.
             Excluded: This process has failed; the outcome is unknown.
         """
         if isinstance(self.service, Service):
             await self.service._member.rollout.usable(OWN + self._own)
             self._send(self._encoded(value))
-            await self.service.caught_up()
+            try:
+                await self.service.caught_up()
+            except Refused:
+                raise CallFailed("this member has left its service; the change may have taken effect") from None
             if self._member.is_logged:
                 await caught_up_everywhere(self._member.caller, self._member.watch)
         else:
-            caller, watch, _ = await self.service._resolve(self._set)
-            if (await self.service.ask(self._set, self._encoded(value))).failed:  # such a member's log may lack it
+            caller, watch, kind = await self.service._resolve(self._set)
+            replies = await caller.ask(watch, self._set, self._encoded(value), kind, ALL, ANY)
+            if replies.failed:  # such a member's log may lack it
                 await caught_up_everywhere(caller, watch)
             self.value = value
 
