@@ -221,10 +221,11 @@ def test_tlc_follows_the_derived_steps(vsync, logs, tmp_path) -> None:
     assert vsync("check", "--spec", tmp_path / "run.jsonl") == 0
 
 
-def test_a_recording_may_end_in_zeros(vsync, logs) -> None:
+@pytest.mark.parametrize("lost_bytes", [0, 3])
+def test_a_recording_may_end_in_zeros(vsync, logs, lost_bytes) -> None:
     """A power failure can leave them in place of the last writes. Before further data, they are damage."""
     path = logs / "site-3.1.recording"
-    path.write_bytes(path.read_bytes() + bytes(4096))
+    path.write_bytes(path.read_bytes()[: -lost_bytes or None] + bytes(4096))
     assert vsync("replay", path) == 2
     assert vsync("replay", path, "--allow", "cut-off") == 0
     path.write_bytes(path.read_bytes() + b"x")

@@ -187,9 +187,9 @@ def _frames(path: Path) -> Iterator[bytes]:
                     raise _damaged(path, number, f"it claims {length:,} bytes, and the limit is {FRAME_BYTES_MAX:,}")
                 if len(data := file.read(length)) < length:
                     raise CutOff(f"{path} is cut off in input {number}, perhaps by a full disk")
-                if not any(prefix) and not any(map(any, iter(lambda: file.read(1 << 16), b""))):
-                    raise CutOff(f"{path} has only zeros from input {number} on, perhaps after a power failure")
-                if fast_crc32()(data) != checksum:
+                if not any(prefix) or fast_crc32()(data) != checksum:
+                    if not any(data[-1:]) and not any(map(any, iter(lambda: file.read(1 << 16), b""))):
+                        raise CutOff(f"{path} ends in zeros from input {number} on, perhaps after a power failure")
                     raise _damaged(path, number, "wrong checksum")
                 yield data
     except unreadable() as error:
