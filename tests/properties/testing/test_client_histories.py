@@ -578,3 +578,11 @@ def test_the_wrong_result_is_named_and_not_a_right_one_that_returns_sooner():
     verdict = check_linearizable(history, appends)
     assert f"no order explains {slow}; after the longest order, the model returns 'a'" == verdict.reason
     assert (verdict.unexplained, verdict.operations) == (slow, (*history,))
+
+
+def test_an_unknown_action_is_an_error_even_if_the_search_needs_no_such_operation():
+    history = History()
+    history.invoke(1, "wrte", 1)
+    history.record(1, "read")
+    with pytest.raises(ValueError, match="no action 'wrte'"):
+        check_linearizable(history, REGISTER)

@@ -81,6 +81,14 @@ def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: CommandLine, tmp_path: P
     assert "the last line is incomplete" in vsync.out
 
 
+def test_the_whole_trace_of_a_private_log_is_private(vsync: CommandLine, tmp_path: Path) -> None:
+    """A log with steps has the bodies of messages."""
+    files = logs(tmp_path)
+    files[-1].chmod(0o600)
+    assert vsync("check", "--merge", *files, "-o", tmp_path / "all.jsonl") == 0
+    assert (tmp_path / "all.jsonl").stat().st_mode & 0o777 == 0o600
+
+
 def test_the_whole_trace_can_be_written(vsync: CommandLine, tmp_path: Path) -> None:
     """With `-o`, other commands can read the trace; a log is never overwritten."""
     files = [str(path) for path in logs(tmp_path)]

@@ -145,6 +145,7 @@ JOURNAL = "Mar 01 12:00:00 h app[1]: vsync: {}\n".format
 GAPS = [
     {"a.log.3": ME + "vsync: send 1\n", "a.log.1": "vsync: send 3\n", "a.log": ""},
     {"a.log.2": ME + "vsync: send 1\n", "a.log": "vsync: send 3\n"},
+    {"a.log": ME + "vsync: send 1\nSuppressed 7 messages from app.service\nvsync: send 3\n"},
     {"a.log.1": ME + "vsync: send 1\nvsync: send 2", "a.log": "0\nvsync: send 3\n"},
     {
         "a.log": JOURNAL("me a")

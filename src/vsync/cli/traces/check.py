@@ -320,6 +320,8 @@ def _check_merged(
         if any(Path(output).exists() and log.exists() and log.samefile(output) for _, log in files):
             raise InputError(f"{output}: the merged trace would overwrite a log. Choose another file.")
         with whole_file(Path(output)) as temporary:
+            is_private = any(log.is_file() and not log.stat().st_mode & 0o004 for _, log in files)
+            temporary.touch(0o600 if is_private else 0o666)  # a log with steps has the bodies of messages
             merged = join(files, temporary, origins=True)
             shutil.copy(temporary, path)
     result = _check_one(f"{counted(len(files), 'log')} of one run", path, options, keep_events=True)

@@ -67,8 +67,6 @@ def _check(path: Path, model: Model, arguments: argparse.Namespace) -> tuple[Ver
         raise InputError("the history has no operation that succeeded")
     budget = arguments.budget or BUDGET
     try:
-        for each in {each.action: each for each in lines}.values():  # the search may never reach some of them
-            model.step(model.initial, each.action, each.argument)
         verdict = check_linearizable(lines, model, budget=budget)
         smallest = smallest_contradiction(lines, model, verdict, budget) if verdict.unexplained else None
     except (ValueError, TypeError, LookupError, RecursionError) as error:

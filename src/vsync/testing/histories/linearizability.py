@@ -48,6 +48,9 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
         ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
     undecided = by_key(history)
+    if any(model.step is each.step for each in MODELS.values()):  # the search may never reach a misspelt action
+        for each in {each.action: each for each in itertools.chain(*undecided.values())}.values():
+            model.step(model.initial, each.action, each.argument)
     # A hard key must not delay an easy violation in another.
     for steps in (budget // 1000, budget // 100, budget // 10, budget):
         for key, operations in list(undecided.items()):

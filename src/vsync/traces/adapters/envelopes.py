@@ -185,6 +185,8 @@ class _Reader:
             yield from self._joined(origin, rest, self._heading, cri["channel"], cri["time"], is_last=is_last)
         elif (syslog := _SYSLOG.match(text)) and (syslog["pid"] or (syslog["old"] and syslog["host"])):
             yield from self._of_syslog(origin, text, syslog)
+        elif _SUPPRESSED.match(text):
+            yield LogLine(origin, None, None)
         else:
             yield LogLine(origin, text, self._heading)
 
