@@ -74,7 +74,8 @@ def _result_of(task: Task) -> StageResult:
     try:
         return _search(task, test) if isinstance(test, Search) else _budget(task, test)
     except InputError as error:
-        return StageResult("failed", str(error).splitlines()[0].rstrip("."), str(error))
+        text = _OPTION_OF_CONFORM.sub("", str(error))
+        return StageResult("failed", text.splitlines()[0].rstrip("."), text)
 
 
 def _build(task: Task) -> StageResult:
@@ -104,17 +105,17 @@ def _output_until_exit(process: "subprocess.Popen[bytes]") -> Iterator[bytes]:
 
 
 def _search(task: Task, test: Search) -> StageResult:
-    seed = task.seed * SEEDS_PER_STAGE
-    report = check_program(task.words, test.settings, runs=test.runs, seed=seed) if test.runs else None
+    seed, settings = task.seed * SEEDS_PER_STAGE, attrs.evolve(test.settings, memory_mib=task.memory_mib)
+    report = check_program(task.words, settings, runs=test.runs, seed=seed) if test.runs else None
     if not (report and report.failed):
-        failed = first_failing(task.words, test.settings, test.fixed)
+        failed = first_failing(task.words, settings, test.fixed)
         return _failed_run(task, failed) if failed else PASSED
     warning = "The program is not deterministic, so this run is not shrunk, and may not repeat.\n"
     return _failed_run(task, report.failed, f"{warning}{report.nondeterminism}\n" if report.nondeterminism else "")
 
 
 def _budget(task: Task, test: Budget) -> StageResult:
-    run = replayed(task.words, test.settings, test.scenario)
+    run = replayed(task.words, attrs.evolve(test.settings, memory_mib=task.memory_mib), test.scenario)
     if run.failure:
         return _failed_run(task, sliced(run))
     if not (found := [*excesses(test, run)]):

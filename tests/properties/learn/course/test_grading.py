@@ -129,6 +129,14 @@ def test_a_store_that_takes_too_much_memory_fails(vsync):
     assert "but the limit is 250 MiB" in vsync.out
 
 
+@pytest.mark.slow
+def test_a_node_may_use_the_memory_that_the_teacher_allows(vsync):
+    """That is more than the default limit of `vsync conform`."""
+    write("node.py", "import sys, time\nsys.stdin.readline()\ndata = b'x' * (1100 << 20)\ntime.sleep(0.6)\nsys.exit(7)")
+    assert vsync("grade", "causal", "--stage", "1", "--memory-limit", "4096") == 1
+    assert "exited with code 7" in vsync.out
+
+
 def test_submissions_are_found_in_all_their_forms(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_zip("class/a/handed in.ZIP", {"causal\\node.py": "a", "../node.py": "outside"})
