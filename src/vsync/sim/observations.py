@@ -113,7 +113,8 @@ class Observations:
     ) -> bool:
         match fact:
             case steps.ComesBy(message=message, site=site, kind=kind, source=source):
-                return self.first_arrivals.get((message, site)) == (kind, source)
+                came_by, came_from = self.first_arrivals.get((message, site), (None, None))
+                return kind in (came_by, EVERYTHING) and source == came_from
             case steps.ComesBefore(message=message, site=site, item=other):
                 order = [
                     content for content, where in self.first_arrivals if where == site and content in (message, other)
@@ -160,7 +161,7 @@ class Observations:
             return False
         if fact.item:
             return fact.item in order and order.index(fact.message) < order.index(fact.item)
-        if not fact.number:
+        if not fact.group:
             return True
         first = self._installed(p, fact.number, fact.group)
         after = self._installed(p, fact.number + 1, fact.group)

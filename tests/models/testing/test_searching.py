@@ -12,7 +12,7 @@ import vsync
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.learn.examples.cars import Sold
-from vsync.testing import ReplicasDiffer, callbacks, search
+from vsync.testing import ReplicasDiffer, callbacks, search, simulate
 
 RUNS = int(os.environ.get("VSYNC_RUNS_OF_RIGHT_APPLICATIONS", "30"))
 
@@ -111,3 +111,8 @@ def test_a_state_whose_save_awaits_is_compared() -> None:
     search(seller("abcast", Slow), runs=2)
     with pytest.raises(ReplicasDiffer):
         search(seller("cbcast", Slow), faults=0)
+
+
+def test_a_setting_that_the_simulation_replaces_is_not_dropped_in_silence() -> None:
+    with pytest.warns(UserWarning, match="'trace' has no effect"):
+        simulate(lambda node: asyncio.sleep(0), nodes=1, trace="mine.jsonl")

@@ -57,6 +57,8 @@ def test_an_option_about_links_implies_them(vsync: CommandLine, tmp_path: Path) 
         assert ("action Link!Transmit" in vsync.json["counts"]) is (links and "--all-steps" in option)
     assert vsync("simulate", "--seed", "3", "--all-steps", "--service-only") == 2
     assert "--service-only cannot be combined with --all-steps" in vsync.err
+    assert vsync("simulate", "--seed", "3", "--nodes", "--service-only") == 2
+    assert "--nodes cannot be combined with --service-only" in vsync.err
 
 
 @pytest.mark.slow

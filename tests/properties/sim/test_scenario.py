@@ -56,6 +56,8 @@ def test_each_kind_of_wrong_expectation_is_reported() -> None:
         ("expect never 2.1.1 delivers m1\n1.1.1 multicasts m1 to g\nrun", r"line 14: .*it does, at line \d+"),
         ("run until 2.1.1 delivers m1", r"it stops in line 14: .*no packet is left to arrive"),
         ("Data from 1.1 arrives at 2.1", r"it stops in line 14: .*no Data is in flight .* has nothing"),
+        ("1.1.1 multicasts m1 to g\nrun\nexpect 2.1.1 delivers m1 in view 0 of g", r"line 16: "),
+        ("1.1.1 multicasts m1 to g\nrun\nexpect not m1 comes to 2.1 by everything from 1.1", r"line 16: .*but it does"),
         ("hold Flush from 1.1\nrun", r"line 14: .*not held back any packet"),
         ("3.1.1 leaves g", r"it stops in line 14: .*3\.1\.1 is not running"),
         ("1.1.1 leaves h", r"it stops in line 14: .*no group named h"),

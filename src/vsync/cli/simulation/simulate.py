@@ -150,7 +150,7 @@ def _on_nodes(arguments: argparse.Namespace, output: str) -> Run:
     from vsync.cli.simulation.node_runs import simulate_nodes
 
     others = [f"--{name.replace('_', '-')}" for name in MEANINGS if name != "all_steps"]
-    refuse_beside(arguments, "--nodes", ["--drawn", *others], why="the seed determines everything")
+    refuse_beside(arguments, "--nodes", ["--drawn", "--service-only", *others], why="the seed determines everything")
     return simulate_nodes(
         arguments.seed,
         all_steps=bool(arguments.all_steps),

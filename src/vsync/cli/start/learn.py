@@ -136,6 +136,8 @@ def _exercise(name: str | None, given: Path | None, terminal: Terminal) -> Outco
         outcome = _write_files(Path(), {file.name: EXERCISES[name].task.encode()}, terminal)
         terminal.show(Text(f"Fill in {file}. Then run 'vsync learn exercise {name}' again to grade it."))
         return outcome
+    if not file.exists() and str(file) != "-":
+        raise InputError(f"{file}: no such file. Leave the name out, and {name}.py is written for you to fill in")
     code = "".join(line for _, line in lines_of(str(file)))
     grade = json.loads(grade_in_subprocess(json.dumps({"do": "grade", "exercise": name, "code": code})))
     frame = grade["frame"] or {"moves": [], "violations": []}
