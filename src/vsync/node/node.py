@@ -304,8 +304,8 @@ class Node:
     async def monitor_majority(self) -> AsyncIterator[AsyncIterator[Majority]]:
         """Watch for the loss and the return of the majority, for the duration of a block.
 
-        A loss is reported before the other nodes can exclude this one. If the majority is lost already, that is the
-        first event.
+        A loss is reported before the other nodes can exclude this one, unless the process is paused. If the majority is
+        lost already, that is the first event.
 
         Returns:
             An async context manager that yields an async iterator of ``Majority`` events.
