@@ -23,9 +23,9 @@ install the next view, but the log collector drops q's delivery and marks a gap 
 violates Virtual Synchrony. Since the gap may hide that delivery, only the order of m is checked.
 
 For presenting a result, `explanations/` shrinks a violating trace and argues why it is wrong, and `show/` draws
-space-time diagrams. `wording` describes events in sentences, `origins` adds the file and line of the original log, and
-`summary` counts what happened in each view. `cycles` finds contradictory delivery orders, for the prefilter and for
-`survivors/`.
+space-time diagrams. `narration/` puts events and packets into words, and `wording` adds what an explanation needs.
+`origins` adds the file and line of the original log, and `summary` counts what happened in each view. `cycles` finds
+contradictory delivery orders, for the prefilter and for `survivors/`.
 
 The trace format is in `vsync.traces`. Linearizability and other properties of what *clients* saw are checked in
 `vsync.testing.histories`, liveness in `vsync.testing.campaign.progress`, and `vsync.modelcheck.validation` has TLC

@@ -1,28 +1,25 @@
 """The wording of explanations: how an event is described, and where it is in the trace.
 
-The description of an event has only what matters to the guarantee: the members of a view if they are in question, the
-sender of a message if a receiver was told a wrong one.
+The sentences come from `narration`. An explanation adds only what matters to the guarantee: the members of a view if
+they are in question, the sender of a message if a receiver was told a wrong one.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final, TypeVar
 
+import attrs
+
 from vsync.check.guarantees.properties import GUARANTEES, Violation
+from vsync.check.narration import listed as listed
+from vsync.check.narration import sentence_of
+from vsync.check.narration.events import CALLED as CALLED
 from vsync.traces.format import (
-    ABCAST,
-    CBCAST,
     DEFAULT_GROUP,
-    GBCAST,
-    UNIFORM,
-    Crashed,
     Delivered,
     Installed,
-    Left,
-    Marked,
     Multicasted,
     ServiceEvent,
-    Stated,
     ToldSafe,
     View,
 )
@@ -34,7 +31,6 @@ Found = TypeVar("Found")
 Move = tuple[Installed, Installed]
 """The installs by which a process goes from one view to the next."""
 
-CALLED: Final = {CBCAST: "", ABCAST: "the ABCAST ", UNIFORM: "the uniform ABCAST ", GBCAST: "the GBCAST "}
 ABOUT_MEMBERS: Final = {
     "SelfInclusion",
     "PrimaryComponentMembership",
@@ -65,40 +61,23 @@ def told(
     whether to name the members of an installed view and the reported sender of a delivered message; the group `within`
     is not named.
     """
-    p, group = event.process, recorded_group(event)
-    of_group = f" of group {group}" if group not in (DEFAULT_GROUP, within) else ""
-    where = f" in view {view.id}" if view is not None and view.id else ""
+    if (group := recorded_group(event)) != getattr(event, "group", DEFAULT_GROUP):
+        event = attrs.evolve(event, group=group)  # type: ignore[misc]  # it has a group, or the two would be equal
+    sentence = str(sentence_of(event, members=False, within=within))
+    where = f" in view {view.id}" if view is not None and view.id else _outside(view)
     match event:
-        case Installed():
-            who = f", with the members {listed(event.view.members)}" if members else ""
-            return f"{p} installs {f'view {event.view.id}' if event.view.id else 'a view'}{of_group}{who}"
+        case Installed() if members:
+            return f"{sentence}, with the members {listed(event.view.members)}"
         case Multicasted():
-            to = f" to {listed(event.to)}" if event.to else f" to group {group}" if of_group else ""
-            return f"{p} multicasts {CALLED[event.primitive]}{event.message}{to}{where or _outside(view)}"
+            return f"{sentence}{where}"
         case Delivered():
             origin = f", and is told that it is from {event.sender}" if event.sender and sender else ""
-            return f"{p} delivers {event.message}{where or _outside(view)}{origin}"
-        case ToldSafe():
-            return f"{p} is told that {event.message} is stable"
-        case Stated():
-            return f"{p} has the state {event.state!r} in view {event.view}{of_group}"
-        case Left():
-            return f"{p} leaves group {group}" if of_group else f"{p} leaves the group"
-        case Crashed():
-            return f"{p} crashes"
-        case Marked():
-            return f"{p} notes {event.label!r}"
-        case _:
-            return f"{p}: {event.kind}"
+            return f"{sentence}{where}{origin}"
+    return sentence
 
 
 def _outside(view: View | None) -> str:
     return "" if view is None else ", and is in no view"
-
-
-def listed(names: Sequence[str]) -> str:
-    """Returns names as a list in a sentence."""
-    return " and ".join((", ".join(names[:-1]), names[-1])) if len(names) > 1 else "".join(names)
 
 
 def at(*events: ServiceEvent) -> str:

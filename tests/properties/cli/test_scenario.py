@@ -19,7 +19,7 @@ def test_the_timeline_of_a_scenario_fits_a_screen(screen: CommandLine) -> None:
             "3.1 crashes",
             "1.1.1 delivers m1",
             "2.1.1 joins g",
-            "1.1.1 and 2.1.1 install view 4 [1.1.1, 2.1.1] of g",
+            "1.1.1 and 2.1.1 install view 4 (1.1.1, 2.1.1) of group g",
             "1.1.1 and 2.1.1 deliver m2",
         )
     ]

@@ -1,0 +1,187 @@
+"""A sentence for each service event.
+
+An event is a line of a trace, or one of the classes in `vsync.traces.format`. Any system may have written a line, so
+any of its fields may be missing, or have an unexpected type.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.narration.names import Names, listed
+from vsync.traces.format import ABCAST, CBCAST, GAP, GBCAST, UNIFORM, ServiceEvent, View
+
+Event = Mapping[str, Any]
+
+SITES: Final = "sites"
+"""The group in which the simulator records the views of the sites."""
+CALLED: Final = {CBCAST: "", ABCAST: "the ABCAST ", UNIFORM: "the uniform ABCAST ", GBCAST: "the GBCAST "}
+"""What stands before the name of a message. A CBCAST is the ordinary multicast, and needs nothing."""
+
+_PLURALS: Final = {"is": "are", "has": "have", "crashes": "crash"}
+
+
+@attrs.frozen
+class Sentence:
+    """What one or several processes do, without a full stop.
+
+    Attributes:
+        subjects: The names of the processes.
+        verb: The verb in the singular, such as "delivers".
+        rest: What follows the verb, such as "m1".
+    """
+
+    subjects: tuple[str, ...]
+    verb: str
+    rest: str = ""
+
+    def __str__(self) -> str:
+        verb = self.verb if len(self.subjects) == 1 else _PLURALS.get(self.verb, self.verb.removesuffix("s"))
+        return f"{listed(self.subjects)} {verb} {self.rest}".rstrip()
+
+
+def sentence_of(
+    event: Event | ServiceEvent, names: Names | None = None, *, members: bool = True, within: str = ""
+) -> Sentence:
+    """Return the sentence for an event.
+
+    Args:
+        event: The event. A line of kind "crash" with the field ``is_orderly`` tells of a process that merely stops.
+        names: What the processes, groups and messages are called.
+        members: Whether to list the members of an installed view.
+        within: The identifier of a group that goes without saying.
+    """
+    fields = event if isinstance(event, Mapping) else _fields_of(event)
+    names = names or Names()
+    verb, rest = _predicate(fields, names, members, within)
+    return Sentence((names.of(fields.get("process")),), verb, rest.strip())
+
+
+def merged(sentences: Iterable[Sentence]) -> list[Sentence]:
+    """Return fewer sentences that say the same: "a and b deliver m1, m2" in place of four.
+
+    The events of each process stay in their order. So if a delivers m1 before m2, and b does the opposite, the result
+    still shows that.
+    """
+    shared: list[Sentence] = []
+    for sentence in sentences:
+        place = _place_to_share(shared, sentence)
+        if place is None:
+            shared.append(sentence)
+        else:
+            subjects = sorted((*shared[place].subjects, *sentence.subjects), key=_natural_order)
+            shared[place] = attrs.evolve(sentence, subjects=tuple(subjects))
+
+    result: list[Sentence] = []
+    for sentence in shared:
+        if result and sentence.verb == result[-1].verb == "delivers" and sentence.subjects == result[-1].subjects:
+            result[-1] = attrs.evolve(sentence, rest=f"{result[-1].rest}, {sentence.rest}")
+        else:
+            result.append(sentence)
+    return result
+
+
+def view_text(view: object, names: Names, *, members: bool = True) -> str:
+    """Return a view as "view 2 (a, b)". A log need not number its views; such a one is "a view (a, b)"."""
+    if isinstance(view, View):
+        view = {"id": view.id, "members": view.members}
+    if not isinstance(view, Mapping):
+        return "a view"
+    text = f"view {view['id']}" if view.get("id") else "a view"
+    if members and (listed_members := _list(view.get("members"))):
+        text += f" ({', '.join(names.of_all(listed_members))})"
+    return text
+
+
+def _predicate(event: Event, names: Names, members: bool, within: str) -> tuple[str, str]:
+    """Return the verb of an event's sentence, and what follows it."""
+    group = _group_text(event.get("group") or event.get("of"), names, within)
+    of_group = f" of {group}" if group else ""
+    message = names.of(event.get("message", "a message"))
+    match event.get("event"):
+        case "join":
+            return "asks", f"to join {group}"
+        case "install":
+            return "installs", view_text(event.get("view"), names, members=members) + of_group
+        case "multicast":
+            destinations = listed(names.of_all(_list(event.get("to")))) or group
+            to = f" to {destinations}" if destinations else ""
+            return "multicasts", f"{CALLED.get(str(event.get('primitive')), '')}{message}{to}"
+        case "deliver":
+            return "delivers", message
+        case "safe":
+            return "is", f"told that {message} is stable"
+        case "state":
+            return "has", f"the state {event.get('state')!r} in view {event.get('view')}{of_group}"
+        case "leave":
+            return "leaves", group or "the group"
+        case "crash":
+            return "stops" if event.get("is_orderly") else "crashes", ""
+        case "mark":
+            return _mark_predicate(event, names, group or "the group")
+        case other:
+            return "has", f"an event of the unknown kind {other!r}"
+
+
+def _mark_predicate(mark: Event, names: Names, group: str) -> tuple[str, str]:
+    """Return the words for a mark. Those that vsync itself writes have a sentence; others are quoted."""
+    match mark:
+        case {"label": "starts"}:
+            return "starts", ""
+        case {"label": "would join", "name": name}:
+            return "asks", f"to join group {name}"
+        case {"label": "is refused", "name": name, "reason": reason}:
+            return "is", f"refused by group {name}: {reason}"
+        case {"label": "is corrected", "view": view}:
+            return "learns", f"that {group} is now in {view_text(view, names, members=False)}"
+        case {"label": "is configured", "key": key, "value": value}:
+            return "sees", f"the setting {key}={value} of {group}"
+        case {"label": "is killed"}:
+            return "is", f"killed with {group}"
+        case {"label": "is told of an error", "error": error}:
+            return "gets", f"the error {error}"
+        case {"label": "founds the state anew"}:
+            return "resets", f"the state of {group}, because all members that had it have failed"
+        case {"label": "lacks destinations"}:
+            return "multicasts", "to nobody, because no destination is left"
+        case {"label": "flush returns"}:
+            return "returns", "from flush"
+        case {"label": label} if label == GAP:
+            return "has", "events here that the trace lacks"
+        case {"label": label, "sites": sites}:
+            return "notes", f"{label!r} about {listed(names.of_all(_list(sites)))}"
+    return "notes", repr(mark.get("label"))
+
+
+def _group_text(group: object, names: Names, within: str) -> str:
+    if not group or group == within:
+        return ""
+    return "the sites" if group == SITES else f"group {names.of(group)}"
+
+
+def _place_to_share(earlier: list[Sentence], sentence: Sentence) -> int | None:
+    """Return the index of an earlier sentence that says the same of other processes, if it can take this one in."""
+    for place in reversed(range(len(earlier))):
+        other = earlier[place]
+        if not set(other.subjects).isdisjoint(sentence.subjects):
+            return None  # moving the sentence further up would swap two events of one process
+        if (other.verb, other.rest) == (sentence.verb, sentence.rest):
+            return place
+    return None
+
+
+def _natural_order(name: str) -> list[str]:
+    """Return a key by which n2 comes before n10."""
+    return [part.zfill(20) if part.isdecimal() else part for part in re.split(r"(\d+)", name)]
+
+
+def _fields_of(event: ServiceEvent) -> Event:
+    return {"event": event.kind, **attrs.asdict(event, recurse=False)}
+
+
+def _list(value: object) -> list[object]:
+    return list(value) if isinstance(value, list | tuple) else []

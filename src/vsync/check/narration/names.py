@@ -1,0 +1,34 @@
+"""What the processes, groups and messages of a run are called when it is told."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import attrs
+
+
+@attrs.define
+class Names:
+    """The names of a run's processes, groups and messages. Whatever has no name is called by its identifier.
+
+    Attributes:
+        known: The names by identifier, such as ``{"2.1.1": "beta", "g1.1.1": "chat", "2.1.1:1": "m1"}``.
+    """
+
+    known: dict[str, str] = attrs.field(factory=dict)
+
+    def of(self, identifier: object) -> str:
+        """Return the name of a process, site, group or message."""
+        text = str(identifier)
+        return self.known.get(text, text)
+
+    def of_all(self, identifiers: Iterable[object]) -> list[str]:
+        """Return the names of several, in the same order."""
+        return [self.of(identifier) for identifier in identifiers]
+
+
+def listed(names: Sequence[str]) -> str:
+    """Return names as a list in a sentence: "a", "a and b", "a, b and c"."""
+    if len(names) < 2:
+        return "".join(names)
+    return f"{', '.join(names[:-1])} and {names[-1]}"
