@@ -62,7 +62,7 @@ def told(
     is not named.
     """
     if (group := recorded_group(event)) != getattr(event, "group", DEFAULT_GROUP):
-        event = attrs.evolve(event, group=group)  # type: ignore[misc]  # it has a group, or the two would be equal
+        event = attrs.evolve(event, group=group)  # type: ignore[arg-type]
     sentence = str(sentence_of(event, members=False, within=within))
     where = f" in view {view.id}" if view is not None and view.id else _outside(view)
     match event:

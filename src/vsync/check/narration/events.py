@@ -105,6 +105,8 @@ def _predicate(event: Event, names: Names, members: bool, within: str) -> tuple[
     match event.get("event"):
         case "join":
             return "asks", f"to join {group}"
+        case "install" if event.get("group") == SITES and within != SITES:
+            return "installs", f"site {view_text(event.get('view'), names, members=members)}"
         case "install":
             return "installs", view_text(event.get("view"), names, members=members) + of_group
         case "multicast":
@@ -160,7 +162,7 @@ def _mark_predicate(mark: Event, names: Names, group: str) -> tuple[str, str]:
 def _group_text(group: object, names: Names, within: str) -> str:
     if not group or group == within:
         return ""
-    return "the sites" if group == SITES else f"group {names.of(group)}"
+    return f"group {names.of(group)}"
 
 
 def _place_to_share(earlier: list[Sentence], sentence: Sentence) -> int | None:
