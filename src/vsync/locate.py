@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -108,7 +109,11 @@ def remedy_for(missing: Path | str) -> str:
         known = path.parts[:1] == ("traces",) and (traces_directory().parent / path).exists()
     except EngineError:
         known = False
-    return "run `vsync examples DIR` to get the samples, then work in DIR" if known else "check the path"
+    if known:
+        return "run `vsync examples DIR` to get the samples, then work in DIR"
+    if path.suffix == ".jsonl" and path.parent == Path():
+        return f"check the path. For a sample run, use `vsync scenario handover -o {shlex.quote(path.name)}`"
+    return "check the path"
 
 
 def how_to_install(*packages: str) -> str:

@@ -49,6 +49,7 @@ from vsync.sim.scenario_steps import (
     InOneOrder,
     Installs,
     InView,
+    IsCalled,
     Join,
     Kill,
     Leave,
@@ -106,6 +107,7 @@ STEPS: Final[Mapping[str, type[Any]]] = {
     "release": Release,
     "the timer {timer} of {site} goes off": FireTimer,
     "run [with {timers:timers}] [until {fact}]": Run,
+    "{process} is called {name}": IsCalled,
     "the scenario begins": EndOfSetup,
     "expect [{manner:not|never}] {fact}": Expect,
 }
@@ -153,6 +155,7 @@ _WORDS: Final[Mapping[str, str]] = (
         "kind": r"[A-Z]\w+|everything",
         "number": r"\d+",
         "word": r"\S+",
+        "name": r"[^\W\d]\w*",
         "timer": r"\w+",
         "reason": r".+",
         "action": r"\w+!\w+",
@@ -205,6 +208,16 @@ class Scenario:
     def expectations(self) -> int:
         """The number of ``expect`` steps."""
         return sum(isinstance(numbered.step, Expect) for numbered in self.steps)
+
+    @property
+    def names(self) -> dict[str, str]:
+        """The names that the scenario gives its processes and their sites, by address."""
+        names: dict[str, str] = {}
+        for numbered in self.steps:
+            if isinstance(step := numbered.step, IsCalled):
+                names[str(step.process)] = step.name
+                names.setdefault(str(step.process.at), step.name)
+        return names
 
 
 def bundled_scenarios() -> dict[str, Path]:
@@ -267,6 +280,7 @@ def parse_scenario(text: str, name: str) -> Scenario:
 
 def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[NumberedStep]:
     multicast_at: dict[str, int] = {}
+    named: dict[str, Address] = {}
     for number, line in enumerate(lines[rule + 1 :], start=rule + 2):
         words = " ".join(line.partition("#")[0].split())
         if not words:
@@ -282,6 +296,8 @@ def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[NumberedStep]
                     f"line {multicast_at[step.message]}. Give each message its own name"
                 )
             multicast_at[step.message] = number
+        if isinstance(step, IsCalled) and named.setdefault(step.name, step.process) != step.process:
+            raise InputError(f"{name}: line {number}: {named[step.name]} is already called {step.name}. Choose another")
         yield NumberedStep(line=number, text=words, step=step)
     if not multicast_at and rule + 1 >= len(lines):
         raise InputError(f"{name}: the scenario has no steps. Write them below the line ---")

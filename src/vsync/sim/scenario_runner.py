@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import assert_never
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
@@ -30,7 +30,7 @@ from vsync.sim.replaying.replay import describe_error
 from vsync.sim.scenario import PRIMITIVES, NumberedStep, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.scenario_steps import EVERYTHING, Expect, Fact, Hold
 from vsync.sim.world import Line, Sent, World
-from vsync.traces.format import PROMISED, Header
+from vsync.traces.format import NAMES, PROMISED, SETUP_MOVES, Header
 from vsync.traces.writer import TraceWriter
 from vsync.types import Address, Kind
 
@@ -95,7 +95,18 @@ class ScenarioResult:
     @property
     def header(self) -> Header:
         """The first line of the trace."""
-        return header_of(self.scenario)
+        header = header_of(self.scenario)
+        for_replays = {NAMES: self.scenario.names, SETUP_MOVES: sum("move" in line for line in self.setup)}
+        given = {key: value for key, value in for_replays.items() if value}
+        return evolve(header, configuration={**header.configuration, **given})
+
+    @property
+    def setup(self) -> tuple[Line, ...]:
+        """The lines before the step `the scenario begins`; none if there is no such step."""
+        for numbered, begun in zip(self.scenario.steps, self.begun, strict=False):
+            if isinstance(numbered.step, steps.EndOfSetup):
+                return self.lines[:begun]
+        return ()
 
     def write(self, path: Path, *, service_only: bool = False) -> Path:
         """Write the trace of the run, or only its service events, to a file; return its path."""
@@ -198,6 +209,8 @@ class ScenarioRunner:
                 self.holds[numbered] = 0
             case steps.Release():
                 self._release()
+            case steps.IsCalled():
+                pass  # it concerns only how the run is told
             case steps.EndOfSetup():
                 self.observed.forget_setup()
             case steps.LookUp(process=process, group=group):

@@ -354,6 +354,14 @@ Fact = (
 
 
 @frozen(kw_only=True)
+class IsCalled:
+    """Timelines and replays call a process by this name. Its site has the name of its first process that has one."""
+
+    process: Address
+    name: str
+
+
+@frozen(kw_only=True)
 class EndOfSetup:
     """The steps before this one are the setup. Facts about actions and sent packets ignore them."""
 
@@ -368,6 +376,6 @@ class Expect:
 
 Step = (
     Begin | Start | StartSite | Create | Join | Add | Leave | Kill | Configure | LookUp | Multicast | CallFlush | Crash
-    | CrashSite | Suspect | Trust | ArriveAt | Hold | Release | FireTimer | Run | EndOfSetup
+    | CrashSite | Suspect | Trust | ArriveAt | Hold | Release | FireTimer | Run | IsCalled | EndOfSetup
     | Expect
 )  # fmt: skip

@@ -13,7 +13,8 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine, as_process, unwrapped
-from vsync.cli.simulation.replay_steps import StepFormatter, describe_event, describe_move, shown
+from vsync.cli.simulation.replay_moves import describe_move
+from vsync.cli.simulation.replay_steps import ActionFormatter, shown
 from vsync.locate import traces_directory
 from vsync.sim.environment.moves import MOVES, move_from_json
 from vsync.sim.scenario import bundled_scenarios, read_scenario
@@ -124,20 +125,20 @@ def test_an_old_trace_is_shown_as_it_was_recorded(vsync: CommandLine) -> None:
     assert vsync("replay", FIRST_RELEASE / "moves_of_an_earlier_form.jsonl.gz", "--step") == 2
     assert "Process 2.1.1 multicasts 'm1'" in vsync.out
     assert "{process:" not in vsync.out
-    assert "2.1.1 multicasts 2.1.1:1 ('m1')" in vsync.out
+    assert "* 2.1.1 multicasts m1" in vsync.out
     assert "skipped in the replay: this version has no such move" in vsync.out
 
 
 def test_steps_show_events_and_on_request_actions(vsync: CommandLine, trace: Path) -> None:
     """By default each move and each event has one line, and no action has any."""
     lines = lines_of(trace)[1:]
-    assert vsync("replay", trace, "--step") == 0
+    assert vsync("replay", trace, "--step", "--internal") == 0
     for number, line in enumerate(lines, start=2):
         assert (f"(line {number})" in vsync.out) == ("action" not in line)
-        assert "event" not in line or describe_event(line) in vsync.out
-    assert vsync("replay", trace, "--step", "--actions") == 0
+        assert "event" not in line or re.search(rf"\* {line['process']} .*\(line {number}\)", vsync.out)
+    assert vsync("replay", trace, "--step", "--internal", "--actions") == 0
     assert all(f"(line {number})" in vsync.out for number in range(2, len(lines) + 2))
-    assert vsync.out.index("installs view 1") < vsync.out.index("Flush!")
+    assert vsync.out.index("installs site view 1") < vsync.out.index("Flush!")
     assert " -> " not in vsync.out
     assert vsync("replay", trace, "--variables") == 2
     assert "--variables requires --step" in vsync.err
@@ -145,7 +146,7 @@ def test_steps_show_events_and_on_request_actions(vsync: CommandLine, trace: Pat
 
 def test_only_the_changes_of_variables_are_shown(vsync: CommandLine, trace: Path) -> None:
     """A variable is shown when it first appears, and when it changes, then with both values."""
-    assert vsync("replay", trace, "--step", "--variables") == 0
+    assert vsync("replay", trace, "--step", "--internal", "--variables") == 0
     known: dict[tuple[object, ...], Any] = {}
     expected = []
     for line in lines_of(trace):
@@ -172,7 +173,7 @@ def test_a_variable_is_compared_only_within_its_state_machine(
 ) -> None:
     """The multicast protocols share one. There is one state transfer for each group, and one link for each peer."""
     lines = [(n, {"site": "1.1", "variables": {name: n}} | line) for n, line in enumerate((first, second), start=1)]
-    last = StepFormatter(with_variables=True).lines(lines)[-1]
+    last = ActionFormatter(with_variables=True).texts(lines)[-1]
     assert last.plain.endswith(f"{name}: 1 -> 2" if is_shared else f"{name}: 2")
 
 

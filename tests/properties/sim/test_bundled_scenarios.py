@@ -207,6 +207,13 @@ EXERCISES: dict[str, list[Pattern]] = {
         sees("3.1", "install", view={"id": 2, "members": ["1.1", "2.1", "3.1", "4.1", "5.1"]}),
         sees("3.1.1", "deliver"),
     ],
+    "flush/handover": [
+        sees("1.1.1", "deliver", message="3.1.1:1"),
+        {"move": "crash_site", "site": "3.1", "lost": [["2.1", 1]]},
+        acts("2.1", "Flush!ReceiveFlush", q="1.1"),
+        sees("2.1.1", "deliver", message="3.1.1:1"),
+        acts("2.1", "Gbcast!InstallNext"),
+    ],
     "flush/sender_crashes_after_reaching_one": [
         {"move": "crash_site", "site": "1.1", "lost": [["3.1", 1]]},
         acts("3.1", "Flush!ReceiveFlush", q="2.1", unstable=["1.1:5", "1.1:6"]),

@@ -135,9 +135,9 @@ def _mark_predicate(mark: Event, names: Names, group: str) -> tuple[str, str]:
         case {"label": "starts"}:
             return "starts", ""
         case {"label": "would join", "name": name}:
-            return "asks", f"to join group {name}"
+            return "asks", f"to join {names.of_group(name)}"
         case {"label": "is refused", "name": name, "reason": reason}:
-            return "is", f"refused by group {name}: {reason}"
+            return "is", f"refused by {names.of_group(name)}: {reason}"
         case {"label": "is corrected", "view": view}:
             return "learns", f"that {group} is now in {view_text(view, names, members=False)}"
         case {"label": "is configured", "key": key, "value": value}:
@@ -162,7 +162,7 @@ def _mark_predicate(mark: Event, names: Names, group: str) -> tuple[str, str]:
 def _group_text(group: object, names: Names, within: str) -> str:
     if not group or group == within:
         return ""
-    return f"group {names.of(group)}"
+    return names.of_group(group)
 
 
 def _place_to_share(earlier: list[Sentence], sentence: Sentence) -> int | None:

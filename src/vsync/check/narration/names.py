@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
+from typing import Final
 
 import attrs
+
+_ADDRESS: Final = re.compile(r"\b(?:(?:[Pp]rocess|[Ss]ite) )?(?P<address>g?\d+(?:\.\d+){1,2})\b")
 
 
 @attrs.define
@@ -25,6 +29,15 @@ class Names:
     def of_all(self, identifiers: Iterable[object]) -> list[str]:
         """Return the names of several, in the same order."""
         return [self.of(identifier) for identifier in identifiers]
+
+    def of_group(self, identifier: object) -> str:
+        """Return a group as a sentence has it: "group chat". The simulator's "group 2" says that already."""
+        name = self.of(identifier)
+        return name if name.startswith("group ") else f"group {name}"
+
+    def substituted(self, sentence: str) -> str:
+        """Return a sentence with names in place of addresses: "Site 2.1 crashes" becomes "beta crashes"."""
+        return _ADDRESS.sub(lambda found: self.known.get(found["address"], found[0]), sentence)
 
 
 def listed(names: Sequence[str]) -> str:

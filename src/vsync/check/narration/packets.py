@@ -6,13 +6,14 @@ The body of a multicast is never part of the words, unless the caller has made i
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 
 import attrs
 
 from vsync import messages as packets
 from vsync.check.narration.names import Names, listed
 from vsync.messages.content import multicasts_in
+from vsync.messages.multicast import is_packet, messages_in
 from vsync.types import MessageId, SiteView
 
 
@@ -45,20 +46,19 @@ def words_for(packet: object, names: Names, contents: dict[MessageId, str]) -> P
 
 
 def _detail(packet: object, names: Names, contents: dict[MessageId, str]) -> str:
-    def carried(messages: Iterable[packets.Message]) -> str:
-        texts = []
-        for message in messages:
-            if not isinstance(message.payload, packets.Omitted):
-                contents[message.id] = _content(message.payload, names)
-            texts.append(named(message.id))
-        return f"with {listed(texts)}" if texts else "with no messages"
+    for message in messages_in(packet) if is_packet(packet) else ():
+        if not isinstance(message.payload, packets.Omitted):
+            contents[message.id] = _content(message.payload, names)
 
     def named(identifier: MessageId) -> str:
         return contents.get(identifier, "an earlier message")
 
+    def carried(messages: Sequence[packets.Message]) -> str:
+        return f"with {_some_of([named(message.id) for message in messages]) or 'no messages'}"
+
     match packet:
         case packets.Data():
-            return carried((*packet.carried, packet.message))
+            return carried((packet.message, *packet.carried))
         case packets.Flush():
             return f"for site view {packet.view}, {carried(packet.unstable)}"
         case packets.Ready():
@@ -84,25 +84,23 @@ def _detail(packet: object, names: Names, contents: dict[MessageId, str]) -> str
         case packets.Commitment(views=(*_, latest)):
             return f"{'by' if isinstance(packet, packets.Dismissal) else 'to'} {_site_view(latest, names)}"
         case packets.StateBlock():
-            return f"{packet.number} of {packet.total} for {names.of(packet.joiner)} in group {names.of(packet.group)}"
+            return f"{packet.number} of {packet.total} for {names.of(packet.joiner)} in {names.of_group(packet.group)}"
         case packets.StateAsked() | packets.BlockReceived() | packets.TransferDone() | packets.StateDeclined():
-            return f"for the join of {names.of(packet.joiner)} to group {names.of(packet.group)}"
+            return f"for the join of {names.of(packet.joiner)} to {names.of_group(packet.group)}"
     return ""
 
 
 def _content(content: packets.Content, names: Names) -> str:
     """Return what a message between sites contains: multicasts of processes, or news about the groups."""
     if multicasts := multicasts_in(content):
-        if len(multicasts) > 3:
-            return f"{names.of(multicasts[0].id)} and {len(multicasts) - 1} more"
-        return listed([names.of(multicast.id) for multicast in multicasts])
+        return _some_of([names.of(multicast.id) for multicast in multicasts])
     match content:
         case packets.GroupChanges():
             return listed([_change(change, names) for change in content.changes])
         case packets.JoinAsked():
-            return f"the request of {names.of(content.process)} to join group {names.of(content.group)}"
+            return f"the request of {names.of(content.process)} to join {names.of_group(content.group)}"
         case packets.KillGroup():
-            return f"the order to kill group {names.of(content.group)}"
+            return f"the order to kill {names.of_group(content.group)}"
         case packets.DirectoryShown():
             return "the directory of groups"
         case packets.Welcome() | packets.WelcomeLeft():
@@ -114,17 +112,17 @@ def _change(change: packets.GroupChange, names: Names) -> str:
     process = names.of(change.process)
     match change:
         case packets.CreateGroup():
-            return f"the creation of group {change.name}"
+            return f"the creation of {names.of_group(change.name)}"
         case packets.FailProcess():
             return f"the failure of {process}"
         case packets.AddMember() | packets.EnrolProcess():
-            return f"the join of {process} to group {names.of(change.group)}"
+            return f"the join of {process} to {names.of_group(change.group)}"
         case packets.LeaveGroup():
-            return f"the departure of {process} from group {names.of(change.group)}"
+            return f"the departure of {process} from {names.of_group(change.group)}"
         case packets.JoinRefused():
-            return f"the refusal of {process} by group {names.of(change.group)}"
+            return f"the refusal of {process} by {names.of_group(change.group)}"
         case packets.Configure():
-            return f"the setting {change.key} of group {names.of(change.group)}"
+            return f"the setting {change.key} of {names.of_group(change.group)}"
 
 
 def _wish(change: packets.Change, names: Names) -> str:
@@ -134,3 +132,8 @@ def _wish(change: packets.Change, names: Names) -> str:
 
 def _site_view(view: SiteView, names: Names) -> str:
     return f"site view {view.id} ({', '.join(names.of_all(view.sites))})"
+
+
+def _some_of(texts: Sequence[str]) -> str:
+    """Return a short list whole, and of a long one its first item."""
+    return f"{texts[0]} and {len(texts) - 1} more" if len(texts) > 3 else listed(texts)

@@ -1,8 +1,9 @@
 """The commands under "Simulate and replay" in `vsync --help`. They run the implementation in virtual time.
 
 - `simulate` makes one seeded run of the protocols (`vsync.sim`), checks it and writes its trace. Begin here.
-- `replay` repeats the run of a trace, and compares the two. `replay_steps` formats the steps for `--step`.
-  `replay_recordings` repeats the recordings of real nodes.
+- `replay` repeats the run of a trace, and compares the two; `replay_recordings` repeats the recordings of real nodes.
+  `replay_moves` and `replay_inputs` put the steps of each into words, in the form that `replay_steps` defines.
+  `replay_navigation` finds where to stop and follows a reader's keys, and `replay_page` writes the page.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
 - `scenario` runs written scenarios and checks their expectations. `scenario_timeline` formats what happened in one.
 

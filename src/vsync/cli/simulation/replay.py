@@ -1,8 +1,8 @@
 """`vsync replay`: repeats a recorded run, and compares it with its trace (`vsync.sim.replaying.replay`).
 
 `--step` shows the trace as it was recorded, whichever version wrote it: each move with the events that it caused. On a
-terminal it waits for a key after each move. A trace without moves is stepped through, but not repeated.
-The recordings of real nodes go to `replay_recordings`.
+terminal the reader moves through them (`replay_navigation`). A trace without moves is stepped through, but not
+repeated. The recordings of real nodes go to `replay_recordings`.
 
 JSON: `file`; `result` ("exact", "equivalent", "departed", "differs" or "failed"); `release` (the version that recorded
 the trace, null before 0.2.0); `moves` (how many were read), `skipped` (how many of them no longer apply) and `lines`
@@ -13,13 +13,13 @@ service event that differs, if another version recorded the trace); `failure` (n
 the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null). For a run of
 `vsync conform`: `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure` as in that command.
 `unused` has a phrase for each cause of `--allow` that applies. For recordings, `moves` counts inputs, and `line` is the
-number of one in its `file`.
+number of one in its `file`. Each step also has `events`, the sentences that `--step` shows. `stop` is null, or the step
+at which `--until` has stopped: `file`, `line`, `at_ms`, `words` and `events`.
 """
 
 import argparse
-import sys
+from collections import deque
 from collections.abc import Iterator
-from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -27,17 +27,21 @@ from typing import Any
 import attrs
 from rich.text import Text
 
+from vsync.check.narration import sentence_of
 from vsync.check.unused import CUT_OFF, MISSING_LOGS
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import refuse_alone
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.simulation.replay_steps import StepFormatter, describe_event, describe_step
+from vsync.cli.simulation.replay_moves import TraceTeller, describe_step
+from vsync.cli.simulation.replay_navigation import Target, show_steps, stop_as_json
+from vsync.cli.simulation.replay_page import check_name_of_page, write_page
+from vsync.cli.simulation.replay_steps import ActionFormatter, ToldStep
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.unused import add_allow, concluded
 from vsync.errors import InputError
 from vsync.sim.campaign import REAL_NODES
 from vsync.sim.replaying.comparison import Difference
-from vsync.sim.replaying.replay import NoMoves, Replay, ReplayResult, Step
+from vsync.sim.replaying.replay import Replay, ReplayResult, Step
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Header, TraceReader, open_trace
 
 DESCRIPTION = (
@@ -50,8 +54,9 @@ DESCRIPTION = (
     "A run of vsync conform is repeated against the program that you name after --. The file itself names none."
 )
 EXAMPLES = (
-    "vsync replay run.jsonl",
-    "vsync replay run.jsonl --step --variables",
+    "vsync replay run.jsonl --step",
+    "vsync replay logs --until crash",
+    "vsync replay logs --step --bodies",
     "vsync replay run.jsonl --page run.html",
 )
 EXIT_CODES = {
@@ -59,7 +64,6 @@ EXIT_CODES = {
     1: "the run fails, or differs from a trace of this version",
     2: "the run departs from a trace of another version without a fault, or it is incomplete or cannot be repeated",
 }
-PROMPT = "Enter: next move, N: the next N, a: all, q: skip to the result > "
 EXITS = {
     ReplayResult.EXACT: Exit.HOLDS,
     ReplayResult.EQUIVALENT: Exit.HOLDS,
@@ -80,17 +84,31 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="PROGRAM",
         help="further recordings; or for a run of vsync conform, after --: the program",
     )
-    parser.add_argument("--step", action="store_true", help="show each move and its events; Enter shows the next")
     parser.add_argument(
-        "--actions", action="store_true", help="with --step or recordings: include the protocol actions"
+        "--step", action="store_true", help="show each step and its events; on a terminal, go back and forth"
     )
     parser.add_argument(
-        "--variables", action="store_true", help="with --step: also show the actions and the variables that they change"
+        "--until",
+        metavar="WORDS",
+        help="stop at a time (1.5s), at a crash (crash), or at the first event with these words, such as a name or key",
     )
+    parser.add_argument(
+        "--bodies",
+        action="store_true",
+        help="show the bodies of messages and the arguments of calls, also in --page and --output",
+    )
+    parser.add_argument(
+        "--internal",
+        action="store_true",
+        help="also show the groups, requests and packets that only vsync itself uses, and the setup of a scenario",
+    )
+    parser.add_argument(
+        "--actions", action="store_true", help="with --step, --until or recordings: include the protocol actions"
+    )
+    parser.add_argument("--variables", action="store_true", help="like --actions, with the variables that they change")
     parser.add_argument(
         "--page", metavar="FILE", help="also write a .html page that plays the recorded run, if possible with packets"
     )
-    parser.add_argument("--until", metavar="WORDS", help="for recordings: stop at the first event with these words")
     parser.add_argument("-o", "--output", metavar="FILE", help="for recordings: write the trace of the run")
     add_allow(parser, CUT_OFF, MISSING_LOGS)
 
@@ -111,66 +129,86 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     from vsync.cli.simulation.replay_recordings import replay_recordings
 
-    _check_name_of_page(arguments.page)
+    check_name_of_page(arguments.page)
     with TemporaryDirectory() as folder:
-        if arguments.page:
-            arguments.output = arguments.output or str(Path(folder, "run.jsonl"))
-        outcome = replay_recordings(arguments, terminal, _pager(arguments))
-        if arguments.page:
-            _write_page(arguments.output, arguments.page, terminal, with_packets=False)
+        trace = Path(folder, "run.jsonl") if arguments.page else None
+        outcome = replay_recordings(arguments, terminal, trace)
+        if trace:
+            write_page(str(trace), arguments.page, terminal, with_packets=False)
     return outcome
 
 
 def _replay_trace(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
-    if arguments.until or arguments.output:
-        raise InputError(f"{arguments.file} is not a recording, so leave out --until and --output")
+    if not arguments.until:
+        refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
+    if arguments.output:
+        raise InputError(f"{arguments.file} is not a recording, so leave out --output")
     if arguments.page:
-        _check_name_of_page(arguments.page)
-        _write_page(arguments.file, arguments.page, terminal)
-    pager = _pager(arguments)
-    steps: list[dict[str, Any]] = []
+        check_name_of_page(arguments.page)
+        write_page(arguments.file, arguments.page, terminal)
     with open_trace(arguments.file) as reader:
         if arguments.program and CONFORM not in reader.header.configuration:
             raise InputError(f"{reader.name} is not a run of vsync conform, so leave out {command(*arguments.program)}")
         if reader.header.configuration.get(REAL_NODES):
             from vsync.cli.simulation.node_runs import replay_nodes
 
+            _refuse_until(arguments, "a run of vsync simulate --nodes", "--step lists its faults and logs")
             return replay_nodes(reader, terminal, step=arguments.step)
         if CONFORM in reader.header.configuration:
             from vsync.cli.conformance.conform import replay_against
 
             if arguments.step:
                 raise InputError("--step does not apply to a run of vsync conform: its steps are in steps.jsonl")
+            _refuse_until(arguments, "a run of vsync conform", "its steps are in steps.jsonl")
             return replay_against(reader, arguments.program, terminal)
-        if reader.header.source == "vsync learn" and arguments.file != STANDARD_STREAM and not arguments.step:
+        is_shown = arguments.step or arguments.until
+        if reader.header.source == "vsync learn" and arguments.file != STANDARD_STREAM and not is_shown:
             return _replay_saved_run(arguments.file, terminal)
         replay = Replay(reader)
-        formatter = StepFormatter(
-            with_actions=arguments.actions, with_variables=arguments.variables, with_difference=replay.is_strict
-        )
-        try:
-            for step in replay:
-                if arguments.step and terminal.json:
-                    steps.append(_step_as_json(step))
-                elif arguments.step and next(pager):
-                    terminal.show(formatter.step(step))
-        except NoMoves as error:
-            for line in chain([error.first] if error.first else [], reader.objects()):
-                for text in formatter.lines([line]):
-                    if not terminal.json and next(pager):
-                        terminal.show(text)
-            raise
+        shown = _tell(replay, reader, arguments, terminal)
     terminal.show(*_summary(replay, reader))
-    if not arguments.step and arguments.file != STANDARD_STREAM:
+    if not is_shown and arguments.file != STANDARD_STREAM:
         stepping = command("vsync", "replay", "--step", arguments.file)
         has_packets = replay.result() is ReplayResult.EXACT
         playing = command("vsync", "show", arguments.file, *["--packets"] * has_packets)
         next_steps = {stepping: "shows each move and its events"}
         next_steps |= {} if arguments.page else {playing: "makes a page that plays the run"}
         terminal.show(Text(), suggested(next_steps, terminal.columns))
-    fields = _as_json(replay, reader) | ({"steps": steps} if arguments.step and terminal.json else {})
-    return Outcome(exit=EXITS[replay.result()], fields=fields)
+    return Outcome(exit=EXITS[replay.result()], fields=_as_json(replay, reader) | shown)
+
+
+def _refuse_until(arguments: argparse.Namespace, what: str, remedy: str) -> None:
+    if arguments.until:
+        raise InputError(f"--until does not apply to {what}: {remedy}")
+
+
+def _tell(replay: Replay, reader: TraceReader, arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
+    """Make all moves of a trace, and show those that the options ask for. Return the JSON fields about them."""
+    actions = ActionFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
+    teller = TraceTeller(replay, reader, actions, with_internal=arguments.internal)
+    target = Target(arguments.until) if arguments.until else None
+    fields: dict[str, Any] = {"stop": None}
+
+    def up_to_the_target() -> Iterator[ToldStep]:
+        steps = teller.steps()
+        introduction: tuple[str, ...] = ()
+        for step in steps:
+            introduction = step.introduction or introduction
+            if target and (stop := target.reached_by(step)):
+                fields["stop"] = stop_as_json(stop, reader.name, stop.source.line if stop.source else stop.number)
+                yield stop if arguments.step else attrs.evolve(stop, introduction=introduction)
+                deque(steps, maxlen=0)  # the result is that of the whole trace
+                return
+            if arguments.step or not (target or step.source):  # a trace without moves is always shown
+                yield step
+        if target and replay.result() not in (ReplayResult.DIFFERS, ReplayResult.FAILED):
+            raise InputError(target.why_not_found())
+
+    if arguments.step and terminal.json:
+        fields["steps"] = [_step_as_json(step) for step in up_to_the_target() if step.source]
+    else:
+        show_steps(up_to_the_target(), terminal, may_ask=arguments.file != STANDARD_STREAM and not terminal.json)
+    return fields
 
 
 def _replay_saved_run(file: str, terminal: Terminal) -> Outcome:
@@ -181,28 +219,10 @@ def _replay_saved_run(file: str, terminal: Terminal) -> Outcome:
         raise InputError(f"{file}: the moves in its header do not give its events. `vsync show` still plays those.")
     terminal.show(Text(f"{file}: {counted(len(run.made), 'move')} repeated, with the same events.", "green"))
     fields = {"file": file, "result": str(ReplayResult.EQUIVALENT), "release": None, "moves": len(run.made)}
-    nothing = dict.fromkeys(("difference", "departure", "failure"))
+    nothing = dict.fromkeys(("difference", "departure", "failure", "stop"))
     return Outcome(
         exit=Exit.HOLDS, fields=fields | {"skipped": 0, "lines": len(run.events), "truncated": False} | nothing
     )
-
-
-def _check_name_of_page(page: str | None) -> None:
-    if page and not page.endswith((".html", ".htm")):
-        raise InputError(f"{page}: the name of the page must end in .html")
-
-
-def _write_page(file: str, page: str, terminal: Terminal, *, with_packets: bool = True) -> None:
-    """Write the page of `vsync show`: with the packets if the run can be repeated exactly, and else without."""
-    from vsync.cli.traces import show
-    from vsync.sim.replaying.recorded_mechanism import NoPackets
-
-    show.add_arguments(parser := argparse.ArgumentParser())
-    try:
-        show.run(parser.parse_args([f"--output={page}", *["--packets"] * with_packets, "--", file]), terminal)
-    except NoPackets as problem:
-        terminal.show(Text(f"{problem.reason}: the page has only the events."))
-        show.run(parser.parse_args([f"--output={page}", "--", file]), terminal)
 
 
 # -- The result -----------------------------------------------------------------------------------
@@ -242,7 +262,7 @@ def _the_move(step: Step) -> str:
 
 
 def _describe(departure: Difference) -> str:
-    recorded, replayed = (describe_event(each) if each else "" for each in (departure.expected, departure.came))
+    recorded, replayed = (str(sentence_of(each)) if each else "" for each in (departure.expected, departure.came))
     if not recorded:
         return f"at line {departure.line}: {replayed}, which the trace does not have"
     instead = f"in the replay {replayed}" if replayed else "not in the replay"
@@ -275,45 +295,15 @@ def _as_json(replay: Replay, reader: TraceReader) -> dict[str, Any]:
     }
 
 
-def _step_as_json(step: Step) -> dict[str, Any]:
+def _step_as_json(told: ToldStep) -> dict[str, Any]:
+    step: Step = told.source
     return {
         "line": step.line,
         "at_ms": step.at_ms,
-        "words": describe_step(step),
+        "words": told.heading,
+        "events": told.sentences(),
         "move": {name: value for name, value in step.fields.items() if name not in ("at_ms", "clock_ms")},
         "recorded": [fields for _, fields in step.recorded],
         "lines": [fields for _, fields in step.lines],
         "skipped": step.skipped or None,
     }
-
-
-# -- Stepping -------------------------------------------------------------------------------------
-
-
-def _pager(arguments: argparse.Namespace) -> Iterator[bool]:
-    """Yield for each step whether to show it. On a terminal, ask the user between the steps."""
-    interactive = arguments.file != STANDARD_STREAM and sys.stdin.isatty() and sys.stdout.isatty()
-    ahead = 0
-    while True:
-        yield True
-        if not interactive:
-            continue
-        if ahead > 0:
-            ahead -= 1
-            continue
-        answer = _ask()
-        if answer == "q":
-            break
-        if answer == "a":
-            interactive = False
-        elif answer.isdecimal():
-            ahead = int(answer) - 1
-    while True:
-        yield False
-
-
-def _ask() -> str:
-    try:
-        return input(PROMPT).strip().lower()
-    except EOFError:
-        return "q"

@@ -8,11 +8,14 @@ from typing import Any
 
 from rich.text import Text
 
-from vsync.actions import ActionTaken, as_json
+from vsync.actions import ActionTaken
 from vsync.check.unused import CUT_OFF, missing_logs
-from vsync.cli.layout import counted
+from vsync.cli.layout import command, counted, suggested
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.simulation.replay_steps import StepFormatter, describe_event, shown
+from vsync.cli.simulation.replay_inputs import RecordingTeller
+from vsync.cli.simulation.replay_navigation import Target, show_steps, stop_as_json
+from vsync.cli.simulation.replay_page import PageLines
+from vsync.cli.simulation.replay_steps import ActionFormatter, ToldStep
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
@@ -21,6 +24,8 @@ from vsync.sim.replaying.replay import describe_error
 from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
 from vsync.traces.writer import encoded, header_fields, whole_file
 from vsync.version import __version__
+
+WriteLines = Callable[[list[dict[str, Any]]], None]
 
 
 def recordings_in(names: list[str]) -> list[Path]:
@@ -34,56 +39,117 @@ def recordings_in(names: list[str]) -> list[Path]:
     return [*{path.resolve(): path for path in paths}.values()]
 
 
-def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, pager: Iterator[bool]) -> Outcome:
-    """Repeat the recordings that the arguments name."""
+class _Walk:
+    """One pass through the recordings, which ends at the first fault or at the target of ``--until``.
+
+    Attributes:
+        inputs: How many inputs have been repeated.
+        lines: How many lines of a trace they gave.
+        faulty: The first input that raised an exception or had other effects than recorded, if any.
+        stop: The step that has reached the target, if any.
+    """
+
+    def __init__(self, paths: list[Path], arguments: argparse.Namespace) -> None:
+        self._arguments = arguments
+        self._needs_words = bool(arguments.step or arguments.until or arguments.page or arguments.bodies)
+        actions = ActionFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
+        with_events = self._needs_words or bool(arguments.output)
+        self.replay = ClusterReplay(paths, with_events=with_events, with_actions=actions.is_on)
+        self.teller = RecordingTeller(
+            self.replay, actions, with_bodies=arguments.bodies, with_internal=arguments.internal
+        )
+        self.target = Target(arguments.until) if arguments.until else None
+        self.inputs = self.lines = 0
+        self.faulty: ToldStep | None = None
+        self.stop: ToldStep | None = None
+
+    def steps(self, write_trace: WriteLines, write_page: WriteLines) -> Iterator[ToldStep]:
+        """Repeat the inputs, and yield them in words. If nobody will read them, only a faulty one is put into words."""
+        for_page = PageLines(self.teller, with_internal=self._arguments.internal)
+        for replayed in self.replay:
+            self.inputs += 1
+            first_line = self.lines + 2  # the header is line 1
+            self.lines += len(replayed.lines)
+            is_faulty = bool(replayed.error) or not replayed.is_as_recorded
+            if not (self._needs_words or is_faulty):
+                write_trace(replayed.lines)
+                continue
+            step = self.teller.tell(replayed, self.inputs, first_line)
+            write_trace(self.teller.with_payloads(replayed.lines))
+            if self._arguments.page:
+                write_page(for_page.of(replayed.lines))
+            if is_faulty and not self.faulty:
+                self.faulty = step = step.revealed()
+            self.stop = self.target.reached_by(step) if self.target else None
+            yield self.stop or step
+            if self.stop:
+                return
+
+    def gaps(self) -> list[dict[str, Any]]:
+        """Return the lines which say whose further events are missing from the trace."""
+        has_departed = self.faulty is not None and not self.faulty.source.is_as_recorded
+        return [line for site in self.replay.sites if has_departed or site.cut_off for line in site.gaps()]
+
+
+def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_for_page: Path | None) -> Outcome:
+    """Repeat the recordings that the arguments name. ``trace_for_page`` gets the events that ``--page`` draws."""
     paths = recordings_in([arguments.file, *arguments.program])
-    replay = ClusterReplay(
-        paths,
-        with_events=bool(arguments.step or arguments.output or arguments.until),
-        with_actions=arguments.actions or arguments.variables,
-    )
-    formatter = StepFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
-    inputs, lines, steps = 0, 0, []
-    faulty = stop = None
-    with _trace(arguments.output, replay, is_whole=not arguments.until) as write:
-        for inputs, step in enumerate(replay, 1):
-            write(step.lines)
-            faulty = faulty or (step if step.error or not step.is_as_recorded else None)
-            stop = step if arguments.until and _has_event(step, arguments.until) else None
-            if arguments.step and terminal.json:
-                steps.append({"line": step.number, "words": _describe(step), "lines": step.lines})
-            elif arguments.step or stop or step is faulty:
-                texts = formatter.lines(enumerate(step.lines, lines + 2))
-                if texts and (not arguments.step or next(pager)):
-                    terminal.show(Text(f"{inputs:4}  {_describe(step)}", "bold"), *texts)
-            lines += len(step.lines)
-            if stop:
-                break
-        if arguments.until and not (stop or faulty):
-            raise InputError(f"no event contains {arguments.until!r}: --step shows how events are written")
-        cut = [site for site in replay.sites if site.cut_off]
-        for site in replay.sites if faulty and not faulty.is_as_recorded else cut:
-            write(site.gaps())
+    walk = _Walk(paths, arguments)
+    replay, is_whole = walk.replay, not arguments.until
+    steps_as_json = []
+    with _trace(arguments.output, replay, is_whole) as write, _trace(trace_for_page, replay, is_whole) as write_page:
+        steps = walk.steps(write, write_page)
+        if arguments.step and terminal.json:
+            steps_as_json = [_step_as_json(step) for step in steps]
+        elif arguments.step:
+            show_steps(steps, terminal, may_ask=True)
+        else:
+            for step in steps:
+                if step is walk.stop or step is walk.faulty:
+                    terminal.show(*(Text(line, "dim") for line in walk.teller.introduction(step.source)), Text())
+                    terminal.show(step.text())
+        if walk.target and not (walk.stop or walk.faulty):
+            raise InputError(walk.target.why_not_found())
+        write(gaps := walk.gaps())
+        write_page(gaps)
+    cut = [site for site in replay.sites if site.cut_off]
     unused = {CUT_OFF: "; ".join(site.cut_off for site in cut)} if cut else {}
     if paths != [Path(arguments.file)]:  # one file is replayed alone on purpose
         unused |= missing_logs([f"site {site}" for site in replay.missing])
-    fields: dict[str, Any] = dict.fromkeys(("difference", "departure", "failure"))
-    fields |= {"file": arguments.file, "result": "exact", "moves": inputs, "skipped": 0, "lines": lines}
+    fields: dict[str, Any] = dict.fromkeys(("difference", "departure", "failure", "stop"))
+    fields |= {"file": arguments.file, "result": "exact", "moves": walk.inputs, "skipped": 0, "lines": walk.lines}
     fields |= {"truncated": bool(cut), "unused": unused}
-    fields["release"] = (faulty.site if faulty else replay.sites[0]).start.release
-    fields |= {"steps": steps} if arguments.step else {}
-    if faulty:
-        return _fault(faulty, fields, terminal)
-    sites = {(each.start.system, each.start.site) for each in replay.sites}
-    done = f"{counted(inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
-    terminal.show(Text(f"{arguments.file}: {done}{', up to this event' if stop else ''}.", "green"))
+    fields["release"] = (walk.faulty.source.site if walk.faulty else replay.sites[0]).start.release
+    if arguments.step:
+        fields["steps"] = steps_as_json
+    if walk.stop:
+        fields["stop"] = stop_as_json(walk.stop, str(walk.stop.source.site.path), walk.stop.source.number)
+    if walk.faulty:
+        return _fault(walk.faulty, fields, terminal)
+    _show_success(walk, arguments, terminal)
     return Outcome(exit=Exit.HOLDS, fields=fields)
 
 
-def _fault(step: Replayed, fields: dict[str, Any], terminal: Terminal) -> Outcome:
+def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal) -> None:
+    sites = {(each.start.system, each.start.site) for each in walk.replay.sites}
+    done = f"{counted(walk.inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
+    if walk.stop:
+        done += f", up to this event in {walk.stop.source.site.path}"
+    terminal.show(Text(f"{arguments.file}: {done}.", "green"))
+    if not (arguments.bodies or arguments.output or arguments.page):
+        replay = ("vsync", "replay", arguments.file, *arguments.program)
+        if arguments.until:
+            next_steps = {command(*replay, "--until", arguments.until, "--bodies"): "also shows the bodies"}
+        else:
+            next_steps = {command(*replay, "--step", "--bodies"): "shows each call and message, with its body"}
+        terminal.show(Text(), suggested(next_steps, terminal.columns))
+
+
+def _fault(told: ToldStep, fields: dict[str, Any], terminal: Terminal) -> Outcome:
     """Report the first input that raises an exception, or has other effects than recorded."""
+    step: Replayed = told.source
     place = {"file": str(step.site.path), "line": step.number}
-    where = f"input {step.number} ({_describe(step)})"
+    where = f"input {step.number} ({told.heading})"
     if step.error:
         how, sentence = "as" if step.is_as_recorded else "unlike", describe_error(step.error)
         terminal.show(Text(f"{step.site.path}: {where} fails, {how} in the recording: {sentence}", "bold red"))
@@ -100,43 +166,28 @@ def _fault(step: Replayed, fields: dict[str, Any], terminal: Terminal) -> Outcom
     return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "differs", "difference": difference})
 
 
+def _step_as_json(step: ToldStep) -> dict[str, Any]:
+    replayed: Replayed = step.source
+    fields = {"line": replayed.number, "file": str(replayed.site.path), "at_ms": step.at_ms, "words": step.heading}
+    return fields | {"events": step.sentences(), "lines": replayed.lines}
+
+
 @contextmanager
-def _trace(
-    file: str | None, replay: ClusterReplay, *, is_whole: bool
-) -> Iterator[Callable[[list[dict[str, Any]]], None]]:
-    """Yield a function that writes lines of the derived trace. The file is private, because actions have bodies."""
+def _trace(file: str | Path | None, replay: ClusterReplay, is_whole: bool) -> Iterator[WriteLines]:
+    """Yield a function that writes lines of the derived trace. The file is private, because it may have bodies."""
     if not file:
         yield lambda lines: None
         return
-    runs: dict[str, list[str]] = {}
-    for site in replay.sites:
-        runs.setdefault(site.start.system, []).append(str(site.path))
-    if len(runs) > 1:
-        raise InputError(
-            f"a trace holds one run, so name the files of one: {'; or '.join(map(' '.join, runs.values()))}"
-        )
+    if len(replay.runs) > 1:
+        choices = [" ".join(str(site.path) for site in sites) for sites in replay.runs.values()]
+        raise InputError(f"a trace holds one run, so name the files of one: {'; or '.join(choices)}")
     if is_recording(Path(file)):
         raise InputError(f"{file} is a recording: choose another name for the trace")
     if file == STANDARD_STREAM:
         raise InputError("the trace cannot go to standard output, which has the report: name a file")
-    header = Header(source="vsync node", run=min(runs), promises=PROMISED, incomplete=None if is_whole else True)
+    header = Header(source="vsync node", run=min(replay.runs), promises=PROMISED, incomplete=None if is_whole else True)
     with whole_file(Path(file)) as partial:
         partial.touch(0o600)
         with partial.open("wb") as out:
             out.write(encoded(header_fields(header)))
             yield lambda lines: out.writelines(map(encoded, lines))
-
-
-def _has_event(step: Replayed, words: str) -> bool:
-    return any(f" {words} " in f" {describe_event(line)} " for line in step.lines if "event" in line)
-
-
-def _describe(step: Replayed) -> str:
-    entry, site = step.entry, step.site.start.site
-    if entry.source:
-        return f"A datagram from {entry.source} arrives at {site}"
-    if step.site.start.is_witness:
-        return f"The stored votes of site {site} answer a coordinator"
-    hidden = "credentials", "data", "payload", "block", "blocks", "now_ms"
-    given = ", ".join(f"{key} = {shown(as_json(value))}" for key, value in entry.keywords.items() if key not in hidden)
-    return f"Site {site}: {entry.name.removeprefix('site.')}({given})"

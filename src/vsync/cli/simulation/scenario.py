@@ -97,7 +97,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--list", action="store_true", help="only list the scenarios")
     parser.add_argument("--all", action="store_true", help="show the whole timeline, or a table of all scenarios")
     parser.add_argument("--spec", action="store_true", help="also check the runs with TLC (slower)")
-    parser.add_argument("-o", "--output", type=Path, metavar="DIR", help="write the traces into this directory")
+    parser.add_argument(
+        "-o",
+        "--output",
+        type=Path,
+        metavar="PATH",
+        help="a directory for the traces, or a .jsonl file for one",
+    )
     parser.add_argument("--cores", type=positive, metavar="N", help="with --spec: cores for TLC (default: all)")
     golden = parser.add_mutually_exclusive_group()
     golden.add_argument(
@@ -121,9 +127,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.spec:
         reports = _check_with_tlc(reports, arguments.cores, terminal)
     if arguments.output:
-        reports = [
-            attrs.evolve(each, trace=each.result.write(arguments.output / f"{each.name}.jsonl")) for each in reports
-        ]
+        reports = _write_traces(reports, arguments.output)
     if arguments.golden:
         reports = [compare_with_golden(each) for each in reports]
     if arguments.write_golden:
@@ -173,6 +177,12 @@ def compare_with_golden(report: ScenarioReport) -> ScenarioReport:
     if not golden.is_file():
         return attrs.evolve(report, golden=f"there is no golden trace {golden.name}: write it with --write-golden")
     return attrs.evolve(report, golden=golden_difference(golden, report.result.lines) or SAME)
+
+
+def _write_traces(reports: list[ScenarioReport], output: Path) -> list[ScenarioReport]:
+    if len(reports) == 1 and output.suffix == ".jsonl" and not output.is_dir():
+        return [attrs.evolve(reports[0], trace=reports[0].result.write(output))]
+    return [attrs.evolve(each, trace=each.result.write(output / f"{each.name}.jsonl")) for each in reports]
 
 
 def _write_golden(report: ScenarioReport) -> ScenarioReport:

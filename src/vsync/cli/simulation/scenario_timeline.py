@@ -11,7 +11,7 @@ from vsync.sim import scenario_steps as steps
 from vsync.sim.scenario_runner import ScenarioResult
 from vsync.sim.world import SITES, Line
 
-HIDDEN = (steps.Run, steps.Hold, steps.Release, steps.EndOfSetup, steps.Expect)
+HIDDEN = (steps.Run, steps.Hold, steps.Release, steps.IsCalled, steps.EndOfSetup, steps.Expect)
 """The steps that only control how a scenario runs. They are not shown."""
 CRASHES = (steps.Crash, steps.CrashSite)
 REQUESTS = ("starts", "would join")
@@ -24,14 +24,14 @@ def timeline_of(result: ScenarioResult) -> list[Text]:
     ends = (*result.begun[1:], len(result.lines))
     first = next((place for place, each in enumerate(made) if isinstance(each.step, steps.EndOfSetup)), 0)
     messages = {line["message"]: line["payload"] for line in result.lines if line.get("event") == "multicast"}
-    names = Names({**messages, **result.groups})
-    shown = [_beginning(result.lines[: result.begun[first]], names)] if first else []
+    names = Names({**messages, **result.groups, **result.scenario.names})
+    shown = [_beginning(result.setup, names)] if first else []
     sentences: list[Sentence] = []
     for numbered, start, end in list(zip(made, result.begun, ends, strict=True))[first:]:
         if not isinstance(numbered.step, HIDDEN):
             shown += _indented(sentences)
             sentences = []
-            shown.append(Text(f"  {numbered.text}", style="bold"))
+            shown.append(Text(f"  {names.substituted(numbered.text)}", style="bold"))
         for line in result.lines[start:end]:
             if "event" in line and not _repeats(line, numbered.step):
                 # Only a step makes a site crash. One that ends by itself was excluded, and stops.
@@ -57,5 +57,5 @@ def _beginning(setup: Iterable[Line], names: Names) -> Text:
         if line.get("event") == "install" and line["group"] != SITES:
             latest = views.setdefault(line["group"], line["view"])
             views[line["group"]] = max(latest, line["view"], key=lambda view: int(view["id"]))
-    groups = "; ".join(f"{view_text(view, names)} of group {names.of(group)}" for group, view in views.items())
+    groups = "; ".join(f"{view_text(view, names)} of {names.of_group(group)}" for group, view in views.items())
     return Text(f"  at the start: {groups or 'no group'}", style="dim")

@@ -63,11 +63,11 @@ class SiteTrace:
         """Record an event of a process."""
         match effect:
             case Deliver(message=ProcessMessage() as m):
-                for name in _names(m):
+                for name in names_of(m):
                     self._event("deliver", process, message=name, sender=str(m.id.sender), **self._group(process, m))
             case RecordMulticast(message=ProcessMessage() as m):
                 where: dict[str, Any] = self._group(process, m) or {"to": list(map(str, m.to))}
-                for name in _names(m):
+                for name in names_of(m):
                     self._event("multicast", process, message=name, primitive=m.kind, **where)
             case InstallView(view=view, group=Address() as group):
                 self._views[process, group] = view
@@ -168,7 +168,7 @@ def folder_of(settings: Settings) -> Path:
     return Path(settings.record)
 
 
-def _names(m: ProcessMessage) -> list[str]:
+def names_of(m: ProcessMessage) -> list[str]:
     """Return the names of the messages in a batch: ``2.1.1:5``, ``2.1.1:5+1``, and so on."""
     assert isinstance(m.payload.only, bytes)
     return [str(m.id), *(f"{m.id}+{place}" for place in range(1, count_of(m.payload.only)))]

@@ -8,24 +8,33 @@ from __future__ import annotations
 
 import heapq
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from vsync.effects import SendDatagram
 from vsync.errors import InputError
+from vsync.messages import Payload
 from vsync.node.site.recorder import SiteTrace
 from vsync.node.site.recording_format import OUTGOING, RAISED, CutOff, Entry, checksum_of, new_site, read
 from vsync.protocols.lease import LeaseMachine
+from vsync.site.arrivals import Arrivals
 from vsync.traces.format import GAP
 from vsync.types import Address
 
 _progress: Final = struct.Struct(">4x16sQQ").unpack_from
 """Of a datagram: its link, the number of its fragment, and what it acknowledges."""
+GAP_MS_MAX: Final = 1000
+"""A running site has an input at least so often, because it sends heartbeats."""
+ROUNDING_MS: Final = 5
 
 
 class Replayed(NamedTuple):
-    """An input that a site has taken again. ``number`` counts within its file; ``lines`` are those of the trace."""
+    """An input that a site has taken again.
+
+    ``number`` counts within its file, and ``at_ms`` from the beginning of its run. ``packets`` are those that the input
+    has brought the site, and ``lines`` are those of the trace.
+    """
 
     site: SiteReplay
     number: int
@@ -34,6 +43,8 @@ class Replayed(NamedTuple):
     lines: list[dict[str, Any]]
     error: Exception | None
     is_as_recorded: bool
+    packets: Sequence[Payload] = ()
+    at_ms: int = 0
 
 
 class SiteReplay(SiteTrace):
@@ -44,6 +55,8 @@ class SiteReplay(SiteTrace):
         self.path = path
         self.start, self._entries = start, _ = read(path)
         self.linked = new_site(start.site, start.bootstrap_view, start.failure_ms, with_actions=with_actions)
+        self._arrivals = Arrivals()
+        self._arrivals.watch(self.linked.site)
         self.cut_off = ""
         self.next = self._read()
         if not self.next and not self.cut_off:
@@ -78,7 +91,11 @@ class SiteReplay(SiteTrace):
             self.derive(effects)
         lines, self._lines, self.next = self._lines, [], self._read()
         is_as_recorded = entry.checksum == (RAISED if error else checksum_of(effects))
-        return Replayed(self, self._number, entry, effects, lines, error, is_as_recorded)
+        return Replayed(self, self._number, entry, effects, lines, error, is_as_recorded, self._arrivals.taken())
+
+    def running_processes(self) -> list[str]:
+        """Return the processes of the site whose end is not recorded so far."""
+        return [str(process) for process in self.linked.site.processes if process not in self._ended]
 
     def has_sent(self, datagram: bytes) -> bool:
         """Whether the site has come far enough to send this datagram."""
@@ -113,8 +130,50 @@ class SiteReplay(SiteTrace):
         self._lines.append(fields)
 
 
+class RunTime:
+    """The time since a run began.
+
+    The logical clock of an input is its host's wall clock, unless another host's is ahead. If one is an hour ahead, all
+    logical clocks jump by an hour, and nearly stand still once that host has failed. So times come from the monotonic
+    clock of each site, and the logical clock only says where that one starts.
+    """
+
+    def __init__(self) -> None:
+        self._now_ms = 0  # the latest time of any site
+        self._clock = 0  # the logical clock of the last input that had a time
+        self._times_ms: dict[SiteReplay, int] = {}
+        self._offsets_ms: dict[SiteReplay, int] = {}  # from a site's monotonic clock to the time of the run
+
+    def after(self, step: Replayed) -> int:
+        """Return the time of an input that was just repeated, in milliseconds."""
+        # The call of a process has no time of its own. It shares that of the next input, which sends its packets.
+        entry = step.site.next if step.site.next and step.site.next.name == OUTGOING else step.entry
+        if entry.name.startswith("links."):
+            monotonic_ms = entry.keywords["now_ms"]
+            if step.site not in self._offsets_ms:
+                self._offsets_ms[step.site] = self._offset_ms(monotonic_ms, entry.clock)
+            self._times_ms[step.site] = max(0, monotonic_ms + self._offsets_ms[step.site])
+            self._now_ms, self._clock = max(self._now_ms, self._times_ms[step.site]), entry.clock
+        return self._times_ms.get(step.site, self._now_ms)
+
+    def _offset_ms(self, monotonic_ms: int, clock: int) -> int:
+        """Return the offset of a site from its first time."""
+        gap_ms = max(0, clock - self._clock) // 1000 if self._offsets_ms else 0
+        is_ahead = gap_ms > GAP_MS_MAX and any(site.next for site in self._offsets_ms)
+        if is_ahead:  # a running site would have had inputs meanwhile, so this host's wall clock is wrong
+            gap_ms = 0
+        slack_ms = GAP_MS_MAX if is_ahead else ROUNDING_MS
+        for offset_ms in self._offsets_ms.values():
+            # Sites on one host share their monotonic clock, and so do simulated ones. Then the same offset is exact.
+            if -slack_ms <= monotonic_ms + offset_ms - self._now_ms <= gap_ms + slack_ms:
+                return offset_ms
+        return self._now_ms + gap_ms - monotonic_ms
+
+
 class ClusterReplay:
     """The replay of some recordings together. Iterate over it once: it ends after an input that is not as recorded.
+
+    The recordings may be of several ``runs``, such as the starts of a cluster. Those are replayed one after the other.
 
     Raises:
         InputError: A file is no valid recording, or two are of the same site.
@@ -129,17 +188,27 @@ class ClusterReplay:
             name = site.start.system, site.start.site, site.start.clock if site.start.is_witness else 0
             if (other := self._by_name.setdefault(name, site)) is not site:
                 raise InputError(f"{other.path} and {site.path} are recordings of the same site: remove one")
+        self.runs: dict[str, list[SiteReplay]] = {}  # the sites of each system, the earliest system first
+        for site in sorted(self.sites, key=lambda site: site.start.clock):
+            self.runs.setdefault(site.start.system, []).append(site)
 
     def __iter__(self) -> Iterator[Replayed]:
-        queue = sorted((site.next.clock, index) for index, site in enumerate(self.sites) if site.next)
+        for system in self.runs:
+            for replayed in self._run([site for site in self.sites if site.start.system == system]):
+                yield replayed
+                if not replayed.is_as_recorded:
+                    return
+
+    def _run(self, sites: list[SiteReplay]) -> Iterator[Replayed]:
+        """Yield the inputs of one run, in the order of their logical clocks."""
+        time = RunTime()
+        queue = sorted((site.next.clock, index) for index, site in enumerate(sites) if site.next)
         while queue:
-            site = self.sites[index := heapq.heappop(queue)[1]]
+            site = sites[index := heapq.heappop(queue)[1]]
             replayed = site.step(with_lines=self._with_lines)
             if replayed.is_as_recorded and replayed.entry.source:
                 self._check_sender(replayed.entry.source, replayed)
-            yield replayed
-            if not replayed.is_as_recorded:
-                return
+            yield replayed._replace(at_ms=time.after(replayed))
             if site.next:
                 heapq.heappush(queue, (site.next.clock, index))
 

@@ -1,0 +1,250 @@
+"""A replay speaks the application's language, and stops where the user wants."""
+
+import asyncio
+import io
+import json
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from support.command_line import unwrapped
+from vsync import tools
+from vsync.cli.simulation import replay_navigation
+from vsync.cli.simulation.replay_navigation import Target
+from vsync.cli.simulation.replay_steps import ToldEvent, ToldStep
+from vsync.node.site.recording_format import FIRST_LINE, Entry, framed, read
+from vsync.node.site.replay import Replayed, RunTime
+from vsync.testing import simulate
+
+pytestmark = pytest.mark.slow
+
+SECRET = "<b>invoice</b>\x1b[2J"
+
+
+async def main(node):
+    service = tools.Service(node, "shop")
+    stock = tools.Map(service, "stock", int)
+    tools.Recovery(service)
+    async with service, node.join("orders") as orders:
+        await asyncio.sleep(0.5 + node.number / 10)
+        await stock.put("sold", node.number)
+        await orders.abcast(f"{SECRET}-{node.number}")
+        await asyncio.sleep(2)
+
+
+async def crash(cluster):
+    cluster.skew_clock(3, 3600)
+    await asyncio.sleep(2)
+    cluster.crash(3)
+
+
+@pytest.fixture(scope="module")
+def logs(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("logs")
+    simulate(main, faults=crash, directories=True, seconds=5, record=folder)
+    return folder
+
+
+@pytest.fixture
+def handover(vsync, tmp_path):
+    assert vsync("scenario", "handover", "-o", tmp_path / "run.jsonl") == 0
+    return tmp_path / "run.jsonl"
+
+
+class Site:
+    next = None
+
+
+def headings(output):
+    return re.findall(r"^ *\d+  (.*)", output, re.MULTILINE)
+
+
+def events(output):
+    return re.findall(r"^ +\* (.*?)(?:   \(line \d+\))?$", output, re.MULTILINE)
+
+
+def test_the_readmes_replay_is_short_and_shows_a_flush(vsync, handover):
+    assert vsync("replay", handover, "--step") == 0
+    assert len(headings(vsync.out)) <= 30
+    assert "At the start: view 3 (alpha, beta, gamma) of group chat." in vsync.out
+    assert re.search(r"from alpha arrives at beta: Flush .* with hello .*\n +\* beta delivers hello", vsync.out)
+    assert not re.search(r"\d\.\d", vsync.out.replace(str(handover), ""))
+
+
+def test_a_missing_trace_is_answered_with_the_command_that_makes_one(vsync, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for command in ("check", "replay"):
+        Path("run.jsonl").unlink(missing_ok=True)
+        assert vsync(command, "run.jsonl") == 2
+        assert vsync(*re.search(r"`vsync (.*)`", unwrapped(vsync.out + vsync.err))[1].split()) == 0
+        assert vsync(command, "run.jsonl") == 0
+
+
+@pytest.mark.parametrize("links", [[], ["--links"]])
+def test_each_packet_of_a_simulation_has_its_kind(vsync, tmp_path, links):
+    """Also if the sites talk over links, where a datagram may bring several packets or none."""
+    assert vsync("simulate", "--seed", "5", *links, "-o", tmp_path / "run.jsonl") == 0
+    assert vsync("replay", tmp_path / "run.jsonl", "--step") == 0
+    assert all(re.search(r"arrives at \S+: [A-Z]", each) for each in headings(vsync.out) if "A packet" in each)
+    assert any(": Data with m" in each for each in headings(vsync.out))
+    assert all(re.match(r"\d+\.\d{3} s  ", each) for each in headings(vsync.out))
+
+
+def test_a_trace_stops_at_words_and_is_still_checked_to_its_end(vsync, handover):
+    assert vsync("replay", handover, "--until", "beta delivers", "--json") == 0
+    assert vsync.json["stop"]["events"] == ["beta delivers hello"]
+    assert vsync.json["moves"] == sum("move" in json.loads(line) for line in handover.read_text().splitlines())
+    assert vsync("replay", handover, "--until", "crash") == 0
+    assert events(vsync.out) == ["gamma crashes"]
+    assert vsync("replay", handover, "--until", "1s") == 2
+    assert "has no times" in vsync.err
+
+
+def test_a_recording_shows_names_and_calls_but_no_bodies(vsync, logs):
+    assert vsync("replay", logs, "--step") == 0
+    shown = events(vsync.out)
+    assert "2.1.1 calls stock.put(...) at service shop" in shown
+    assert "1.1.1 delivers stock.put(...) from 2.1.1" in shown
+    assert any(re.fullmatch(r"1.1.1 installs view \d \(1.1.1, 2.1.1\) of group orders", each) for each in shown)
+    assert any(": Released for stock.put(...)" in each for each in headings(vsync.out))
+    assert not re.search(r"sold|invoice|g\d\.\d", vsync.out)
+
+
+def test_bodies_are_shown_on_request_as_text(vsync, logs):
+    assert vsync("replay", logs, "--step", "--bodies") == 0
+    assert '2.1.1 calls stock.put("sold", 2) at service shop' in events(vsync.out)
+    assert len(re.findall(r'\* 2.1.1 gets the reply 2 for stock.put\("sold", 2\) from', vsync.out)) == 1
+    assert r'("<b>invoice</b>\x1b[2J-2") to group orders' in vsync.out
+    assert "\x1b" not in vsync.out
+
+
+def test_internal_groups_are_out_of_sight_unless_asked_for(vsync, logs):
+    assert vsync("replay", logs, "--step") == 0
+    assert not any("vsync." in each for each in events(vsync.out))
+    assert vsync("replay", logs, "--until", "installs view 2") == 0
+    assert re.search(r"of group (shop|orders)$", events(vsync.out)[0])
+    assert vsync("replay", logs, "--until", "lobby") == 2
+    assert "add --internal" in vsync.err
+    assert vsync("replay", logs, "--until", "lobby", "--internal") == 0
+    assert "of group vsync.lobby shop" in vsync.out
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        ("crash", "3.1.1 crashes"),
+        ("sold", "1.1.1 calls stock.put(...) at service shop"),
+        ("put('sold', 3)", "3.1.1 calls stock.put(...) at service shop"),
+        ("3.1.1 has stopped", "3.1.1 crashes"),
+    ],
+)
+def test_a_recording_stops_at_a_crash_a_key_or_the_words_of_an_earlier_release(vsync, logs, words, expected):
+    assert vsync("replay", logs, "--until", words, "--json") == 0
+    assert vsync.json["stop"]["events"] == [expected]
+
+
+def test_times_are_those_of_the_run_although_a_clock_was_wrong(vsync, logs):
+    """The sites began after half a second of the simulation, and the crash came at two seconds."""
+    assert vsync("replay", logs, "--until", "crash", "--json") == 0
+    assert 1300 <= vsync.json["stop"]["at_ms"] <= 1500
+    assert vsync("replay", logs, "--until", "2.5s", "--json") == 0
+    assert 2500 <= vsync.json["stop"]["at_ms"] <= 3500
+    assert vsync("replay", logs, "--until", "60 s") == 2
+    assert re.search(r"the run ends at [2-5]\.\d+ s", unwrapped(vsync.err))
+
+
+def test_times_do_not_depend_on_when_each_host_was_booted():
+    """Each host has a monotonic clock of its own. The wall clock of the third is an hour ahead."""
+    time, sites = RunTime(), {name: Site() for name in "abc"}
+
+    def at(name, wall_ms, monotonic_ms):
+        entry = Entry(wall_ms * 1000, "links.timer_fired", (), {"now_ms": monotonic_ms}, 0)
+        sites[name].next = entry
+        return time.after(Replayed(sites[name], 1, entry, [], [], None, True))
+
+    later = 3_605_110
+    assert [at("a", 5000, 77), at("b", 5040, 9_000_040), at("a", 5100, 177)] == [0, 40, 100]
+    assert [at("c", later, 500_000), at("a", later + 1, 277), at("b", later + 1, 9_000_300)] == [
+        100,
+        200,
+        300,
+    ]
+
+
+def test_a_recording_that_just_ends_is_a_crash(vsync, logs, tmp_path):
+    """A node that gets SIGKILL records nothing of its end."""
+    path = shutil.copytree(logs, tmp_path / "logs") / "site-3.1.recording"
+    start, entries = read(path)
+    path.write_bytes(FIRST_LINE + b"".join(map(framed, [start, *(e for e in entries if e.name != "trace.crashed")])))
+    assert vsync("replay", path.parent, "--until", "crash") == 0
+    assert events(vsync.out) == ["site 3.1 crashes with 3.1.1: its recording ends here, without a shutdown"]
+
+
+def test_a_stop_says_in_which_run_it_is(vsync, logs, tmp_path):
+    async def other(node):
+        await asyncio.sleep(0.1)
+        async with node.join("elsewhere"):
+            pass
+
+    shutil.copytree(logs, tmp_path / "monday")
+    simulate(other, nodes=1, seed=5, record=tmp_path / "tuesday")
+    assert vsync("replay", tmp_path, "--until", "elsewhere") == 0
+    assert re.search(r"Run \d of 2", vsync.out)
+    assert "monday" not in vsync.out
+    assert "tuesday/site-1.1.recording" in vsync.out
+
+
+@pytest.mark.parametrize("bodies", [[], ["--bodies"]])
+def test_bodies_get_into_a_page_or_a_trace_only_on_request(vsync, logs, tmp_path, bodies):
+    page, trace = tmp_path / "run.html", tmp_path / "run.jsonl"
+    assert vsync("replay", logs, "--page", page, "-o", trace, *bodies) == 0
+    assert "No guarantee is violated" in vsync.out
+    for text in page.read_text(), trace.read_text():
+        assert ("sold" in text, "invoice" in text) == (bool(bodies), bool(bodies))
+    assert all(words in page.read_text() for words in ("orders", "stock.put"))
+    assert not any(words in page.read_text() for words in ("<b>invoice", "vsync.lobby"))
+    assert vsync("check", trace) == 0
+
+
+def test_a_page_has_no_bodies_from_the_actions(vsync, logs, tmp_path):
+    assert vsync("replay", logs, "--actions", "--page", tmp_path / "run.html") == 0
+    assert not re.search("sold|invoice", (tmp_path / "run.html").read_text())
+
+
+@pytest.mark.parametrize(
+    ("words", "text", "is_found"),
+    [
+        ("view 4", "a installs view 42", False),
+        ("2.1", "2.1.1 crashes", False),
+        ("1.1", "2.1.1 crashes", False),
+        ("job", 'put("job-7")', False),
+        ("2.1.1:5", "a delivers 2.1.1:5+1", False),
+        ("stock", 'stock.put("sold", 3)', True),
+        ("put", 'stock.put("sold", 3)', True),
+        ('put("sold"', 'stock.put("sold", 3)', True),
+        ("3", 'stock.put("sold", 3)', True),
+    ],
+)
+def test_only_whole_words_match(words, text, is_found):
+    step = ToldStep(number=1, events=(ToldEvent(process="a", text=text),))
+    assert (Target(words).reached_by(step) is not None) == is_found
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        (["n", "n", "n", "p", ""], [1, 2, 3, 10, 3, 4]),
+        (["n beta", "n beta", "p alpha", "n crash"], [1, 10, 12, 2, 3]),
+        (["n nothing", "", "p", "p"], [1, 2, 1]),
+        (["n installs view 4", "p hello", "2"], [1, 12, 10, 11, 12]),
+    ],
+)
+def test_a_reader_goes_to_the_next_and_the_previous_event(vsync, handover, monkeypatch, keys, expected):
+    """A search that finds nothing leaves the reader where they were."""
+    monkeypatch.setattr(replay_navigation, "_is_at_a_terminal", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("\n".join([*keys, "q", ""])))
+    assert vsync("replay", handover, "--step") == 0
+    assert [int(number) for number in re.findall(r"(?:^|> ) {2,3}(\d+)  \w", vsync.out, re.MULTILINE)] == expected
+    assert "as recorded" in vsync.out
