@@ -19,7 +19,7 @@ from vsync.messages import Primitive
 from vsync.node.client.attached import Attached
 from vsync.node.client.group import Group
 from vsync.node.client.joining import join, member
-from vsync.node.client.journal import Journal
+from vsync.node.client.journal import Journal, Recorder
 from vsync.node.client.merged import MergedEvents
 from vsync.node.client.monitor import monitored
 from vsync.node.client.outbox import encode_body
@@ -91,7 +91,7 @@ class Node:
                 through = Attached(settings.socket, through)
             else:  # only with ``services`` does the node know when its application has started
                 through = Embedded(settings, through, owns_unit=through is None and bool(settings.services))
-        self._access: calls.Access = Journal(settings, through) if settings.journal else through
+        self._access: calls.Access = Journal(Recorder(settings), through) if settings.journal else through
         self._process: Process | None = None
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told

@@ -32,7 +32,7 @@ cancels two tasks, it takes them from a set, ordered by their addresses in memor
 the order of these messages could change from one attempt to the next, and a failure would come and go. So tasks and
 futures hash by a counter here, and the loop refuses to run functions in threads.
 
-The rest of the package: ``journals`` implements ``replay``; ``histories/`` has the checkers of client histories;
+The rest of the package: ``journals`` implements ``replay``, with ``players/``; ``histories/`` checks client histories;
 ``campaign/`` is vsync's own random test of nodes and tools; ``callbacks/`` is the older, frozen test interface; and
 ``local`` starts a cluster of real processes on this host, for demos, benchmarks and tests.
 """

@@ -148,10 +148,15 @@ class VirtualLoop(asyncio.BaseEventLoop):
         self._now = self._shared_now = 0.0  # they differ for the rest of a callback that has blocked its process
         self._timers: list[tuple[float, int, asyncio.TimerHandle]] = []
         self._timer_numbers, self._numbers = count(), count(1)
+        self.hash_of_new_task: Callable[[], int] = self._numbers.__next__  # a replay gives the recorded ones
         self.set_task_factory(self._new_task)
 
     def time(self) -> float:
         return self._now
+
+    def set_time(self, now: float) -> None:
+        """Set the clock. A replay does that, to continue from the time of a recorded run."""
+        self._now = self._shared_now = now
 
     def block(self, seconds: float) -> None:
         """Let time pass inside the running callback: for its process, or for all if it belongs to none."""
@@ -208,7 +213,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     def _new_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
         task = _Task.__new__(_Task)
-        task.number = next(self._numbers)  # the constructor already puts the task in a set
+        task.number = self.hash_of_new_task()  # the constructor already puts the task in a set
         asyncio.Task.__init__(task, coroutine, loop=self, **options)
         if process := PROCESS.get():
             process.tasks[task] = None

@@ -260,7 +260,7 @@ def test_the_log_file_shrinks_after_deletions_alone(new, seconds: int, tmp_path)
 async def test_no_call_of_the_log_file_is_made_in_the_event_loop(live: Live) -> None:
     """From opening to closing, any of them may sync."""
     threads = {}
-    for name in ("__init__", "mark", "read", "append", "_stage", "_pages", "close"):
+    for name in ("_open", "mark", "read", "append", "_stage", "_pages", "close"):
 
         def noted(*given, name=name, call=getattr(LogFile, name)):  # noqa: B008
             threads[name] = threading.current_thread()

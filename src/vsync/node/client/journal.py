@@ -1,133 +1,342 @@
-"""The journal: a timestamped record of an application's calls and notices, for ``vsync.testing.replay``.
+"""Writes the journal: all inputs and calls of an application, from which ``vsync.testing.replay`` repeats its run.
 
-The file has a line that names the format, followed by frames. Each frame is an array of the seconds since the node was
-opened, and a call or a notice. Calls are stored without credentials and states, and with nil bodies. A notice is
-written before the application can see it. With rotation, the frames continue in further parts.
+``Journal`` stands between the application and its site, and sees the calls and notices. ``Recorder`` sees the other
+inputs (``inputs``), and writes each with its place among the application's steps (``journal_format``). An input is
+written before the application can act on it, so the journal of a killed process has all that it was told.
+
+Nothing here delays or reorders a callback, so a simulation makes the same run with a journal as without one.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
+import platform
+import time
+import types
+from collections import Counter
+from collections.abc import Awaitable, Callable, Generator
+from contextvars import Context
+from functools import partial
+from itertools import count
 from pathlib import Path
-from typing import Final
+from typing import Any, Final, TypeVar
 
-from msgspec.structs import replace
+from msgspec.structs import asdict
 
 from vsync.errors import InputError
+from vsync.node.client import journal_format as entries
+from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
+from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, PIECE_BYTES, TASK, Entry, redacted
 from vsync.node.host.log import Log
-from vsync.node.storage.append_file import AppendFile, Rotation, as_part, part_path, uncompressed
+from vsync.node.storage.append_file import AppendFile, Rotation
 from vsync.node.values import calls
-from vsync.node.values.bodies import UNREADABLE, batch_of, count_of, decoder_of, encoded
-from vsync.node.values.frames import LENGTH_BYTES, framed
+from vsync.node.values.bodies import encoded
+from vsync.node.values.frames import framed
 from vsync.node.values.settings import Settings
-from vsync.traces.decoding import decompressed, unreadable
+from vsync.version import __version__
 
-HEAD: Final = b"vsync journal 2\n"
-HEADS: Final = (b"vsync journal 1\n", HEAD)
-"""Version 2 adds the calls and notices of version 2 of the daemon's protocol."""
-CONTINUED: Final = b"vsync journal 2+"
-"""The head of each part but the first."""
-FRAME_BYTES_MAX: Final = 1 << 28
+CLOCK_SECONDS: Final = 0.001
+"""Within one step, the application's clock advances in ticks of this length. It is read for each message, and every
+reading that differs from the last one has to be written."""
 
-Entry = tuple[float, calls.Call | calls.Notice]
-
-
-def entries_of(path: Path) -> Iterator[Entry]:
-    """Read a journal and its further parts, plain or compressed, up to the last complete frame.
-
-    Raise ``InputError`` for another file, or if a part is missing.
-    """
-    yield from _entries_in(path, HEADS)
-    first = uncompressed(path)
-    named = {as_part(uncompressed(each).name): each for each in path.parent.iterdir()}
-    parts = {number: each for (name, number), each in named.items() if name == first.name}
-    for number in range(2, max(parts, default=1) + 1):
-        if number not in parts:
-            raise InputError(f"a replay needs every part of the journal: put {part_path(first, number)} back")
-        yield from _entries_in(parts[number], (CONTINUED,))
-
-
-def _entries_in(path: Path, heads: tuple[bytes, ...]) -> Iterator[Entry]:
-    try:
-        with path.open("rb") as plain:
-            file = decompressed(plain, str(path))
-            if (head := file.read(len(HEAD))) not in heads:
-                if head == CONTINUED:
-                    raise InputError(
-                        f"{path} continues a journal, and a replay has to begin with the first part. "
-                        "To keep all parts, set rotate_files to 0"
-                    )
-                raise ValueError(f"it begins with {head!r}")
-            while length := int.from_bytes(file.read(LENGTH_BYTES)):
-                if length > FRAME_BYTES_MAX:
-                    raise ValueError(f"a frame claims {length:,} bytes, and the limit is {FRAME_BYTES_MAX:,}")
-                if len(data := file.read(length)) < length:
-                    return
-                yield decoder_of(Entry)(data)
-    except unreadable() + UNREADABLE as error:
-        raise InputError(f"cannot read {path} as a journal of version 1 or 2: {error}") from None
-
-
-def redacted(call: calls.Call) -> calls.Call:
-    """Return a call as a journal stores it."""
-    match call:
-        case calls.Join() | calls.Kill():
-            return replace(call, credentials="")
-        case calls.State():
-            return replace(call, data=b"")
-        case calls.Give(piece=calls.Piece() as piece):
-            return replace(call, piece=replace(piece, chunks=[]))
-        case calls.Multicast():
-            return replace(call, bodies=batch_of([encoded(None)] * count_of(call.bodies)))
-    return call
-
-
-class Journal:
-    """An ``Access`` that records everything that passes through another one."""
-
-    def __init__(self, settings: Settings, access: calls.Access) -> None:
-        self.about, self.another, self.stay_while_needed = access.about, access.another, access.stay_while_needed
-        self._path = path = Path(settings.journal)
-        self._access = access
-        rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
-        self._file = _JournalFile(path, "journal", Log(str(path)), rotation, private=True)
-        self._began = 0.0
-
-    async def open(self) -> None:
-        """Open the access and start the file, or raise ``InputError``."""
-        if not self._path.parent.is_dir():
-            raise InputError(f"the folder of the journal {self._path} does not exist: create it first")
-        await self._access.open()
-        self._began = asyncio.get_running_loop().time()
-        self._file.unwritten.append(HEAD)
-        self._record(self.about())
-
-    async def start(self, listener: calls.NoticeListener) -> calls.Line:
-        """Start a process."""
-        recording = _RecordingLine(listener, self._record)
-        recording.line = await self._access.start(recording)
-        self._record(self.about())
-        return recording
-
-    async def close(self) -> None:
-        """Close the file first, so that a replay does not mistake the shutdown for an exclusion."""
-        self._file.close()
-        await self._access.close()
-
-    def abort(self) -> None:
-        """Close the file, and stop at once."""
-        self._file.close()
-        self._access.abort()
-
-    def _record(self, entry: calls.Call | calls.Notice) -> None:
-        self._file.unwritten.append(framed((asyncio.get_running_loop().time() - self._began, entry)))
-        self._file.write()
+T = TypeVar("T")
 
 
 class _JournalFile(AppendFile):
     def continuation(self) -> bytes:
-        return CONTINUED
+        return entries.CONTINUED
+
+
+class Recorder:
+    """The ``Inputs`` of an application with a journal. Unless it ``is_open``, it only passes them on."""
+
+    is_replay = False
+    loop: asyncio.AbstractEventLoop
+
+    def __init__(self, settings: Settings) -> None:
+        self.is_open = False
+        self.spawns = count(1)
+        self.path = path = Path(settings.journal)
+        self._settings = settings
+        rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
+        self._file = _JournalFile(path, "journal", Log(str(path)), rotation, private=True)
+        self._step = self._timers = 0
+        self._site_calls = 0  # how often the application has called its site in this step
+        self._within = 0  # which of these calls is running, if any
+        self._samples: dict[str, object] = {}  # the last value of each
+        self._readings: dict[str, int] = {}  # how often each was read in this step
+        self._awaited: Counter[str] = Counter()
+        self._clock_due = 0.0  # from this time on, a reading of the clock gives a new value
+        self._cancellations = 0  # of the main task, when the application was last about to run
+        self._disturbed_step = -1
+
+    def open(self, about: calls.About) -> None:
+        """Begin the file. The running task, and all that it starts, is the application."""
+        self._hooks = hooks = LoopHooks.acquire()
+        task = asyncio.current_task()
+        assert task is not None
+        self.loop, self._task, self._plain_time = hooks.loop, task, hooks.plain_time
+        self._began = self._clock = hooks.plain_time()
+        is_virtual = getattr(hooks.loop, "is_virtual", False)
+        self._tick_seconds = 0 if is_virtual else CLOCK_SECONDS
+        self._samples[ABOUT] = about
+        self._owner_before, self.is_open = OWNER.get(), True
+        OWNER.set(self)
+        date = None if is_virtual else time.time()
+        self._file.unwritten.append(entries.HEAD)
+        self.write(
+            entries.Opened(__version__, platform.python_version(), asdict(self._settings), about, self._began, date)
+        )
+
+    def close(self) -> None:
+        """End the file."""
+        if not self.is_open:
+            return
+        by_application = OWNER.get() is self
+        self._add(entries.Closed(by_application))
+        self._file.close()
+        self.is_open = False
+        self._hooks.release()
+        if by_application:
+            OWNER.set(self._owner_before)
+
+    def write(self, what: Any, spawn: int = 0) -> None:
+        """Write an entry now."""
+        self._add(what, spawn)
+        self._file.write()
+
+    def _add(self, what: Any, spawn: int = 0) -> None:
+        """Have an entry written with the next one, or at the end of the step."""
+        if self.is_open:
+            entry = Entry(self._plain_time() - self._began, what, self._step, self._within, spawn)
+            self._file.unwritten.append(framed(entry))
+
+    # -- Steps and timers -----------------------------------------------------------------------
+
+    def call_soon(self, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
+        """Schedule a step."""
+        if OWNER.get() is not self:
+            self._note_disturbance()
+        return self._hooks.plain_call_soon(self._run_step, callback, arguments, context=context)
+
+    def call_at(self, when: float, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
+        """Set a timer. Its firing is an input."""
+        self._timers += 1
+        return self._hooks.plain_call_at(when, self._fire, self._timers, when, callback, arguments, context=context)
+
+    def create_task(self, coroutine: Any, options: dict[str, Any]) -> Any:
+        """Create a task, and record its hash. That decides in which order a ``TaskGroup`` cancels its tasks."""
+        if closes_generator(coroutine):
+            self._add(entries.Collected())
+        task = self._hooks.plain_create_task(coroutine, **options)
+        self.sampled(TASK, task.__hash__, 0)
+        return task
+
+    def _run_step(self, callback: Callback, arguments: tuple[Any, ...]) -> None:
+        self._enter()
+        self._step += 1
+        self._site_calls = 0
+        self._readings.clear()
+        try:
+            callback(*arguments)
+        finally:
+            self._leave()
+
+    def _fire(self, number: int, when: float, callback: Callback, arguments: tuple[Any, ...]) -> None:
+        self._enter()
+        self.write(entries.Fired(number, when))
+        try:
+            callback(*arguments)
+        finally:
+            self._leave()
+
+    def _enter(self) -> None:
+        """Note that code of the application is about to run."""
+        self._clock_due = 0.0
+        before, self._cancellations = self._cancellations, self._task.cancelling()
+        if self._cancellations > before:
+            self._disturbed_step = self._step
+            self._add(entries.Cancelled(self._cancellations))
+
+    def _leave(self) -> None:
+        """Note that code of the application has run."""
+        if self._file.unwritten:
+            self._file.write()
+
+    def _note_disturbance(self) -> None:
+        """Other code schedules a step. A replay can repeat that only if it is a cancellation of the main task."""
+        self._enter()
+        if self._disturbed_step != self._step:
+            self._disturbed_step = self._step
+            self._add(entries.Disturbed())
+
+    # -- Values ---------------------------------------------------------------------------------
+
+    def time(self) -> float:
+        """Read the clock."""
+        now: float = self._plain_time()
+        self._readings[CLOCK] = reading = self._readings.get(CLOCK, 0) + 1
+        if now >= self._clock_due and now != self._clock:
+            self._clock, self._clock_due = now, now + self._tick_seconds
+            self._add(entries.Sample(CLOCK, reading, now))
+        return self._clock if self.is_open else now
+
+    def sampled(self, name: str, read: Callable[[], T], default: T) -> T:
+        """Read a value, and record it if it has changed. A reading by other code than the application's counts as 0."""
+        reading = 0
+        if OWNER.get() is self:
+            self._readings[name] = reading = self._readings.get(name, 0) + 1
+        token = OWNER.set(None)
+        try:
+            value = read()
+        finally:
+            OWNER.reset(token)
+        if value != self._samples.get(name, default):
+            self._samples[name] = value
+            self._add(entries.Sample(name, reading, value))
+        return value
+
+    def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
+        """Record nothing: a replay has the same replica."""
+
+    # -- The site and the disk ------------------------------------------------------------------
+
+    def call_site(self, function: Callable[[], object]) -> None:
+        """Call the site. Notices that it sends meanwhile are recorded as being within this call."""
+        within = self._within
+        if OWNER.get() is self:
+            self._within = self._site_calls = self._site_calls + 1
+        token = OWNER.set(None)
+        try:
+            function()
+        finally:
+            OWNER.reset(token)
+            self._within = within
+
+    def notify(self, listener: calls.NoticeListener, notice: calls.Notice, spawn: int) -> None:
+        """Record a notice, and pass it to the application."""
+        if not self.is_open:
+            return listener.notify(notice)
+        if is_between_steps := not self._within:
+            self._enter()
+        self.write(notice, spawn)
+        token = OWNER.set(self)
+        try:
+            listener.notify(notice)
+        finally:
+            OWNER.reset(token)
+            if is_between_steps:
+                self._leave()
+
+    async def awaited(
+        self, name: str, start: Callable[[], Awaitable[T]], default: T, *, summary: Callable[[T], object] | None = None
+    ) -> T:
+        """Wait for the site or the disk, and record when and how that ends: with the result, or with its ``summary``.
+
+        The work runs in the calling task, but its callbacks are no steps, because a replay does not have them.
+        """
+        if OWNER.get() is not self or not self.is_open:
+            return await start()
+        self._awaited[name] += 1
+        number, within, has_waited = self._awaited[name], self._within, False
+        self._within = self._site_calls = self._site_calls + 1
+
+        def note_waiting() -> None:
+            nonlocal has_waited
+            if not has_waited:
+                has_waited, self._within = True, within
+                self._leave()
+
+        def resume(result: bytes, error: str = "") -> None:
+            OWNER.set(self)
+            if has_waited:
+                self._enter()
+            for end in range(PIECE_BYTES, len(result), PIECE_BYTES):
+                self.write(entries.Piece(result[end - PIECE_BYTES : end]))
+            last = max(len(result) - 1, 0) // PIECE_BYTES * PIECE_BYTES
+            self.write(entries.Resumed(name, number, result[last:], error))
+            self._within = within
+
+        OWNER.set(None)
+        try:
+            result = await _watched(start(), note_waiting)
+        except (Exception, asyncio.CancelledError) as error:
+            kind = next(name for name, each in ERRORS.items() if isinstance(error, each))
+            resume(str(error).encode(errors="replace"), kind)
+            raise
+        resume(encoded(summary(result) if summary else result))
+        return result
+
+
+@types.coroutine
+def _watched(work: Awaitable[T], on_wait: Callable[[], None]) -> Generator[Any, Any, T]:
+    """Do what ``await work`` does, and call a function whenever that has to wait."""
+    steps = work.__await__()
+    advance: Callable[[], Any] = steps.__next__
+    while True:
+        try:
+            future = advance()
+        except StopIteration as end:
+            result: T = end.value
+            return result
+        on_wait()
+        try:
+            advance = partial(steps.send, (yield future))
+        except BaseException as error:
+            advance = partial(steps.throw, error)
+
+
+class Journal:
+    """An ``Access`` that records everything that passes through another one. ``spawn`` is 0 for the node's own."""
+
+    def __init__(self, recorder: Recorder, access: calls.Access, spawn: int = 0) -> None:
+        self._recorder, self._access, self._spawn = recorder, access, spawn
+
+    def about(self) -> calls.About:
+        """Return the description of the node."""
+        if not self._recorder.is_open:
+            return self._access.about()
+        return self._recorder.sampled(ABOUT, self._access.about, _NO_NODE)
+
+    async def open(self) -> None:
+        """Open the access and start the file, or raise ``InputError``."""
+        if self._spawn:
+            return await self._recorder.awaited("open", self._access.open, None)
+        if not self._recorder.path.parent.is_dir():
+            raise InputError(f"the folder of the journal {self._recorder.path} does not exist: create it first")
+        await self._access.open()
+        self._recorder.open(self._access.about())
+
+    async def start(self, listener: calls.NoticeListener) -> calls.Line:
+        """Start a process."""
+        recording = _RecordingLine(self._recorder, listener, self._spawn)
+        start = partial(self._access.start, recording)
+        recording.line = await self._recorder.awaited("start", start, recording, summary=lambda line: line.version)
+        self.about()  # so that the journal has the node's number, even if the application never asks
+        return recording
+
+    def another(self) -> calls.Access:
+        """Return the access for another process, which is recorded in the same file."""
+        return Journal(self._recorder, self._access.another(), next(self._recorder.spawns))
+
+    async def stay_while_needed(self) -> None:
+        """Wait while other nodes need this one."""
+        await self._recorder.awaited("stay", self._access.stay_while_needed, None)
+
+    async def close(self) -> None:
+        """Close the file first, so that a replay does not mistake the shutdown for an exclusion."""
+        if not self._spawn:
+            self._recorder.close()
+        await self._recorder.awaited("close", self._access.close, None)
+
+    def abort(self) -> None:
+        """Close the file, and stop at once."""
+        if not self._spawn:
+            self._recorder.close()
+        self._recorder.call_site(self._access.abort)
+
+
+_NO_NODE: Final = calls.About(0, (), (), {})
 
 
 class _RecordingLine:
@@ -135,34 +344,32 @@ class _RecordingLine:
 
     line: calls.Line
 
-    def __init__(self, listener: calls.NoticeListener, record: Callable[[calls.Call | calls.Notice], None]) -> None:
+    def __init__(self, recorder: Recorder, listener: calls.NoticeListener, spawn: int) -> None:
         self.congested, self.unread = listener.congested, listener.unread
-        self._listener = listener
-        self._record = record
+        self._recorder, self._listener, self._spawn = recorder, listener, spawn
 
     def notify(self, notice: calls.Notice) -> None:
-        self._record(notice)
-        self._listener.notify(notice)
+        self._recorder.notify(self._listener, notice, self._spawn)
 
     def submit(self, call: calls.Call, *, at_once: bool = False) -> None:
-        self._record(redacted(call))
-        self.line.submit(call, at_once=at_once)
+        self._recorder.write(redacted(call), self._spawn)
+        self._recorder.call_site(lambda: self.line.submit(call, at_once=at_once))
 
     def fail(self, reason: str) -> None:
-        self.line.fail(reason)
+        self._recorder.call_site(partial(self.line.fail, reason))
 
     @property
     def version(self) -> int:
         return self.line.version
 
     async def has_lease(self) -> bool:
-        return await self.line.has_lease()
+        return await self._recorder.awaited("lease", self.line.has_lease, True)
 
     async def check_view(self) -> bool:
-        return False  # the answer is no notice, so a replay would lack it
+        return await self._recorder.awaited("view", self.line.check_view, False)
 
     def check_lease(self) -> None:
-        self.line.check_lease()
+        self._recorder.call_site(self.line.check_lease)
 
     def watch_lease(self, is_watched: bool) -> None:
-        self.line.watch_lease(is_watched)
+        self._recorder.call_site(partial(self.line.watch_lease, is_watched))

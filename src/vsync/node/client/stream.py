@@ -29,7 +29,8 @@ S = TypeVar("S", bound="Stream[Any]")
 def clock() -> Callable[[], float]:
     """Return the loop's clock. It is read for each message, so a real loop gives ``time.monotonic`` directly."""
     loop = asyncio.get_running_loop()
-    return time.monotonic if type(loop).time is asyncio.BaseEventLoop.time else loop.time
+    is_plain = getattr(loop.time, "__func__", None) is asyncio.BaseEventLoop.time  # a journal replaces the method
+    return time.monotonic if is_plain else loop.time
 
 
 class Order:

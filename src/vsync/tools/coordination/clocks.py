@@ -17,6 +17,7 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from vsync.node import Refused
+from vsync.node.client.inputs import sampled
 from vsync.node.client.user_code import synchronous
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.service import Service
@@ -59,7 +60,7 @@ class Clock:
         self.error = math.inf
         self._every = every
         self._local = synchronous(local) if local else loop.time
-        self._offset = 0 if local or getattr(loop, "is_virtual", False) else time.time() - loop.time()
+        self._offset = 0.0 if local else sampled("clock offset", _offset_of_wall_clock, 0.0)
         self._latest = -math.inf
         self._samples: deque[tuple[float, float, float]] = deque(maxlen=SAMPLES)  # when, the error then, the offset
         if isinstance(service, Service):
@@ -118,6 +119,12 @@ class Clock:
         remote, received = await self.service.call(TIME, returns=float), self._local()
         self._samples.append((received, (received - sent) / 2, remote - (sent + received) / 2))
         self.error, self._offset = min((error + DRIFT * (received - at), by) for at, error, by in self._samples)
+
+
+def _offset_of_wall_clock() -> float:
+    """Return how far the wall clock is ahead of the event loop's. Virtual time has no wall clock."""
+    loop = asyncio.get_running_loop()
+    return 0.0 if getattr(loop, "is_virtual", False) else time.time() - loop.time()
 
 
 class Reading(NamedTuple):

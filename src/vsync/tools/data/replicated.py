@@ -17,6 +17,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
 
 from vsync.messages import Primitive
+from vsync.node.client.inputs import current_inputs
 from vsync.node.host.log import Log
 from vsync.node.values.bodies import UNREADABLE, checked_decoder_of
 from vsync.node.values.events import Excluded
@@ -323,7 +324,10 @@ class Replicated(Item[Own]):
         if self._reads != "cbcast" or not self._replica.is_readable:
             return await super()._read_one(query, returns)
         await self._member.caught_up()
-        result = checked_decoder_of(returns, "the result")(raw(self._replica.read(raw(query))))
+        reply = raw(self._replica.read(encoded_query := raw(query)))
+        if inputs := current_inputs():
+            inputs.note_read(f"read {self.name}", bytes(encoded_query), bytes(reply))
+        result = checked_decoder_of(returns, "the result")(reply)
         await self._member.doubts.settled()
         return result
 

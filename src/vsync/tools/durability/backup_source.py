@@ -18,6 +18,7 @@ from typing import IO, Final
 from msgspec import Struct
 
 from vsync.node import Refused
+from vsync.node.client.inputs import is_replay
 from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.logs.backup_format import Begin, Chunk, Complete, RecordWriter
 from vsync.tools.members.rollout import RECOVERY
@@ -78,7 +79,8 @@ class BackupSource:
         self._check(request)
         await self._service._member.caught_up()
         with contextlib.ExitStack() as opened:
-            file = opened.enter_context(tempfile.TemporaryFile(dir=self._directory))
+            directory = None if is_replay() else self._directory  # a replay leaves the data directory alone
+            file = opened.enter_context(tempfile.TemporaryFile(dir=directory))
             updates = await self._write_checkpoint(RecordWriter(file))
             opened.pop_all()
         self._drop(request.sender)

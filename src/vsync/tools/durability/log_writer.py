@@ -197,7 +197,10 @@ class LogWriter:
         await self._member.doubts.settled()
         if needs_flush:
             await self.service.group.flush()
-        await (staged.commit(mark, changes) if staged else file.thread.run(partial(file.append, mark, changes)))
+        if staged:
+            await staged.commit(mark, changes)
+        else:
+            await file.run("append log", partial(file.append, mark, changes), None)
         self.written, self._replaced = mark, self._taken if staged else self._replaced
         self._member.waiters.wake()
         if staged:

@@ -22,6 +22,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from vsync.node import Node, Refused
+from vsync.node.client.inputs import awaited, sampled
 from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.storage.database import DamagedError, StorageError, set_aside, was_set_aside
 from vsync.node.values.events import LOBBY, NoGroup, StateLost
@@ -145,7 +146,7 @@ class Recovery:
             while True:
                 if start := await self._lobby.wait(mark):
                     await states.load_whole(fresh)
-                    await self._reload(await file.thread.run(file.read), start)
+                    await self._reload(await file.run("read log", file.read, Batch()), start)
                 self._writer.reset(file)
                 self._is_added = False
                 async with contextlib.AsyncExitStack() as block:
@@ -172,12 +173,12 @@ class Recovery:
         async with contextlib.AsyncExitStack() as opened:
             try:
                 file = await opened.enter_async_context(LogFile.opened(self.path))
-                mark = await file.thread.run(file.mark)
+                mark = await file.run("log mark", file.mark, Mark())
             except DamagedError as error:
                 if len(self.nodes) == 1:
                     raise
                 await opened.aclose()
-                kept = await off_loop(partial(set_aside, self.path))
+                kept = await awaited("set log aside", partial(off_loop, lambda: str(set_aside(self.path))), "")
                 event = "the log is damaged, and is repaired from the other members"
                 self.service._member.log.warning(event, group=self.service.name, kept_as=kept, reason=error)
                 file, mark = await opened.enter_async_context(LogFile.opened(self.path)), Mark()
@@ -185,7 +186,9 @@ class Recovery:
                 event = "the log may lack its end, because its progress file is missing or damaged"
                 self.service._member.log.warning(event, group=self.service.name, log=self.path)
                 mark = replace(mark, may_be_short=True)
-            yield file, mark if mark.starts else Mark(replaces_damaged=was_set_aside(self.path))
+            if not mark.starts:
+                mark = Mark(replaces_damaged=sampled("log was set aside", partial(was_set_aside, self.path), False))
+            yield file, mark
 
     async def _watch_disk(self, file: LogFile) -> None:
         """Leave if the disk keeps other members waiting. Seconds in which this process was paused do not count."""
@@ -193,7 +196,7 @@ class Recovery:
         limit = self.service.node.settings.disk_seconds_max
         while seconds < limit + self._copy_seconds or len(member.group.view.members) == 1:
             await asyncio.sleep(1)
-            before, work = work, file.thread.current
+            before, work = work, sampled("log work", lambda: file.thread.current, 0)
             seconds = seconds + 1 if work and work == before else 0
         reason = f"the disk of {self.path} has not answered for {seconds} s: repair it, or raise disk_seconds_max"
         member.log.warning("the member leaves", group=member.name, reason=reason)
@@ -255,8 +258,8 @@ class Recovery:
         else:
             suffix, event = DISCARDED, "the group has restarted without unacknowledged updates"
         copy = self.path.with_name(self.path.name + suffix)
-        self._copy_seconds = self.path.stat().st_size / COPIED_BYTES_PER_SECOND
-        await file.thread.run(lambda: write_log(copy, file.read()))
+        self._copy_seconds = sampled("log size", lambda: self.path.stat().st_size, 0) / COPIED_BYTES_PER_SECOND
+        await file.run("copy log", lambda: write_log(copy, file.read()), None)
         self._copy_seconds = 0
         self.service._member.log.warning(event, group=name, copy=copy)
 

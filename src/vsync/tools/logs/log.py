@@ -17,15 +17,16 @@ import asyncio
 import contextlib
 import sqlite3
 import zlib
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from itertools import chain, groupby
 from operator import itemgetter
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeVar
 
 from msgspec import Struct, field
 
+from vsync.node.client.inputs import awaited, sampled
 from vsync.node.storage.database import DAMAGED, DamagedError, Database, StorageError
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.file_thread import FileThread
@@ -55,6 +56,7 @@ SPARE_FACTOR: Final = 3
 """Free pages go back to the file system when there are more than ``SPARE_PAGES``, and than this many for each page in
 use. Fewer would be needed again by the next checkpoint."""
 
+T = TypeVar("T")
 Record = tuple[str, str, list[bytes]]
 """Whether it has ``CHUNKS`` or ``CHANGES``, of which item, and these."""
 CHUNKS, CHANGES = "chunk", "change"
@@ -72,38 +74,48 @@ class LogFile:
     """Record 0 has the mark, and the number of the others. Each of those has chunks or changes of an item.
 
     Each method raises ``StorageError`` if the file fails. The plain methods block: in an event loop, use ``opened``,
-    and call them through ``thread``.
+    and call them through ``run``. A journal records their results, so its replay never opens the file.
     """
 
     thread: FileThread
 
-    def __init__(self, path: Path) -> None:
-        self._database = Database(path, FORMAT, VERSION, *TABLES, older=(1,), appended="records")
+    def __init__(self, path: Path, *, opens: bool = True) -> None:
+        self._path = path
         self._records = 0
         self._mark = Mark()
-        self._has_retired = False
+        self._has_retired = self._is_open = False
+        if opens:
+            self._open()
+
+    def _open(self) -> None:
+        self._database = Database(self._path, FORMAT, VERSION, *TABLES, older=(1,), appended="records")
+        self._is_open = True
 
     @classmethod
     @contextlib.asynccontextmanager
     async def opened(cls, path: Path) -> AsyncIterator[LogFile]:
         """Open and close the file in its thread, since both sync. Work that was begun ends before the block does."""
-        files: list[LogFile] = []  # so that one is closed whose opening was cancelled
-        with FileThread() as thread:
+        file = cls(path, opens=False)
+        with FileThread() as file.thread:
             try:
-                await thread.run(lambda: files.append(cls(path)))
-                files[0].thread = thread
-                yield files[0]
-            finally:
-                await thread.finish(lambda: files[0].close() if files else None)
+                await file.run("open log", file._open, None)
+                yield file
+            finally:  # also if the opening was cancelled, because the thread finishes it
+                await awaited("close log", partial(file.thread.finish, file.close), None)
+
+    def run(self, name: str, work: Callable[[], T], default: T) -> Awaitable[T]:
+        """Do work in the thread of the log. ``name`` and ``default`` are for a journal, as in ``inputs.awaited``."""
+        return awaited(name, partial(self.thread.run, work), default)
 
     @property
     def may_be_short(self) -> bool:
         """Whether nothing shows that the file has its last commits. That ends when the log is replaced."""
-        return self._database.may_be_short
+        return sampled("log may be short", lambda: self._database.may_be_short, False)
 
     def close(self) -> None:
         """Release the file."""
-        self._database.close()
+        if self._is_open:
+            self._database.close()
 
     def mark(self) -> Mark:
         """How far the log goes, after a check of all its records."""
@@ -142,13 +154,13 @@ class LogFile:
 
     async def reclaim(self) -> None:
         """Delete the log that was replaced, and shrink the file if most of it is then free."""
-        while self._has_retired:
-            await self.thread.run(self._delete_some)
-        used, free = await self.thread.run(self._pages)
+        while sampled("log has retired", lambda: self._has_retired, False):
+            await self.run("reclaim log", self._delete_some, None)
+        used, free = await self.run("log pages", self._pages, (0, 0))
         if free > max(SPARE_PAGES, SPARE_FACTOR * used):
             for _ in range(0, free, SPARE_PAGES):
-                await self.thread.run(self._free_some)
-            await self.thread.run(partial(self._execute, "PRAGMA wal_checkpoint(TRUNCATE)"))
+                await self.run("reclaim log", self._free_some, None)
+            await self.run("reclaim log", partial(self._execute, "PRAGMA wal_checkpoint(TRUNCATE)"), None)
 
     def _stage(self, before: int, records: list[Record], mark: Mark | None) -> None:
         """Stage records after the first ``before`` ones. With a mark, they are the last, and become the log."""
@@ -249,7 +261,7 @@ class Staging:
 
     async def _write(self, mark: Mark | None) -> None:
         part, self._part, self._part_bytes = self._part, [], 0
-        await self._file.thread.run(partial(self._file._stage, self._staged, part, mark))
+        await self._file.run("stage log", partial(self._file._stage, self._staged, part, mark), None)
         self._staged += len(part)
         if mark is None:
             await asyncio.sleep(0)  # so that appends come between the parts in virtual time, too

@@ -16,6 +16,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import Final
 
 from vsync.node import Group, Refused
+from vsync.node.client.inputs import sampled
 from vsync.node.client.user_code import synchronous
 from vsync.node.values.events import WrongCredentials
 from vsync.tools.members.cohorts import result_of
@@ -74,7 +75,7 @@ def check_joins(service: Service, admits: Callable[[Address, str], object]) -> N
     @contextlib.asynccontextmanager
     async def get_admitted(create: bool) -> AsyncIterator[Group]:
         async with contextlib.AsyncExitStack() as block:
-            service.credentials = secrets.token_hex(16)
+            service.credentials = sampled("credentials", lambda: secrets.token_hex(16), "")
             while True:
                 with contextlib.suppress(WrongCredentials):
                     group = await block.enter_async_context(service._member.join(create))

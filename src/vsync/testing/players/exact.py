@@ -1,0 +1,434 @@
+"""Repeats a recorded run exactly: the application's steps, and between them each input at its recorded place.
+
+The player holds back all callbacks and timers of the application. For each entry of the journal, it runs steps until
+their count is the entry's, and then applies the entry: it delivers a notice, fires a timer, or ends awaited work. The
+entries that arose inside a step are taken by the step itself, when it makes a call or reads a value.
+
+If the application does not fit the next entry, the replay *departs* from the recorded run. The player then hands the
+callbacks and timers to the event loop, and the rest of the journal to the tolerant player. It still supplies the
+recorded values, so that the application never needs its disk.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import gc
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable, Iterator
+from contextvars import Context
+from itertools import count
+from types import FrameType
+from typing import Any, Final, NamedTuple, TypeVar
+from weakref import WeakKeyDictionary, ref
+
+from msgspec import Raw
+
+from vsync.errors import InputError
+from vsync.node.client import journal_format as entries
+from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
+from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, TASK, Entry, Resumed, Sample, entries_of, redacted
+from vsync.node.values import calls
+from vsync.node.values.bodies import count_of, decoder_of, encoded
+from vsync.testing.players.made_calls import MadeCall, Place, application_frames, frames_of_task
+from vsync.testing.players.reader import Reader
+from vsync.testing.players.tolerant import TolerantPlayer
+from vsync.testing.virtual_loop import VirtualLoop
+from vsync.tools.rpc.envelopes import Ask
+
+LAST_STEPS_MAX: Final = 10_000
+"""How many steps run after the last entry of a killed process. A task may never stop yielding and running again."""
+
+T = TypeVar("T")
+
+
+class _Origin(NamedTuple):
+    """The line of the application that has started a task, directly or through others, and the task that ran it."""
+
+    place: Place | None
+    task: ref[asyncio.Task[Any]]
+
+
+class _Work:
+    """Work that a task awaits. It ends with its entry of the journal, or with None if the replay departs first."""
+
+    def __init__(self) -> None:
+        self.has_ended = False
+        self._resumed: Resumed | None = None
+        self._woken: asyncio.Future[None] | None = None
+
+    def end(self, resumed: Resumed | None) -> None:
+        self.has_ended, self._resumed = True, resumed
+        if self._woken and not self._woken.done():
+            self._woken.set_result(None)
+
+    async def ended(self) -> Resumed | None:
+        """Wait for the end. A cancellation waits for it too, because the journal says when that reached the task."""
+        cancellation = None
+        while not self.has_ended:
+            self._woken = asyncio.get_running_loop().create_future()
+            try:
+                await self._woken
+            except asyncio.CancelledError as error:
+                cancellation = error
+        if cancellation and (self._resumed is None or self._resumed.error == "cancelled"):
+            raise cancellation
+        return self._resumed
+
+
+class ExactPlayer:
+    """The ``Inputs`` of a replayed application.
+
+    Attributes:
+        is_exact: Whether this player still decides what runs.
+        is_over: Whether the replay has ended, so that whatever the application still does means nothing.
+        was_cancelled: Whether the application was cancelled from outside, as by SIGTERM.
+        departure: When the replay departed from the recorded run, in seconds; None if it has not.
+        disturbance: When something that the journal lacks first woke the recorded application, if that has happened.
+        listeners: The newest process of the node, and of each spawned node.
+    """
+
+    is_replay = True
+
+    def __init__(self, reader: Reader) -> None:
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, VirtualLoop)
+        self.reader = reader
+        self.tolerant = TolerantPlayer(reader, self._apply_sample)
+        self.is_exact = reader.opened is not None
+        self.is_over = self.was_cancelled = False
+        self.departure: float | None = None
+        self.disturbance: float | None = None
+        self.listeners: dict[int, calls.NoticeListener] = {}
+        self.loop: asyncio.AbstractEventLoop = loop
+        self._hooks, self._set_time = LoopHooks.acquire(), loop.set_time
+        self._began = reader.opened.clock if reader.opened else 0.0
+        self._samples: dict[str, Any] = {CLOCK: self._began, ABOUT: reader.about}
+        self._ready: deque[asyncio.Handle] = deque()
+        self._timers: dict[int, asyncio.TimerHandle] = {}  # by number
+        self._generators: deque[Any] = deque()  # the coroutines that close those that were collected
+        self._work: dict[tuple[str, int], _Work] = {}  # by name and number
+        self._results: dict[str, Iterator[Resumed]] = {}  # by name; they are read ahead after a departure
+        self._origins: WeakKeyDictionary[object, _Origin] = WeakKeyDictionary()  # by task
+        # These count as those of the recorder do.
+        self._step = self._site_calls = 0
+        self._timer_numbers = count(1)
+        self._readings: Counter[str] = Counter()
+        self._awaited: Counter[str] = Counter()
+        plain_hash = loop.hash_of_new_task
+        loop.hash_of_new_task = lambda: self._hash_of_new_task() or plain_hash()
+
+    @property
+    def seconds(self) -> float:
+        """The time since the node was opened."""
+        if not self.is_exact:
+            return float(self._hooks.plain_time()) - self._began
+        head = self.reader.head
+        return head.seconds if head and head.step <= self._step + 1 else self.reader.seconds
+
+    def place(self) -> Place | None:
+        """Return the line of the application that is running; or else the one that has started the running task."""
+        for frame in application_frames():
+            return Place(frame.f_code.co_filename, frame.f_lineno)
+        task = asyncio.current_task()
+        return self._origins[task].place if task in self._origins else None
+
+    def waiting_frames(self) -> list[FrameType]:
+        """Return the application's frames in the task that has started the running one, the innermost first."""
+        task = asyncio.current_task()
+        starter = self._origins[task].task() if task in self._origins else None
+        return frames_of_task(starter) if starter else []
+
+    # -- Playing --------------------------------------------------------------------------------
+
+    async def play(self, application: asyncio.Task[Any]) -> None:
+        """Play the journal to its end. The task of the application has opened its node."""
+        while self.is_exact and (entry := self.reader.head):
+            if self._step >= entry.step:
+                await self._apply(entry, application)
+            elif not await self._run_step():
+                self.depart()
+        if self.is_exact and not self.reader.closed:
+            # The process was killed. Its last input is in the journal, but not how far it got with that.
+            for _ in range(LAST_STEPS_MAX):
+                if not self.is_exact or not await self._run_step():
+                    break
+        if not self.is_exact and not self.is_over:
+            await self.tolerant.play(self._began, self.listeners)
+
+    def depart(self) -> None:
+        """Give up repeating the recorded run."""
+        if self.is_exact:
+            self.departure = self.seconds
+            self.let_go()
+
+    def let_go(self) -> None:
+        """Let the event loop run the application from now on."""
+        if not self.is_exact:
+            return
+        self.is_exact = False
+        self._set_time(max(self._samples[CLOCK], self._began + self.reader.seconds))
+        for handle in self._ready:
+            self._hooks.plain_call_soon(_run, handle, context=Context())
+        for timer in self._timers.values():
+            self._hooks.plain_call_at(timer.when(), _run, timer, context=Context())
+        for work in self._work.values():
+            work.end(None)
+        while self._generators:
+            self._as_application(self.loop.create_task, self._generators.popleft())
+
+    async def _run_step(self) -> bool:
+        """Run the application's next callback, or return False if it has none."""
+        while self._ready and self._ready[0].cancelled():
+            self._ready.popleft()
+        if not self._ready:
+            return False
+        self._step += 1
+        self._site_calls = 0
+        self._readings.clear()
+        await self._run(self._ready.popleft())
+        return True
+
+    async def _run(self, handle: asyncio.Handle) -> None:
+        self._hooks.plain_call_soon(_run, handle)  # a task cannot run inside this one
+        await asyncio.sleep(0)
+
+    async def _apply(self, entry: Entry, application: asyncio.Task[Any]) -> None:
+        """Apply an entry between two steps, or depart if the application is not ready for it."""
+        match what := entry.what:
+            case Sample():
+                self.reader.take()
+                self._apply_sample(what)
+            case entries.Fired(number, when) if self._has_timer(number, when):
+                self.reader.take()
+                await self._run(self._timers.pop(number))
+            case Resumed(name, number) if (name, number) in self._work:
+                self.reader.take()
+                self._work.pop((name, number)).end(what)
+                await asyncio.sleep(0)
+            case entries.Collected():
+                self.reader.take()
+                await self._close_generator()
+            case entries.Cancelled(cancellations):
+                self.reader.take()
+                while application.cancelling() < cancellations and application.cancel():
+                    self.was_cancelled = True
+            case entries.Disturbed():
+                self.reader.take()
+                self.disturbance = self.disturbance or entry.seconds
+            case entries.Closed(by_application=False):
+                self.reader.take()
+            case _ if isinstance(what, calls.Notice) and entry.spawn in self.listeners:
+                self._deliver()
+            case _:
+                self.depart()
+
+    def _has_timer(self, number: int, when: float) -> bool:
+        timer = self._timers.get(number)
+        return timer is not None and timer.when() == when and not timer.cancelled()
+
+    def _deliver(self) -> None:
+        entry: Any = self._take_call_or_notice()
+        self.listeners[entry.spawn].notify(entry.what)
+
+    def _take_call_or_notice(self) -> Entry:
+        entry = self.reader.take()
+        if not entry.spawn:
+            self.tolerant.follow(entry, self.listeners[0])
+        return entry
+
+    async def _close_generator(self) -> None:
+        """The recorded generator may have been another node's, in a simulation. Then an empty task stands for it."""
+        if not self._generators:
+            await asyncio.sleep(0)  # one that was collected in the last step is still on its way
+        if not self._generators:
+            self._as_application(gc.collect)
+            await asyncio.sleep(0)
+        closing = self._generators.popleft() if self._generators else _nothing()
+        self._as_application(self._hooks.plain_create_task, closing)
+
+    def _as_application(self, function: Callable[..., object], *arguments: object) -> None:
+        token = OWNER.set(self)
+        try:
+            function(*arguments)
+        finally:
+            OWNER.reset(token)
+
+    # -- The application's event loop -----------------------------------------------------------
+
+    def time(self) -> Any:
+        """Read the clock."""
+        return self._sample(CLOCK) if self.is_exact else self._hooks.plain_time()
+
+    def call_soon(self, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
+        """Schedule a step."""
+        if not self.is_exact:
+            return self._hooks.plain_call_soon(callback, *arguments, context=context)
+        self._ready.append(handle := asyncio.Handle(callback, arguments, self.loop, context))
+        return handle
+
+    def call_at(self, when: float, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
+        """Set a timer."""
+        if not self.is_exact:
+            return self._hooks.plain_call_at(when, callback, *arguments, context=context)
+        number = next(self._timer_numbers)
+        if not number % 1024:  # most timers are timeouts, which are cancelled and never fire
+            self._timers = {each: timer for each, timer in self._timers.items() if not timer.cancelled()}
+        self._timers[number] = timer = asyncio.TimerHandle(when, callback, arguments, self.loop, context)
+        return timer
+
+    def create_task(self, coroutine: Any, options: dict[str, Any]) -> Any:
+        """Create a task. One that closes a collected generator waits for its entry."""
+        if self.is_exact and closes_generator(coroutine):
+            self._generators.append(coroutine)
+            return None
+        task = self._hooks.plain_create_task(coroutine, **options)
+        starter = asyncio.current_task()
+        if starter and any(application_frames()):
+            self._origins[task] = _Origin(self.place(), ref(starter))
+        elif starter in self._origins:
+            self._origins[task] = self._origins[starter]
+        return task
+
+    def _hash_of_new_task(self) -> int | None:
+        recorded: int | None = self._sample(TASK) if self.is_exact and OWNER.get() is self else None
+        return recorded
+
+    # -- Values ---------------------------------------------------------------------------------
+
+    def sampled(self, name: str, read: Callable[[], T], default: T) -> T:
+        """Return the recorded value."""
+        value = self._sample(name)
+        if value is None:
+            return default
+        if not isinstance(value, type(default)):  # a sample is decoded without its type
+            self._samples[name] = value = decoder_of(type(default))(encoded(value))
+        typed: T = value
+        return typed
+
+    def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
+        """Tell the observer of a read that needs no call."""
+        if not self.is_over:
+            request = calls.Multicast((), "cbcast", encoded(Ask(0, entry, "cbcast", False, Raw(query))))
+            self.reader.observer.call_made(MadeCall(request, 0, self.seconds, place=self.place(), local_reply=reply))
+
+    def describe_node(self, about: calls.About) -> None:
+        """Replace the description of the node."""
+        self._samples[ABOUT] = about
+
+    def _sample(self, name: str) -> Any:
+        self._readings[name] += 1
+        if self.is_exact and (head := self.reader.head) and head.step == self._step:
+            sample = head.what
+            if type(sample) is Sample and sample.name == name and 0 < sample.reading <= self._readings[name]:
+                self.reader.take()
+                self._apply_sample(sample)
+        return self._samples.get(name)
+
+    def _apply_sample(self, sample: Sample) -> None:
+        self._samples[sample.name] = sample.value
+
+    def _head_in_step(self) -> Entry | None:
+        """Return the next entry if it belongs to this step. Skip the samples that changed code no longer reads."""
+        while (head := self.reader.head) and head.step == self._step:
+            if type(head.what) is not Sample:
+                return head
+            self._apply_sample(head.what)
+            self.reader.take()
+        return None
+
+    # -- The site and the disk ------------------------------------------------------------------
+
+    def submit(self, call: calls.Call, spawn: int) -> bool:
+        """Take a call, and return True; or depart and return False, if the journal has another.
+
+        Other bodies are no reason to depart. The application may still take the same steps with them.
+        """
+        if self.is_exact and (head := self._head_in_step()) and head.spawn == spawn and _fits(call, head.what):
+            self._take_call_or_notice()
+            self.call_site()
+            return True
+        if self.is_exact and self.reader.head is None:  # the process was killed before it made the call
+            return True
+        self.depart()
+        return False
+
+    def call_site(self, work: tuple[str, int] | None = None) -> Resumed | None:
+        """Deliver the notices that came within this call to the site. Return the end of its ``work``, if that came."""
+        self._site_calls = within = self._site_calls + 1
+        while self.is_exact and (head := self.reader.head) and (head.step, head.within) == (self._step, within):
+            if isinstance(what := head.what, calls.Notice) and head.spawn in self.listeners:
+                self._deliver()
+            elif type(what) is Resumed and (what.name, what.number) == work:
+                self.reader.take()
+                return what
+            else:
+                break
+        return None
+
+    def close(self) -> None:
+        """Note that the application has closed its node."""
+        if self.is_exact and (head := self._head_in_step()) and type(head.what) is entries.Closed:
+            self.reader.take()
+        if self.reader.head is None:
+            self.let_go()
+        self.depart()
+        self.is_over = True
+
+    async def awaited(self, name: str, start: Callable[[], Awaitable[T]], default: T) -> T:
+        """Wait for the recorded end of some work. After a departure, it ends at once, with its recorded result."""
+        self._awaited[name] += 1
+        key = name, self._awaited[name]
+        if self.is_exact and (resumed := await self._resumed(key)):
+            return _result_of(resumed, default)
+        resumed = None if self.is_over else self._read_ahead(*key)
+        return _result_of(resumed, default) if resumed and resumed.error != "cancelled" else default
+
+    async def awaited_exactly(self, name: str) -> Resumed | None:
+        """Wait for the recorded end of some work, and raise its error. Return None if the replay departs first."""
+        self._awaited[name] += 1
+        resumed = await self._resumed((name, self._awaited[name])) if self.is_exact else None
+        if resumed and resumed.error:
+            _result_of(resumed, None)
+        return resumed
+
+    async def _resumed(self, key: tuple[str, int]) -> Resumed | None:
+        if (resumed := self.call_site(key)) or not self.is_exact:
+            return resumed
+        self._work[key] = work = _Work()
+        OWNER.set(None)  # as in the recorded run, waking this task is no step
+        try:
+            return await work.ended()
+        finally:
+            OWNER.set(self)
+
+    def _read_ahead(self, name: str, number: int) -> Resumed | None:
+        if name not in self._results:
+            whats = (entry.what for entry in entries_of(self.reader.path))
+            self._results[name] = (each for each in whats if type(each) is Resumed and each.name == name)
+        with contextlib.suppress(InputError):  # the reader reports a damaged journal, if it gets that far
+            return next((each for each in self._results[name] if each.number >= number), None)
+        return None
+
+
+def _fits(call: calls.Call, recorded: object) -> bool:
+    """Whether a call is the recorded one, except perhaps for its bodies."""
+    if isinstance(call, calls.Multicast) and isinstance(recorded, calls.Multicast):
+        return (call.to, call.kind, count_of(call.bodies)) == (recorded.to, recorded.kind, count_of(recorded.bodies))
+    return redacted(call) == recorded
+
+
+def _result_of(resumed: Resumed, default: T) -> T:
+    if resumed.error:
+        raise ERRORS.get(resumed.error, Exception)(resumed.result.decode(errors="replace"))
+    result: T = decoder_of(type(default))(resumed.result)
+    return result
+
+
+def _run(handle: asyncio.Handle) -> None:
+    if not handle.cancelled():
+        handle._run()
+
+
+async def _nothing() -> None:
+    pass

@@ -1,0 +1,150 @@
+"""The calls of an application as its author knows them: one for each body, in words, and with the line that made it."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+import sysconfig
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from types import FrameType
+from typing import Any, Final, NamedTuple
+
+import attrs
+from msgspec.structs import astuple
+
+from vsync.node.values import calls
+from vsync.tools.request_text import CHARACTERS_MAX, body_text, describe_request, envelope_in, group_title, value_text
+from vsync.tools.rpc.envelopes import Ask
+from vsync.types import Address
+
+_LIBRARIES: Final = (f"{Path(__file__).parents[2]}{os.sep}", "<frozen ")
+_STANDARD_LIBRARY: Final = f"{sysconfig.get_path('stdlib')}{os.sep}"
+
+
+class Place(NamedTuple):
+    """A line of the application."""
+
+    file: str
+    line: int
+
+    def __str__(self) -> str:
+        """Return ``app.py:12``, with the path from the working directory if the file is below it."""
+        return f"{self.file.removeprefix(os.getcwd() + os.sep)}:{self.line}"
+
+
+@attrs.frozen
+class MadeCall:
+    """One call, without its id. A multicast has a single encoded body in ``bodies``, and not a batch.
+
+    Attributes:
+        seconds: When it was made, since the node was opened.
+        spawn: Which process made it: 0, or the number of a spawned one.
+        to: For a multicast, the names of its groups, as far as the process knows them.
+        place: The line that made it, if that is known.
+        local_reply: For a read that a member answers from its own replica, the encoded reply. Such a read sends
+            nothing, so the journal does not have it, and ``call`` is the request that a client would have sent.
+    """
+
+    call: calls.Call
+    spawn: int
+    seconds: float = attrs.field(eq=False)
+    to: tuple[str | Address, ...] = attrs.field(eq=False, default=())
+    place: Place | None = attrs.field(eq=False, default=None)
+    local_reply: bytes | None = None
+
+    @property
+    def is_internal(self) -> bool:
+        """Whether vsync makes it for purposes of its own, so that the author of the application has never seen it."""
+        match self.call:
+            case calls.Multicast(bodies=body):
+                envelope = envelope_in(body)
+                if isinstance(envelope, Ask) and describe_request(envelope).is_internal:
+                    return True
+                is_reply = envelope is not None and not isinstance(envelope, Ask)
+                return is_reply or any(isinstance(name, str) and not group_title(name) for name in self.to)
+            case calls.Join(group) | calls.Leave(group) | calls.Configure(group) | calls.Add(group) | calls.Kill(group):
+                return group_title(group) is None
+        return True
+
+    def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
+        """Return the call as source code, such as ``stock.put("sold", 3)`` or ``join("shop")``."""
+        match call := self.call:
+            case calls.Multicast(kind=kind, bodies=body):
+                text = body_text(body, with_bodies=with_bodies, characters_max=characters_max)
+                if isinstance(envelope_in(body), Ask):
+                    return text
+                to = ", ".join(value_text(each) if isinstance(each, str) else str(each) for each in self.to)
+                if envelope_in(body):
+                    return f"{text} to {to}"
+                method, keyword = ("abcast", ", uniform=True") if kind == "uniform" else (kind, "")
+                return f"{method}({text if with_bodies else '...'}{keyword}) to {to}"
+            case calls.Join(group) | calls.Leave(group) | calls.Kill(group):
+                arguments: tuple[object, ...] = (group,)
+            case _:
+                arguments = astuple(call)[:-1]  # the last field is the id
+        texts = [str(each) if isinstance(each, Address) else value_text(each, characters_max) for each in arguments]
+        if isinstance(call, calls.Configure) and not with_bodies:
+            texts[-1] = "..."
+        return f"{type(call).__name__.lower()}({', '.join(texts)})"
+
+
+@attrs.frozen
+class Difference:
+    """The first call that differs: the journal's, and the application's. None stands for no further call."""
+
+    expected: MadeCall | None
+    actual: MadeCall | None
+
+    @property
+    def seconds(self) -> float:
+        """When it happened."""
+        call = self.expected or self.actual
+        assert call is not None
+        return call.seconds
+
+    def texts(self) -> tuple[str, str]:
+        """Return both calls in words, with as much detail as it takes to tell them apart."""
+        expected, actual = self.expected, self.actual
+        if expected is None or actual is None:
+            return (expected.text() if expected else "no further call", actual.text() if actual else "no call")
+        for characters_max in (CHARACTERS_MAX, None):
+            texts = expected.text(characters_max=characters_max), actual.text(characters_max=characters_max)
+            if texts[0] != texts[1]:
+                return texts
+        return f"{expected.text()}, as {expected.call}", f"{actual.text()}, as {actual.call}"
+
+    def __str__(self) -> str:
+        expected, actual = self.texts()
+        place = f" at {self.actual.place}" if self.actual and self.actual.place else ""
+        return f"after {self.seconds:.3f} s, the journal has {expected}, but the application made {actual}{place}"
+
+
+def application_frames() -> Iterator[FrameType]:
+    """Yield the frames of the application's own code in the running task or callback, the innermost first."""
+    frame: FrameType | None = sys._getframe()
+    while frame and frame.f_code is not asyncio.Handle._run.__code__:  # below that is whoever runs the loop
+        if is_application(frame.f_code.co_filename):
+            yield frame
+        frame = frame.f_back
+
+
+def frames_of_task(task: asyncio.Task[Any]) -> list[FrameType]:
+    """Return the frames of the application's own code in a task that waits, the innermost first."""
+    frames: list[FrameType] = []
+    coroutine: Any = task.get_coro()
+    while frame := getattr(coroutine, "cr_frame", None):
+        if is_application(frame.f_code.co_filename):
+            frames.insert(0, frame)
+        coroutine = coroutine.cr_await
+    return frames
+
+
+@cache
+def is_application(file: str) -> bool:
+    """Whether a source file belongs neither to vsync nor to Python."""
+    if file.startswith(_LIBRARIES):
+        return False
+    return not file.startswith(_STANDARD_LIBRARY) or "-packages" in file

@@ -1,0 +1,163 @@
+"""Plays a journal to an application that need not make the recorded calls.
+
+Each notice comes at its recorded time, and not before the calls that preceded it, so a response never precedes its
+request. Fixed code may make different multicast, lookup and flush calls, but must make its other calls as before.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Container
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from vsync.errors import VsyncError
+from vsync.node.client.journal_format import Entry, Sample, redacted
+from vsync.node.client.outbox import BATCH_ID
+from vsync.node.host.waiters import Waiters
+from vsync.node.values import calls
+from vsync.node.values.bodies import count_of
+from vsync.testing.players.reader import UNANSWERED, Reader
+
+REQUIRED_CALL_SECONDS: Final = 60
+"""How much later than in the journal the application may make a call, or come to its end."""
+
+OPTIONAL_CALL_SECONDS: Final = 0.1
+"""The same for the calls that fixed code may leave out: multicasts, lookups and flushes."""
+
+SPAWNED: Final = "the application spawns a process, which replays only if it does exactly what a new journal has"
+
+
+class Diverged(VsyncError):
+    """The replayed application did not make a call that the journal records."""
+
+
+class TolerantPlayer:
+    """The site of the node's own process. It cannot play spawned ones."""
+
+    def __init__(self, reader: Reader, on_sample: Callable[[Sample], None]) -> None:
+        self._reader = reader
+        self._on_sample = on_sample
+        self._listener: calls.NoticeListener | None = None
+        self._starting: calls.NoticeListener | None = None
+        self._made: list[calls.Call] = []  # calls of the application that the journal has not reached
+        self._ids: dict[int, int] = {0: 0}  # the id of each call in the journal, and in this run
+        self._owed = 0  # how many more bodies the journal has multicast than the application
+        self._unacknowledged = 0  # batches that the application had sent when this player took over
+        self._looking: dict[int, str] = {}
+        self._found: dict[str | None, calls.Done] = {}
+        self._waiters = Waiters()
+        self._loop = asyncio.get_running_loop()
+
+    def follow(self, entry: Entry, listener: calls.NoticeListener) -> None:
+        """Note a call or a notice that the exact player has played, so that this one can take over at any point."""
+        match what := entry.what:
+            case calls.Ready():
+                self._listener = self._starting = listener
+                self._ids, self._unacknowledged = {0: 0}, 0
+            case calls.Multicast():
+                self._unacknowledged += 1
+            case calls.Done(id) if id == BATCH_ID:
+                self._unacknowledged -= 1
+            case calls.Done(id) if id in self._looking:
+                self._found[self._looking.pop(id)] = what
+            case calls.Lookup(group):
+                self._looking[what.id], self._ids[what.id] = group, what.id
+            case _ if isinstance(what, calls.Call):
+                self._ids[what.id] = what.id
+
+    async def start(self, listener: calls.NoticeListener) -> None:
+        """Wait until the journal starts a process."""
+        self._starting = listener
+        self._waiters.wake()
+        await self._waiters.until(lambda: self._listener is listener)
+
+    def submit(self, call: calls.Call) -> None:
+        """Take a call of the application."""
+        if isinstance(call, calls.Multicast) and self._listener:
+            self._owed -= count_of(call.bodies)
+            ahead_seconds = 0 if self._owed >= 0 else 0.1  # so time passes while an application floods
+            self._loop.call_later(ahead_seconds, self._listener.notify, calls.Done(BATCH_ID))
+        elif not isinstance(call, UNANSWERED):
+            self._made.append(redacted(call))
+            if isinstance(call, calls.Lookup | calls.Flush):
+                self._loop.call_later(OPTIONAL_CALL_SECONDS, self._answer_extra, call)
+        self._waiters.wake()
+
+    async def play(self, began: float, spawned: Container[int]) -> None:
+        """Go through the rest of a journal that ``began`` at this time, and give the application time to finish.
+
+        ``spawned`` has the numbers of the processes that the application has spawned.
+        """
+        for _ in range(self._unacknowledged):  # the journal's acknowledgements are not passed on
+            assert self._listener is not None
+            self._listener.notify(calls.Done(BATCH_ID))
+        while entry := self._reader.head:
+            if began + entry.seconds > self._loop.time():
+                await asyncio.sleep(began + entry.seconds - self._loop.time())
+            what = self._reader.take().what
+            if isinstance(what, Sample):
+                self._on_sample(what)
+            elif entry.spawn:
+                if entry.spawn in spawned:
+                    raise Diverged(SPAWNED)
+            elif isinstance(what, calls.Ready):
+                await self._begin(what)
+            elif isinstance(what, calls.Multicast):
+                self._owed += count_of(what.bodies)
+                if not await self._wait_until(lambda: self._owed <= 0, OPTIONAL_CALL_SECONDS):
+                    self._owed = 0
+            elif isinstance(what, calls.Notice):
+                await self._notify(what)
+            elif isinstance(what, calls.Call) and not isinstance(what, UNANSWERED):
+                await self._await(what, entry.seconds)
+        await asyncio.sleep(REQUIRED_CALL_SECONDS)
+
+    async def _begin(self, ready: calls.Ready) -> None:
+        if not await self._wait_until(lambda: self._starting is not self._listener):
+            raise Diverged(f"the journal continues with the process {ready.process}, but the application makes no call")
+        self._listener, self._made, self._ids, self._owed = self._starting, [], {0: 0}, 0
+        await self._notify(ready)
+        self._waiters.wake()
+
+    async def _await(self, call: calls.Call, seconds: float) -> None:
+        """Wait for a call of the journal. A leave or a flush may have been caused by the bug that was fixed."""
+
+        def made() -> list[calls.Call]:
+            return [each for each in self._made if replace(each, id=call.id) == call]
+
+        if isinstance(call, calls.Lookup):
+            self._looking[call.id] = call.group
+        is_needed = not isinstance(call, calls.Leave | calls.Flush | calls.Lookup)
+        if await self._wait_until(made, REQUIRED_CALL_SECONDS if is_needed else OPTIONAL_CALL_SECONDS):
+            self._ids[call.id] = made()[0].id
+            self._made.remove(made()[0])
+        elif is_needed:
+            instead = ", ".join(map(str, self._made)) or "no call"
+            raise Diverged(f"the journal has the call {call} after {seconds:.3f} s, but the application made {instead}")
+
+    def _answer_extra(self, call: calls.Lookup | calls.Flush) -> None:
+        """Answer a call that the journal does not have; a lookup as the last one was."""
+        if call in self._made and self._listener:
+            self._made.remove(call)
+            self._listener.notify(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
+
+    async def _notify(self, notice: Any) -> None:
+        if isinstance(notice, calls.Done) and notice.id in self._looking:
+            self._found[self._looking.pop(notice.id)] = notice
+        field = "monitor" if isinstance(notice, calls.Happened) else "id"
+        if hasattr(notice, field):
+            if getattr(notice, field) not in self._ids:
+                return
+            notice = replace(notice, **{field: self._ids[getattr(notice, field)]})
+        if self._listener:
+            self._listener.notify(notice)
+        await asyncio.sleep(0)
+
+    async def _wait_until(self, condition: Callable[[], object], seconds: float = REQUIRED_CALL_SECONDS) -> bool:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._waiters.until(condition)
+        return bool(condition())

@@ -1,0 +1,88 @@
+"""A journal replays exactly: through crashes, restarts and logged state, and without the node's files.
+
+``VSYNC_JOURNALS`` says how many simulated journals are replayed at least, and ``VSYNC_REAL_JOURNAL_RUNS`` how many runs
+of real processes are made.
+"""
+
+import asyncio
+import itertools
+import os
+import signal
+from collections import Counter
+
+import pytest
+
+from support import journal_programs
+from support.journal_programs import PROGRAMS, replayed, seen_file, simulated
+from vsync.testing.local import LocalCluster
+
+JOURNALS = int(os.environ.get("VSYNC_JOURNALS", 0))
+REAL_RUNS = int(os.environ.get("VSYNC_REAL_JOURNAL_RUNS", 1))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_the_application_sees_the_same_values_in_the_same_order(name, tmp_path):
+    """Each run has a crash and a restart, and in the long version a second fault. Its data directories are gone."""
+    journals, values, faults = 0, 0, Counter()
+    for seed in itertools.count([*PROGRAMS].index(name), len(PROGRAMS)):
+        (folder := tmp_path / str(seed)).mkdir()
+        runs = simulated(PROGRAMS[name], seed, folder, faults, is_long=bool(JOURNALS))
+        assert len(runs) > 3, "no node has restarted"
+        for journal, seen in runs.items():
+            replay, again = replayed(PROGRAMS[name], journal)
+            assert again == seen, (seed, journal.name)
+            assert (replay.player.departure, replay.reader.difference) == (None, None), (seed, journal.name)
+            journals, values = journals + 1, values + len(seen)
+        if journals * len(PROGRAMS) >= JOURNALS:
+            break
+    print(f"{name}: {journals} journals, {values} values, {dict(faults)}")
+    assert values > 2 * journals
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+@pytest.mark.parametrize("run", range(REAL_RUNS))
+def test_the_journals_of_killed_processes_replay(run, tmp_path):
+    """One node is killed and restarted, then all are. At the end, one gets SIGTERM. Odd runs use daemons."""
+    name = [*PROGRAMS][(run + 1) % len(PROGRAMS)]
+
+    async def until_all_work(cluster):
+        lines = Counter()
+        while min(lines[number] for number in cluster.addresses) < 4:
+            lines[(await cluster.line())[0]] += 1
+
+    async def record():
+        settings = {"directory": f"{tmp_path}/{{number}}"} | ({"socket": f"{tmp_path}/{{number}}.s"} if run % 2 else {})
+        journal = f"{tmp_path}/n{{number}}.journal"
+        cluster = LocalCluster([journal_programs.__file__, name], journal=journal, **settings)
+        daemons = LocalCluster(["-m", "vsync", "node"], **settings)
+        daemons.addresses = cluster.addresses
+        async with cluster, daemons, asyncio.timeout(180):
+            if run % 2:
+                await daemons.start()
+            await cluster.start()
+            for victims in ([2], [1, 2, 3]):
+                await until_all_work(cluster)
+                await cluster.kill(*victims)
+                while not cluster._lines.empty():
+                    await cluster.line()
+                await cluster.start(*victims)
+            await until_all_work(cluster)
+            cluster.processes[1].send_signal(signal.SIGTERM)
+            await cluster.processes[1].wait()
+
+    asyncio.run(record())
+    files = {path: path.read_bytes() for path in tmp_path.glob("?/*")}
+    journals = sorted(tmp_path.glob("*.journal"))
+    assert len(journals) == 7
+    for journal in journals:
+        replay, again = replayed(PROGRAMS[name], journal)
+        seen = seen_file(journal).read_text().splitlines()
+        assert len(seen) >= 4
+        # A process can be killed between getting an input and noting what it has seen.
+        assert again[: len(seen)] == seen, journal.name
+        assert len(again) <= len(seen) + (0 if replay.reader.closed else 3), journal.name
+        assert (replay.player.departure, replay.reader.difference) == (None, None), journal.name
+        print(f"{name}, {journal.name}: saw {len(seen)} values, and {len(again)} in the replay")
+    assert files == {path: path.read_bytes() for path in tmp_path.glob("?/*")}
