@@ -51,12 +51,15 @@ DESCRIPTION = (
     "events of each process are compared, and the command says where the run departs from them.\n\n"
     "The recordings of real nodes (the setting record) are repeated in causal order, and each input must have the "
     "recorded effects. Traces of real systems are only stepped through.\n\n"
+    "A journal (the setting journal) is repeated by your own program, which --main names. It gets its recorded inputs "
+    "again, so breakpoint() works in its code, and the first call that differs is reported.\n\n"
     "A run of vsync conform is repeated against the program that you name after --. The file itself names none."
 )
 EXAMPLES = (
     "vsync replay run.jsonl --step",
     "vsync replay logs --until crash",
     "vsync replay logs --step --bodies",
+    "vsync replay logs --main app.py",
     "vsync replay run.jsonl --page run.html",
 )
 EXIT_CODES = {
@@ -76,13 +79,13 @@ EXITS = {
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument(
-        "file", metavar="FILE", help="a trace, a recording, a folder of recordings, or - for standard input"
+        "file", metavar="FILE", help="a trace, a recording, a journal, a folder of them, or - for standard input"
     )
     parser.add_argument(
         "program",
         nargs="*",
         metavar="PROGRAM",
-        help="further recordings; or for a run of vsync conform, after --: the program",
+        help="further recordings or journals; or for a run of vsync conform, after --: the program",
     )
     parser.add_argument(
         "--step", action="store_true", help="show each step and its events; on a terminal, go back and forth"
@@ -110,6 +113,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--page", metavar="FILE", help="also write a .html page that plays the recorded run, if possible with packets"
     )
     parser.add_argument("-o", "--output", metavar="FILE", help="for recordings: write the trace of the run")
+    parser.add_argument(
+        "--main", metavar="APP", help="for journals: the function to run on them, as app:main, app.py:main or app.py"
+    )
     add_allow(parser, CUT_OFF, MISSING_LOGS)
 
 
@@ -120,10 +126,23 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.program and (saved := Path(arguments.file, "run.jsonl")).is_file():  # the folder of vsync conform
         arguments.file = str(saved)
     path = Path(arguments.file)
+    if arguments.main or _stands_for_journals(path):
+        from vsync.cli.simulation.replay_journals import replay_journals
+
+        return replay_journals(arguments, terminal)
     outcome = (_replay_recordings if path.is_dir() or is_recording(path) else _replay_trace)(arguments, terminal)
     is_cut = outcome.fields.get("truncated")
     unused = outcome.fields.get("unused") or ({CUT_OFF: "the last line of the trace is cut off"} if is_cut else {})
     return concluded(outcome, unused, arguments.allow, terminal)
+
+
+def _stands_for_journals(path: Path) -> bool:
+    """Whether this is a journal, or a folder with journals and no recordings."""
+    from vsync.node.client.journal_format import head_of
+    from vsync.node.site.recording_format import is_recording
+
+    files = [*path.rglob("*")] if path.is_dir() else [path]
+    return not any(map(is_recording, files)) and any(map(head_of, files))
 
 
 def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

@@ -1,0 +1,349 @@
+"""`vsync replay` for journals: it runs the user's `main` on each (`vsync.testing.journals`), or says what they contain.
+
+The application runs in this process and thread, with its standard input, so `breakpoint()` works. Time is virtual, and
+no site is running, so nothing expires while the debugger waits.
+
+JSON: `file`, `result` (the worst of all), and `journals`. Each of those has `file`, `node`, `address`, `processes`,
+`groups`, `began`, `simulated`, `seconds`, `calls` and `end`. With `--main` it also has `result` ("exact", "equivalent",
+"stopped", "differs" or "failed"), `difference` (null, or `seconds`, `expected`, `came` and `place`), `failure` (null,
+or the exception) and `stop` (null, or the call at which `--until` stopped). With `--step` it has `steps`. A step and a
+stop have `seconds`, `words` and `place`.
+"""
+
+import argparse
+import bdb
+import contextlib
+import heapq
+import linecache
+import pdb
+import platform
+import re
+import reprlib
+import sys
+import traceback
+from collections.abc import Iterator
+from pathlib import Path
+from types import FrameType
+from typing import Any, Final
+
+from rich.text import Text
+
+from vsync.cli.layout import command, suggested
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.simulation.journal_timeline import Contents, Event, Timeline, contents_of, recorded_events
+from vsync.cli.simulation.user_main import imported_main
+from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
+from vsync.node.client.journal_format import Entry, head_of
+from vsync.node.running import Main
+from vsync.node.storage.append_file import as_part, uncompressed
+from vsync.testing.journals import Diverged, JournalReplay
+from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
+from vsync.testing.players.reader import Observer
+from vsync.version import __version__
+
+RESULTS: Final = ("exact", "stopped", "equivalent", "differs", "failed")
+"""From the best to the worst."""
+NOT_FOR_JOURNALS: Final = ("actions", "variables", "page", "output")
+
+
+def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Replay or describe the journals that the arguments name."""
+    for option in NOT_FOR_JOURNALS:
+        if getattr(arguments, option):
+            raise InputError(f"--{option} does not apply to journals: leave it out, or replay the recordings")
+    names = [arguments.file, *arguments.program]
+    journals = sorted(map(contents_of, _journals_in(names)), key=lambda each: (each.node, each.began or 0))
+    if not arguments.main:
+        return _describe(journals, arguments, terminal)
+    reports: list[dict[str, Any]] = []
+    prints_to = sys.stderr if terminal.json else sys.stdout  # what the application prints is no part of the JSON
+    for contents in journals:
+        with contextlib.redirect_stdout(prints_to), imported_main(arguments.main) as main:
+            run = _Run(main, contents, arguments, terminal)
+            if reports:
+                terminal.show(Text())
+            terminal.show(*contents.heading())
+            reports.append(contents.as_json() | run.report())
+        if run.has_quit:
+            break
+    result = max((report["result"] for report in reports), key=RESULTS.index)
+    is_wrong = result in ("differs", "failed")
+    if arguments.until and not is_wrong and not any(report["stop"] for report in reports):
+        raise InputError(f"no call contains {arguments.until!r}: --step --bodies shows how calls are written")
+    if not (arguments.step or arguments.until):
+        typed = command("vsync", "replay", *names, "--main", arguments.main)
+        next_steps = {
+            f"{typed} --step --bodies": "shows each call, and the line that made it",
+            f"{typed} --until WORDS": "stops in your code at the call with these words",
+        }
+        terminal.show(Text(), suggested(next_steps, terminal.columns))
+    fields = {"file": arguments.file, "result": result, "journals": reports}
+    return Outcome(exit=Exit.VIOLATED if is_wrong else Exit.HOLDS, fields=fields)
+
+
+def _journals_in(names: list[str]) -> list[Path]:
+    """Return the named files, and the journals in and below the named folders. Further parts go with their first."""
+    paths = []
+    for path in map(Path, names):
+        if not path.exists():
+            raise InputError(f"{path} does not exist")
+        found = sorted(filter(head_of, path.rglob("*") if path.is_dir() else [path]))
+        if not found:
+            problem = "has no journals" if path.is_dir() else "is not a journal"
+            raise InputError(f"{path} {problem}: run the application with the setting journal, or leave out --main")
+        paths += found
+    whole = {uncompressed(path).resolve() for path in paths}
+
+    def goes_with_first(path: Path) -> bool:
+        first, part = as_part(uncompressed(path).name)
+        return part > 1 and path.with_name(first).resolve() in whole
+
+    return [*{path.resolve(): path for path in paths if not goes_with_first(path)}.values()]
+
+
+# -- Without the application ----------------------------------------------------------------------
+
+
+def _describe(journals: list[Contents], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Say what the journals contain. With `--step`, show their timelines as one, in the order of time."""
+    if arguments.until:
+        raise InputError("--until stops in your program, so name that too, as in --main app.py")
+    reports = {each.path: each.as_json() for each in journals}
+
+    def events_of(contents: Contents) -> Iterator[tuple[Contents, Event]]:
+        for event in recorded_events(contents.path, bodies=arguments.bodies, internal=arguments.internal):
+            yield contents, event
+
+    for contents in journals:
+        terminal.show(*contents.heading())
+    if arguments.step:
+        for report in reports.values():
+            report["steps"] = []
+        terminal.show(Text())
+        merged = heapq.merge(*map(events_of, journals), key=lambda pair: (pair[0].began or 0) + pair[1].seconds)
+        for contents, event in merged:
+            if terminal.json:
+                reports[contents.path]["steps"].append(_event_as_json(event))
+            terminal.show(_line_of(event, contents))
+    typed = command("vsync", "replay", arguments.file, *arguments.program)
+    next_steps = {f"{typed} --main app.py": "runs the main of your program on each journal"}
+    if not arguments.step:
+        next_steps[f"{typed} --step --bodies"] = "shows the recorded calls and events"
+    terminal.show(Text(), Text("Nothing was replayed, because that needs your program.", "yellow"))
+    terminal.show(suggested(next_steps, terminal.columns))
+    fields = {"file": arguments.file, "result": None, "journals": [*reports.values()]}
+    return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error="a journal is replayed with its program: add --main")
+
+
+def _line_of(event: Event, contents: Contents) -> Text:
+    place = f"  at {event.place}" if event.place else ""
+    words = (event.words, "bold" if event.is_call else "")
+    return Text.assemble((contents.time_of(event.seconds), "dim"), f"  node {contents.node} ", words, (place, "cyan"))
+
+
+def _event_as_json(event: Event) -> dict[str, Any]:
+    return {"seconds": event.seconds, "words": event.words, "place": event.place and str(event.place)}
+
+
+# -- With the application -------------------------------------------------------------------------
+
+
+class _Run(Observer):
+    """The replay of one journal. It `has_quit` if the user has left the debugger."""
+
+    def __init__(self, main: Main[Any], contents: Contents, arguments: argparse.Namespace, terminal: Terminal) -> None:
+        self.has_quit = False
+        self._contents, self._arguments, self._terminal = contents, arguments, terminal
+        self._replay = replay = JournalReplay(main, contents.path)
+        self._timeline = Timeline(replay.reader, self._show, bodies=arguments.bodies, internal=arguments.internal)
+        self._steps: list[Event] = []
+        self._stop: Event | None = None
+        self._output_error: OSError | None = None
+        replay.reader.observer = self
+
+    def report(self) -> dict[str, Any]:
+        """Run the application, show the result, and return its fields for `--json`."""
+        failure: Exception | None = None
+        try:
+            self._replay.run()
+        except Exception as error:
+            failure = error
+        if self._output_error:
+            raise self._output_error
+        if failure and _is_quit(failure):
+            failure, self.has_quit = None, True
+        result = self._conclude(failure)
+        fields: dict[str, Any] = {"result": result, "difference": None, "failure": failure and repr(failure)}
+        if result in ("differs", "failed") and (difference := self._replay.reader.difference):
+            expected, came = difference.texts()
+            place = difference.actual and difference.actual.place and str(difference.actual.place)
+            fields["difference"] = {"seconds": difference.seconds, "expected": expected, "came": came, "place": place}
+        fields["stop"] = self._stop and _event_as_json(self._stop)
+        return fields | ({"steps": [*map(_event_as_json, self._steps)]} if self._arguments.step else {})
+
+    def call_made(self, call: MadeCall) -> None:
+        if self._arguments.step:
+            self._timeline.call_made(call)
+        if self._arguments.until and self._is_target(call):
+            self._stop_at(call)
+
+    def notice_read(self, entry: Entry) -> None:
+        if self._arguments.step:
+            self._timeline.notice_read(entry)
+
+    def _show(self, event: Event) -> None:
+        if self._terminal.json:
+            self._steps.append(event)
+        self._print(_line_of(event, self._contents))
+
+    def _print(self, *lines: Text) -> None:
+        """Print from inside the application, which must not get the error of a closed pipe as that of its call."""
+        try:
+            self._terminal.show(*lines)
+        except OSError as error:
+            self._output_error = error
+            self._replay.stop()
+
+    # -- Stopping -------------------------------------------------------------------------------
+
+    def _is_target(self, call: MadeCall) -> bool:
+        """Whether `--until` names this call: by its words, its line, or a time such as `1.5s` that has come."""
+        if call.is_internal and not self._arguments.internal:
+            return False
+        until = self._arguments.until
+        if re.fullmatch(r"\d+(\.\d+)?s", until):
+            began = self._contents.began if self._contents.is_simulated else None
+            return (began or 0) + call.seconds >= float(until[:-1])
+        if re.fullmatch(r".+\.py:\d+", until):
+            return call.place is not None and f"{call.place.file}:{call.place.line}".endswith(until)
+        return _plain(until) in _plain(call.text(characters_max=None))
+
+    def _stop_at(self, call: MadeCall) -> None:
+        self._stop = event = Event(call.seconds, f"calls {call.text()}", call.place, is_call=True)
+        frames = list(application_frames()) or self._replay.player.waiting_frames()
+        if not self._arguments.step or not self._arguments.bodies:  # else this line has just been shown
+            self._print(_line_of(event, self._contents))
+        if frames and sys.stdin.isatty() and not self._terminal.json:
+            self._print(Text("This is pdb: p NAME prints a variable, c continues to the next such call, q quits."))
+            _Debugger(frames[0], self._quit).set_trace()
+        else:
+            self._print(*_frames_with_variables(frames))
+            self._replay.stop()
+
+    def _quit(self) -> None:
+        self.has_quit = True
+        self._replay.stop()
+
+    # -- The result -----------------------------------------------------------------------------
+
+    def _conclude(self, failure: Exception | None) -> str:
+        replay, contents, show = self._replay, self._contents, self._terminal.show
+        if self.has_quit or replay.is_stopped:
+            show(Text("Stopped."))
+            return "stopped"
+        if difference := replay.reader.difference:
+            expected, actual = difference.texts()
+            place = difference.actual and difference.actual.place
+            show(Text(f"The first call that differs is at {contents.time_of(difference.seconds).strip()}:", "bold red"))
+            show(Text(f"  in the journal: {expected}"), Text(f"  in the replay:  {actual}"))
+            show(*_source_of(place) if place else ())
+        if isinstance(failure, Diverged):
+            show(Text(f"The replay cannot continue: {failure}.", "bold red"))
+        elif failure:
+            is_as_recorded = not difference and not contents.is_old and replay.player.departure is None
+            how = ", after the same calls as in the recorded run" if is_as_recorded else ""
+            show(Text(f"The application raises an exception{how}:", "bold red"), Text(_traceback_of(failure)))
+        if difference or replay.player.departure is not None or contents.is_old:
+            show(*self._causes(is_different=bool(difference or failure)))
+        if failure and not isinstance(failure, Diverged):
+            return "failed"
+        if difference or failure:
+            return "differs"
+        returned = " main has returned." if replay.has_returned else ""
+        if replay.has_returned and self._arguments.bodies:
+            returned = f" main has returned {_short(replay.result)}."
+        if contents.is_old or replay.player.departure is not None:
+            show(Text(f"No call differs from the journal.{returned}", "green"))
+            return "equivalent"
+        show(Text(f"Replayed exactly: the application made every call as recorded.{returned}", "green"))
+        return "exact"
+
+    def _causes(self, *, is_different: bool) -> Iterator[Text]:
+        """Say why the replay is not exact."""
+        opened, player = self._replay.reader.opened, self._replay.player
+        if opened is None:
+            yield Text("This older journal lacks the bodies of calls, the order of tasks and the logs of services.")
+            return
+        if not is_different and player.departure is not None:
+            time = self._contents.time_of(player.departure).strip()
+            yield Text(f"From {time} on, the application's tasks and timers did not run as recorded.", "yellow")
+        if player.disturbance is not None:
+            time = self._contents.time_of(player.disturbance).strip()
+            yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
+        if (opened.release, opened.python) != (__version__, platform.python_version()):
+            yield Text(f"The journal was written by vsync {opened.release} on Python {opened.python}: try with those.")
+        elif player.disturbance is None:
+            yield Text("The code has changed, or it depends on what journals lack, such as random numbers or files.")
+
+
+class _Debugger(pdb.Pdb):
+    """A debugger that opens in a frame of the application, although that is in the middle of a call to vsync."""
+
+    def __init__(self, frame: FrameType, on_quit: Any) -> None:
+        super().__init__(nosigint=True)
+        self._first: FrameType | None = frame
+        self._on_quit = on_quit
+
+    def interaction(self, frame: FrameType | None, traceback: Any) -> None:
+        frame, self._first = self._first or frame, None
+        super().interaction(frame, traceback)
+
+    def set_quit(self) -> None:
+        """End the replay. pdb would raise an exception in vsync's code, which may take it for a failed request."""
+        self.set_continue()
+        self._on_quit()
+
+
+def _is_quit(error: BaseException) -> bool:
+    """Whether the user has quit the debugger of a `breakpoint()`."""
+    if isinstance(error, BaseExceptionGroup):
+        return any(map(_is_quit, error.exceptions))
+    return isinstance(error, bdb.BdbQuit)
+
+
+def _plain(words: str) -> str:
+    """Return words such that spaces and the kind of quotes do not matter."""
+    return "".join(words.split()).replace("'", '"')
+
+
+def _source_of(place: Place) -> Iterator[Text]:
+    yield Text(f"  {place}", "cyan")
+    if source := linecache.getline(place.file, place.line).strip():
+        yield Text(f"    {source}")
+
+
+def _frames_with_variables(frames: list[FrameType]) -> Iterator[Text]:
+    """Yield the lines through which the application came to a call, each with the variables that are plain data."""
+    for frame in reversed(frames):
+        yield from _source_of(Place(frame.f_code.co_filename, frame.f_lineno))
+        for name, value in frame.f_locals.items():
+            has_own_repr = any("__repr__" in vars(each) for each in type(value).__mro__[:-1])
+            if has_own_repr and not callable(value):
+                yield Text(f"      {name} = {_short(value)}", "dim")
+
+
+def _short(value: object) -> str:
+    shortener = reprlib.Repr()
+    shortener.maxstring = shortener.maxother = 100
+    return shortener.repr(value)
+
+
+def _traceback_of(error: BaseException) -> str:
+    """Return the traceback from the application's first frame on."""
+    while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
+        error = error.exceptions[0]
+    start = error.__traceback__
+    while start and not is_application(start.tb_frame.f_code.co_filename):
+        start = start.tb_next
+    return "".join(traceback.format_exception(type(error), error, start)).rstrip()

@@ -1,0 +1,108 @@
+"""Imports the `main` of a user's program for `vsync replay --main`, without letting the program start a node."""
+
+import contextlib
+import importlib.util
+import inspect
+import os
+import sys
+import traceback
+from collections.abc import Iterator
+from importlib.machinery import ModuleSpec
+from pathlib import Path
+from types import ModuleType
+from typing import Any, NoReturn
+from unittest.mock import patch
+
+import vsync
+import vsync.node
+from vsync.errors import InputError
+from vsync.node.running import Main
+from vsync.testing.players.made_calls import Place, is_application
+
+
+class _ReachedRun(BaseException):
+    """The program calls `vsync.run` while it is imported. The argument is its application."""
+
+
+@contextlib.contextmanager
+def imported_main(name: str) -> Iterator[Main[Any]]:
+    """Yield the function that `app:main`, `app.py:main`, `app.py` or `app` names, or raise `InputError`.
+
+    The program's own modules are forgotten after the block. So each journal finds their globals as a new process does.
+    """
+    source, colon, function = name.rpartition(":")
+    if not colon or not all(map(str.isidentifier, function.split("."))):  # as in C:\app.py
+        source, function = name, ""
+    is_file = source.endswith(".py")
+    folder = str(Path(source).resolve().parent) if is_file else os.getcwd()
+    before = set(sys.modules)
+    with patch.object(sys, "path", [folder, *sys.path]), patch.object(sys, "argv", [source]):
+        try:
+            yield _main_in(_spec_of(source, is_file=is_file), function)
+        finally:
+            for each in set(sys.modules) - before:
+                file = getattr(sys.modules[each], "__file__", None) or ""
+                if file.startswith(folder) and is_application(file) and "-packages" not in file:
+                    del sys.modules[each]
+
+
+def _spec_of(source: str, *, is_file: bool) -> ModuleSpec:
+    spec = None
+    if is_file and (path := Path(source)).is_file():
+        spec = importlib.util.spec_from_file_location(path.stem, path.resolve())
+    elif not is_file:
+        with contextlib.suppress(ImportError, ValueError), _without_nodes(source):
+            spec = importlib.util.find_spec(source)  # this imports the packages above it
+    if spec is None or spec.loader is None:
+        kind = "file" if is_file else "module"
+        raise InputError(f"there is no {kind} {source!r}: name your program as in --main app.py or --main app:main")
+    return spec
+
+
+def _main_in(spec: ModuleSpec, function: str) -> Main[Any]:
+    """Run a module up to its `vsync.run`, if it calls that at all."""
+    assert spec.loader is not None
+    module = importlib.util.module_from_spec(spec)
+    if spec.name not in sys.modules:  # msgspec and dataclasses look up the module of a class
+        sys.modules[spec.name] = module
+    passed = None
+    try:
+        with _without_nodes(spec.name):
+            spec.loader.exec_module(module)
+    except _ReachedRun as reached:
+        passed = reached.args[0]
+    except (Exception, SystemExit) as error:
+        frames = [each for each in traceback.extract_tb(error.__traceback__) if is_application(each.filename)]
+        place = f" at {Place(frames[-1].filename, frames[-1].lineno or 0)}" if frames else ""
+        raise InputError(f"cannot import {spec.name}{place}: {type(error).__name__}: {error}") from None
+    main: Main[Any] = passed if passed and not function else _function_in(module, function or "main")
+    return main
+
+
+def _function_in(module: ModuleType, name: str) -> Any:
+    found: Any = module
+    for part in name.split("."):
+        found = getattr(found, part, None)
+    if not callable(found):
+        others = [key for key, value in vars(module).items() if inspect.iscoroutinefunction(value)]
+        advice = f"its async functions are {', '.join(others)}" if others else "it needs an `async def main(node)`"
+        raise InputError(f"{module.__name__} has no function {name!r}: {advice}")
+    return found
+
+
+@contextlib.contextmanager
+def _without_nodes(program: str) -> Iterator[None]:
+    """A program that starts its node when it is imported would join the real cluster, with the real data directory."""
+
+    def run(main: Main[Any], **settings: object) -> NoReturn:
+        raise _ReachedRun(main)
+
+    def refuse(*arguments: object, **settings: object) -> NoReturn:
+        raise InputError(f'{program} opens a node when it is imported: put that under `if __name__ == "__main__":`')
+
+    with (
+        patch.object(vsync, "run", run),
+        patch.object(vsync.node, "run", run),
+        patch.object(vsync.node.Node, "__aenter__", refuse),
+    ):
+        yield
