@@ -37,7 +37,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     proofs = _selected(arguments.name)
     if arguments.write:
-        for proof in (*proofs, MULTICASTS):
+        for proof in (*(each for each in proofs if not each.system), MULTICASTS):
             path = spec_directory() / "checks" / "proofs" / f"{module_name(proof)}.tla"
             path.write_text(write(proof), encoding="utf-8")
             terminal.say(f"written: {path}")

@@ -1,6 +1,7 @@
 """`vsync verify`: reports on models, scenarios and simulated runs."""
 
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -8,8 +9,10 @@ from z3 import Not
 
 from support.command_line import CommandLine
 from support.promises import missing_keys
-from vsync.cli.modelcheck import verify
-from vsync.locate import spec_file
+from vsync.cli.modelcheck import verify, verify_proofs
+from vsync.cli.terminal import Terminal
+from vsync.locate import spec_directory, spec_file
+from vsync.modelcheck.proofs.induction import Verdict
 from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import write
@@ -75,6 +78,15 @@ def test_the_full_check_runs_the_proofs(vsync: CommandLine, tmp_path: Path, monk
     (tmp_path / "proofs" / "PRWrong.tla").write_text("edited")
     assert vsync("verify", "--full", "--spec-directory", tmp_path, "--runs", "1", "--sample", "0", "--json") != 0
     assert "PRWrong.tla is not what z3 checks" in vsync.json["problems"][0]
+
+
+def test_the_full_check_leaves_out_no_proof(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Most proofs have no module of their own in the specification. The solver is left out here, for its time."""
+    monkeypatch.setattr(verify_proofs, "check_proof", lambda proof: SimpleNamespace(verdict=Verdict.HOLDS))
+    monkeypatch.setattr(verify_proofs, "refute", lambda proof, bug: "a counterexample")
+    report = verify_proofs.check_proofs(spec_directory(), Terminal(json=False))
+    assert [each["proof"] for each in report.proofs] == [*PROOFS]
+    assert (len(PROOFS), report.problems) == (8, [])
 
 
 def test_runs_are_validated_against_the_edited_modules(

@@ -10,7 +10,7 @@ from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
 from vsync.modelcheck.proofs.induction import Verdict, check_proof, refute
-from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write
 
 _EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
@@ -27,17 +27,20 @@ class ProofsReport:
 
 
 def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
-    """Check the proofs that have a module in the specification at `directory`."""
-    selected = [each for each in PROOFS.values() if any(directory.rglob(f"{module_name(each)}.tla"))]
+    """Check the proofs whose system has a module in the specification at `directory`."""
+    systems = {module_name(stored_system(proof)): stored_system(proof) for proof in PROOFS.values()}
+    files = {name: sorted(directory.rglob(f"{name}.tla")) for name in systems}
+    selected = [proof for proof in PROOFS.values() if files[module_name(stored_system(proof))]]
     proofs: list[dict[str, Any]] = []
     problems, exits = [], [Exit.HOLDS]
+    for name, system in systems.items():
+        for path in files[name]:
+            if path.read_text(encoding="utf-8", errors="replace") != write(system):
+                problems.append(f"{path} is not what z3 checks: it is generated from the proof, so restore it")
+                exits.append(Exit.NOT_CHECKED)
     with terminal.progress("proofs", len(selected)) as meter:
         for proof in selected:
             meter.note(proof.name)
-            for path in directory.rglob(f"{module_name(proof)}.tla"):
-                if path.read_text(encoding="utf-8", errors="replace") != write(proof):
-                    problems.append(f"{path} is not what z3 checks: it is generated from the proof, so restore it")
-                    exits.append(Exit.NOT_CHECKED)
             verdict = check_proof(proof).verdict
             refuted = [bug for bug in proof.planted if refute(proof, bug) is not None]
             missed = [bug for bug in proof.planted if bug not in refuted]

@@ -73,9 +73,10 @@ class Recorded(NamedTuple):
 class SymbolicModel:
     """One model for Apalache: its questions, and which of them must find a violation.
 
-    The model of a `proof` has `generated` modules around `module`, as `input_for` takes them. A model with
-    `planted` mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict,
-    version and digest of the last run that was pinned.
+    The model of a `proof` has `generated` modules around `module`, as `input_for` takes them. If the proof is about
+    a part of that module, `projection` writes the module of this part, which takes its place. A model with `planted`
+    mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict, version and
+    digest of the last run that was pinned.
     """
 
     name: str
@@ -90,6 +91,7 @@ class SymbolicModel:
     note: str
     proof: str | None = None
     generated: Mapping[str, str] = attrs.field(factory=dict, hash=False)
+    projection: Callable[[], Mapping[str, str]] | None = attrs.field(default=None, eq=False)
     planted: tuple[str, ...] = ()
     recorded: Recorded | None = None
     sources: Sources | None = None
@@ -101,6 +103,8 @@ class SymbolicModel:
 
     def input(self) -> ApalacheInput:
         """Returns the modules that Apalache is given."""
+        if self.projection:
+            return ApalacheInput(main=self.name, texts={**self.generated, **self.projection()}, files={})
         asked = (name for question in self.questions for name in (question.init, question.invariant))
         return input_for(self.module, (self.constants, self.next, *asked), self.generated, self.sources)
 

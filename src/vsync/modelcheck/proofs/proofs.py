@@ -25,6 +25,16 @@ PROOFS: dict[str, Proof] = {
 MULTICASTS = without_ghosts(SYSTEM)
 """The system of which all links from `flush` on are projections, as TLC compares it with the specification."""
 
+
+def stored_system(proof: Proof) -> Proof:
+    """Returns the system whose module stands for a proof in `spec/checks/proofs`.
+
+    A projection has no file of its own. TLC compares the whole system with the specification, and the projection's
+    module is generated when Apalache needs it.
+    """
+    return MULTICASTS if proof.system else proof
+
+
 TRUSTED = (
     "that the specification refines the two transition systems: TLC checks that on small instances (MCProve*)",
     "that the flush runs between the sites, and is told of exactly the views that they install",

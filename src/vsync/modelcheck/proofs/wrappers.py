@@ -1,8 +1,9 @@
 """Makes models for Apalache from the proofs: two for each, one that holds and one with its planted mistakes.
 
-Apalache reads the module of a proof (`spec/checks/proofs/PR*.tla`) unchanged, through a generated wrapper. The wrapper
-gives each sort a few elements and each variable a type, and lets the constants be anything that satisfies the axioms.
-So a second tool confirms, at those sizes, that the text which TLC compares with the specification is inductive.
+Apalache reads the module of a proof through a generated wrapper. That module is `spec/checks/proofs/PRSiteViews.tla`,
+or a projection of `PRMulticasts.tla`, which is generated, too. The wrapper gives each sort a few elements and each
+variable a type, and lets the constants be anything that satisfies the axioms. So a second tool confirms, at those
+sizes, that the invariants of the system which TLC compares with the specification are inductive.
 
 There are two questions: the invariants and the guarantees hold initially, and they hold after every step from any state
 that satisfies the invariants. Each planted mistake must violate the second at the same sizes. One run finds them all,
@@ -33,6 +34,7 @@ queries that would find nothing, which are the hard ones.
 Spec: `spec/checks/apalache/apalache.toml`.
 """
 
+import functools
 import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -55,7 +57,7 @@ from vsync.modelcheck.apalache.symbolic_models import (
 )
 from vsync.modelcheck.proofs.effort import QUICK, Effort
 from vsync.modelcheck.proofs.language import Action, Formula, Invariant, Proof, Relation, Sort, symbols, total_order
-from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write
 
 __all__ = ["proof_models"]
@@ -89,18 +91,21 @@ class _Bounds:
 
 @deferred_signals()
 def proof_models(path: Path) -> tuple[SymbolicModel, ...]:
-    """Returns the models of the proofs whose modules are in the folder `proofs` beside that of `apalache.toml`.
+    """Returns the models of the proofs whose systems are in the folder `proofs` beside that of `apalache.toml`.
 
     `path` is that file. Raises InputError if the table of a proof is not as described at the top of this module.
     """
     tables = read_tables(path)
-    modules = ((proof, path.parent.parent / "proofs" / f"{module_name(proof)}.tla") for proof in PROOFS.values())
+    folder = path.parent.parent / "proofs"
+    modules = ((proof, folder / f"{module_name(stored_system(proof))}.tla") for proof in PROOFS.values())
     return tuple(model for proof, module in modules if module.is_file() for model in _models(proof, module, tables))
 
 
 def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[SymbolicModel]:
     """Yields the model of a proof, and that of its planted mistakes."""
-    name = f"APProve{module.stem.removeprefix('PR')}"
+    name = f"APProve{proof.module}"
+    # Writing all projections takes seconds, so each is written when a model first needs it.
+    projection = functools.cache(lambda: {module_name(proof): write(proof)}) if proof.system else None
     bounds = _bounds(proof, name, tables.get(name, {}))
     step = _STEP_BY_ACTION if bounds.by_action else _STEP
     holds = SymbolicModel(
@@ -116,6 +121,7 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
         note=str(bounds),
         proof=proof.name,
         generated={name: _wrapper(proof, name, bounds, _as_proved(proof, bounds))},
+        projection=projection,
         recorded=recorded_in(tables.get(name, {})),
     )
     yield holds

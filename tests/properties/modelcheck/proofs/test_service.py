@@ -11,6 +11,7 @@ from vsync.modelcheck.proofs.induction import refute
 from vsync.modelcheck.proofs.language import symbols
 from vsync.modelcheck.proofs.multicasts.service import FACTS, PROOF
 from vsync.modelcheck.proofs.multicasts.system import SYSTEM
+from vsync.modelcheck.proofs.tla import write
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
 
 NAMES = {each.name for each in PROOF.guarantees}
@@ -33,6 +34,7 @@ def test_each_guarantee_has_the_value_of_its_original(tmp_path: Path) -> None:
     mapped = re.findall(r"(\w+) +<-", text)
     others = "".join(f", {name} <- {value}" for name, value in unused.items() if name not in mapped)
     (module := tmp_path / "SameClauses.tla").write_text(text.replace(r"\* the other relations", others))
+    (tmp_path / "PRService.tla").write_text(write(PROOF), encoding="utf-8")
     (config := tmp_path / "SameClauses.cfg").write_text(
         'CONSTANTS Process = {"p", "q", "r", "s"} Founders <- Three\nINIT Init\nNEXT AnyStep\nINVARIANT SameInv\n'
     )

@@ -9,7 +9,7 @@ import pytest
 from support.command_line import CommandLine
 from vsync.locate import spec_directory
 from vsync.modelcheck.proofs.proofs import PROOFS
-from vsync.modelcheck.proofs.tla import module_name
+from vsync.modelcheck.proofs.tla import module_name, write
 from vsync.modelcheck.proofs.wrappers import proof_models
 
 pytestmark = pytest.mark.slow
@@ -18,11 +18,11 @@ FLUSH = PROOFS["flush"]
 
 @pytest.fixture
 def copy(tmp_path: Path) -> Path:
-    """A specification with only the proof of the flush, and no recorded verdict."""
+    """A specification with only the proofs of the multicasts, and no recorded verdict."""
     for folder in ("apalache", "proofs"):
         (tmp_path / "spec" / folder).mkdir(parents=True)
     (tmp_path / "spec" / "apalache" / "apalache.toml").touch()
-    shutil.copy(spec_directory() / "checks" / "proofs" / f"{module_name(FLUSH)}.tla", tmp_path / "spec" / "proofs")
+    shutil.copy(spec_directory() / "checks" / "proofs" / "PRMulticasts.tla", tmp_path / "spec" / "proofs")
     return tmp_path / "spec"
 
 
@@ -35,7 +35,7 @@ def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mist
         bounds = set()
         for model in (holds, planted):
             texts = model.input().texts
-            assert texts[module_name(proof)] == model.module.read_text(encoding="utf-8")
+            assert texts[module_name(proof)] == write(proof)
             checked = texts[model.name].partition("Claim ==")[2].partition("\n\n")[0]
             assert all(f"!{each.name}Inv" in checked for each in (*proof.invariants, *proof.guarantees))
             bounds.add(tuple(line for line in texts[model.name].splitlines() if "Sort" in line))

@@ -7,8 +7,7 @@ destination (`Covered`). Among finitely many causes, a latest undelivered one is
 A process names only messages that it holds. So the proof also needs that piggybacking brings a process all unstable
 causes of what it delivers (`SeenIsHeld`), which `virtual_synchrony` uses, too.
 
-Spec: `spec/multicast/CbcastLists.tla`, `spec/checks/proofs/PRCbcastLists.tla`. Paper: Birman and Joseph 1987, sections
-3.1 and 3.2.
+Spec: `spec/multicast/CbcastLists.tla`. Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
 """
 
 import attrs

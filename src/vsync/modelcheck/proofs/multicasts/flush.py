@@ -4,8 +4,7 @@ This is the flush that sites run: messages go to destination lists and are piggy
 that its sender holds, and stable messages are forgotten. View changes may overlap, processes may join, and working
 processes may be excluded at any time. `exchange` has the argument.
 
-Spec: `spec/multicast/Flush.tla`, `spec/multicast/CbcastLists.tla`, `spec/checks/proofs/PRFlush.tla`. Paper: Birman and
-Joseph 1987, sections 2.4 and 3.1.
+Spec: `spec/multicast/Flush.tla`, `spec/multicast/CbcastLists.tla`. Paper: Birman and Joseph 1987, sections 2.4 and 3.1.
 """
 
 import attrs

@@ -5,7 +5,7 @@ great as every proposal. A message is delivered after all messages that have, or
 ABCASTs of a process have no numbers, it multicasts only to their destinations. So a message with a number never waits
 for one without, and the numbers agree with causal order.
 
-Spec: `spec/multicast/Abcast.tla`, `spec/checks/proofs/PRNumbering.tla`. Paper: Birman and Joseph 1987, section 3.1.
+Spec: `spec/multicast/Abcast.tla`. Paper: Birman and Joseph 1987, section 3.1.
 """
 
 from z3 import And, Not, Or

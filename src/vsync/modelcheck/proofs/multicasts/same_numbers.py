@@ -6,7 +6,7 @@ that survive. A flush for an earlier view may become complete later, and then ad
 excluded. They know the same numbers, because the others had their Flushes before they stopped listening to them
 (`HeardIsKept`).
 
-Spec: `spec/multicast/Abcast.tla`, `spec/checks/proofs/PRSameNumbers.tla`.
+Spec: `spec/multicast/Abcast.tla`.
 """
 
 from z3 import And, Not, Or

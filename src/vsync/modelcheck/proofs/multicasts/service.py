@@ -10,7 +10,7 @@ A relation has no cycle if a strict order contains it. For `TotalOrder` that ord
 number until its flush is complete, and by `prior` from then on. A message that no survivor has delivered is first at
 none of them, so it can be put last. `UniformOrder` is alike, with all processes in place of the survivors.
 
-Spec: `spec/service/Service.tla`, `spec/checks/proofs/PRService.tla`.
+Spec: `spec/service/Service.tla`.
 """
 
 from collections.abc import Callable, Sequence

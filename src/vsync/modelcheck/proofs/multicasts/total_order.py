@@ -6,7 +6,7 @@ it is not obvious that they agree. The ghost `prior` is the order on which they 
 without a kept number among them and their causes, and then by number. The order of all views is by view, and then by
 `prior`.
 
-Spec: `spec/multicast/Abcast.tla`, `spec/checks/proofs/PRAbcast.tla`. Paper: Birman and Joseph 1987, section 3.1.
+Spec: `spec/multicast/Abcast.tla`. Paper: Birman and Joseph 1987, section 3.1.
 """
 
 from collections.abc import Callable, Sequence

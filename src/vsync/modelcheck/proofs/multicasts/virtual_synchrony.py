@@ -5,8 +5,8 @@ member, and it installs the next view only when it has delivered all of these. W
 got with all its causes unless they are stable (`causal_order`). So have the other staying members (`flush`), and
 therefore each destination among them is able to deliver it.
 
-Spec: `spec/multicast/CbcastLists.tla`, `spec/service/ListProperties.tla`, `spec/checks/proofs/PRVirtualSynchrony.tla`.
-Paper: Birman and Joseph 1987, sections 2.4 and 3.1.
+Spec: `spec/multicast/CbcastLists.tla`, `spec/service/ListProperties.tla`. Paper: Birman and Joseph 1987, sections 2.4
+and 3.1.
 """
 
 from z3 import And, Not, Or
