@@ -65,6 +65,7 @@ class Recorder:
         self._within = 0  # which of these calls is running, if any
         self._samples: dict[str, object] = {}  # the last value of each
         self._readings: dict[str, int] = {}  # how often each was read in this step
+        self._clock_readings = 0  # the same for the clock, which is read for each message
         self._awaited: Counter[str] = Counter()
         self._clock_due = 0.0  # from this time on, a reading of the clock gives a new value
         self._cancellations = 0  # of the main task, when the application was last about to run
@@ -135,7 +136,7 @@ class Recorder:
     def _run_step(self, callback: Callback, arguments: tuple[Any, ...]) -> None:
         self._enter()
         self._step += 1
-        self._site_calls = 0
+        self._site_calls = self._clock_readings = 0
         self._readings.clear()
         try:
             callback(*arguments)
@@ -175,10 +176,10 @@ class Recorder:
     def time(self) -> float:
         """Read the clock."""
         now: float = self._plain_time()
-        self._readings[CLOCK] = reading = self._readings.get(CLOCK, 0) + 1
+        self._clock_readings += 1
         if now >= self._clock_due and now != self._clock:
             self._clock, self._clock_due = now, now + self._tick_seconds
-            self._add(entries.Sample(CLOCK, reading, now))
+            self._add(entries.Sample(CLOCK, self._clock_readings, now))
         return self._clock if self.is_open else now
 
     def sampled(self, name: str, read: Callable[[], T], default: T) -> T:

@@ -15,6 +15,7 @@ from itertools import repeat
 from operator import attrgetter
 from typing import Any, Final, Generic, Self, TypeVar
 
+from vsync.node.client.inputs import current_inputs
 from vsync.node.values.bodies import EVENT_BYTES, UNREADABLE, bodies_in, checked_decoder_of, count_of, decoder_of
 from vsync.node.values.calls import Messages
 from vsync.node.values.events import Excluded, Message, Unreadable
@@ -28,9 +29,10 @@ S = TypeVar("S", bound="Stream[Any]")
 
 def clock() -> Callable[[], float]:
     """Return the loop's clock. It is read for each message, so a real loop gives ``time.monotonic`` directly."""
+    if inputs := current_inputs():  # a journal has to know when a reader or a sender yields
+        return inputs.time
     loop = asyncio.get_running_loop()
-    is_plain = getattr(loop.time, "__func__", None) is asyncio.BaseEventLoop.time  # a journal replaces the method
-    return time.monotonic if is_plain else loop.time
+    return time.monotonic if type(loop).time is asyncio.BaseEventLoop.time else loop.time
 
 
 class Order:
