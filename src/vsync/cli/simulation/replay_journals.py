@@ -21,7 +21,7 @@ import re
 import reprlib
 import sys
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import FrameType
 from typing import Any, Final
@@ -290,7 +290,7 @@ class _Run(Observer):
 class _Debugger(pdb.Pdb):
     """A debugger that opens in a frame of the application, although that is in the middle of a call to vsync."""
 
-    def __init__(self, frame: FrameType, on_quit: Any) -> None:
+    def __init__(self, frame: FrameType, on_quit: Callable[[], None]) -> None:
         super().__init__(nosigint=True)
         self._first: FrameType | None = frame
         self._on_quit = on_quit
@@ -298,6 +298,11 @@ class _Debugger(pdb.Pdb):
     def interaction(self, frame: FrameType | None, traceback: Any) -> None:
         frame, self._first = self._first or frame, None
         super().interaction(frame, traceback)
+
+    def user_exception(self, frame: FrameType, exc_info: Any) -> None:
+        """Each `await` of vsync's code ends with a `StopIteration`, at which `next` would stop."""
+        if is_application(frame.f_code.co_filename) and exc_info[0] is not StopIteration:
+            super().user_exception(frame, exc_info)
 
     def set_quit(self) -> None:
         """End the replay. pdb would raise an exception in vsync's code, which may take it for a failed request."""

@@ -46,7 +46,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             only: on a restart it can cause split brain.
         trace: A file in which to record views, multicasts and deliveries for ``vsync check``.
         steps: Write to the trace, at once, the protocol steps that a replay of ``record`` derives. That is slow.
-        journal: A file in which to record all that the application receives, for ``vsync.testing.replay``.
+        journal: A file in which to record the application's inputs, for ``vsync replay`` and ``vsync.testing.replay``.
         rotate_bytes: The size after which a trace or journal continues in a new file. With 0, it never does.
         rotate_files: With ``rotate_bytes``: how many of the newest files are kept. With 0, all are.
         metrics: The address at which to serve ``/metrics``, ``/ready`` and ``/live`` over HTTP.
