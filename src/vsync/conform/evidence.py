@@ -12,6 +12,7 @@ import msgspec
 
 from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
+from vsync.check.narration import sentence_of
 from vsync.check.show.layout import laid_out
 from vsync.check.show.page import Sheet, as_page
 from vsync.check.show.selection import Part, rows_of
@@ -74,7 +75,8 @@ def told_moves(result: RunResult) -> Iterator[str]:
     for made in result.made:
         match move := made.move:
             case Multicast() | Burst():
-                words = f"{move.node} multicasts {made.created} ({move.primitive})"
+                event = {"event": "multicast", "process": move.node, "message": made.created}
+                words = str(sentence_of(event | {"primitive": move.primitive}))
             case Join():
                 words = f"{made.created} starts, and joins"
             case Suspect() if result.settings.level == "views":
@@ -99,15 +101,9 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
         InputError: If a file cannot be written.
     """
     place = Path(folder)
-    try:
-        place.mkdir(parents=True, exist_ok=True)
-        for stale in (*place.glob("n[0-9].stderr"), *place.glob("n[0-9][0-9].stderr")):
-            stale.unlink()
-    except OSError as error:
-        raise InputError(f"{place}: cannot use the folder ({error.strerror}): name another") from None
+    trace = save_trace(result, place)
     steps = [line for step in result.steps for line in _lines_of(step)]
     files = {
-        "trace": (TRACE, result.trace()),
         "picture": (PICTURE, _picture(result, steps).encode()),
         "steps": (STEPS, b"".join(steps)),
     }
@@ -115,7 +111,25 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
     for name, content in files.values():
         with whole_file(place / name) as partial:
             partial.write_bytes(content)
-    return {kind: place / name for kind, (name, _) in files.items()}
+    return {"trace": trace} | {kind: place / name for kind, (name, _) in files.items()}
+
+
+def save_trace(result: RunResult, folder: Path) -> Path:
+    """Replace the trace in a folder in one step, and return its path. Raises InputError if that is impossible.
+
+    The trace is quick to write, and enough to repeat, explain and draw the run. The other files of an earlier run are
+    removed, since they would pass for those of this one.
+    """
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        for pattern in (PICTURE, STEPS, "n[0-9].stderr", "n[0-9][0-9].stderr"):
+            for stale in folder.glob(pattern):
+                stale.unlink()
+    except OSError as error:
+        raise InputError(f"{folder}: cannot use the folder ({error.strerror}): name another") from None
+    with whole_file(folder / TRACE) as partial:
+        partial.write_bytes(result.trace())
+    return folder / TRACE
 
 
 def _lines_of(step: Step) -> Iterator[bytes]:

@@ -291,7 +291,10 @@ def _why_not_started(program: str, error: OSError) -> str:
     elif isinstance(error, FileNotFoundError) and Path(program).is_file():
         remedy = "check its first line, after #!" if os.sep in program else f"write ./{program}"
     elif isinstance(error, FileNotFoundError):
-        remedy = "check the path, and that the program is built"
+        remedy = (
+            "check the path, and that the program is built. "
+            "If you have no program yet, this command writes one: vsync conform --init python"
+        )
     else:
         remedy = "make it executable, or put its interpreter before it, as in: -- python node.py"
     return f"cannot start {program} ({error.strerror}): {remedy}"

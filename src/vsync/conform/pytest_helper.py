@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import shlex
 import tempfile
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 
 from vsync.conform.evidence import explained, save, told_moves
 from vsync.conform.levels import Settings
-from vsync.conform.search import Report, check_program, words_of
+from vsync.conform.search import ProgramTest, Report, words_of
 
 
 def assert_conforms(
@@ -20,9 +22,14 @@ def assert_conforms(
     runs: int | None = None,
     seed: int = 0,
     output: str | os.PathLike[str] | None = None,
+    time_limit: float | None = None,
+    progress: bool = True,
     **settings: Any,
 ) -> Report:
     """Test a program as `vsync conform` does, and fail with the smallest run that breaks a guarantee.
+
+    A failing run is saved as soon as it is found. On Ctrl-C or SIGTERM, the smallest so far is printed before the
+    signal takes effect.
 
     Args:
         command: The program and its arguments.
@@ -30,6 +37,8 @@ def assert_conforms(
         runs: How many runs to make.
         seed: The first seed.
         output: The folder for the files of a failing run; by default a new temporary one.
+        time_limit: The seconds after which no further run begins, of the search or of shrinking.
+        progress: Whether to show the progress on standard error, also while pytest captures it.
         **settings: Further fields of `Settings`, such as `faults` and `profile`.
 
     Returns:
@@ -40,13 +49,32 @@ def assert_conforms(
         InputError: If the program cannot be started, or a setting is invalid.
     """
     __tracebackhide__ = True  # pytest then shows the caller
-    report = check_program(command, Settings(level=level, **settings), runs=runs, seed=seed)
-    if (failed := report.failed) is None or failed.failure is None:
+
+    @functools.cache
+    def folder() -> Path:
+        return Path(output or tempfile.mkdtemp(prefix="vsync-conform-"))
+
+    test = ProgramTest(command, Settings(level=level, **settings), runs, time_limit, is_shown=progress, folder=folder)
+    report = test.run(seed)
+    if report.failed is None:
+        test.progress.finish()
         return report
-    files = save(failed, output or tempfile.mkdtemp(prefix="vsync-conform-"))
+    message = _message(report, folder(), words_of(command))
+    if report.stopped_by:
+        message += f"\n{test.progress.how_far()}"
+    test.progress.finish(message)
+    raise AssertionError(message)
+
+
+def _message(report: Report, folder: Path, command: Sequence[str]) -> str:
+    """Save the files of the failing run, and return what is wrong with it and how to repeat it."""
+    failed = report.failed
+    assert failed is not None
+    assert failed.failure is not None
+    files = save(failed, folder)
     lines = [f"{failed.failure.rule}: {failed.failure.sentence}.", *failed.failure.details]
     lines += [f"The run, with {failed.scenario.nodes} nodes:", *told_moves(failed)]
     lines += [each.short for each in explained(failed)[:1]]
     lines += [f"The program is not deterministic. {report.nondeterminism}"] if report.nondeterminism else []
-    replay = shlex.join(["vsync", "replay", str(files["trace"]), "--", *words_of(command)])
-    raise AssertionError("\n".join([*lines, f"The picture: {files['picture']}", f"To repeat the run: {replay}"]))
+    replay = shlex.join(["vsync", "replay", str(files["trace"]), "--", *command])
+    return "\n".join([*lines, f"The picture: {files['picture']}", f"To repeat the run: {replay}"])

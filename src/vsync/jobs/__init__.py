@@ -11,6 +11,9 @@ one of two modules, each of which yields results as they arrive:
 - ``cluster``: the workers of a Dask cluster, after a check that they have the same source files. Otherwise a seed that
   fails there might pass here. This has nothing to do with a cluster of vsync nodes.
 
+``progress`` accompanies a search for a failing run: it shows the status, keeps the time limit, and lets the search
+report what it has found before Ctrl-C or SIGTERM takes effect.
+
 The other modules stop work:
 
 - ``interrupts``: turns SIGTERM and SIGHUP into an orderly exit, and defers signals during steps that must be atomic.

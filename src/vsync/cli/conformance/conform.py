@@ -1,7 +1,9 @@
 """`vsync conform`: tests a program in any language against the guarantees (`vsync.conform`).
 
-JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `seconds`; `exercised` (for each
-guarantee and rule, in how many runs); `longest_fault_ms`, `most_messages` and `most_nodes` (of any run) and
+JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `seconds`; `runs_planned`, and
+`stopped_by` (null, or what ended the search or the shrinking early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP");
+`exercised` (for each guarantee and rule, in how many runs);
+`longest_fault_ms`, `most_messages` and `most_nodes` (of any run) and
 `absent_faults` (those that never occurred); `costs` (objects with `operation`, `packets`, `delays`,
 `reference_packets`, `reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two
 runs differ);
@@ -31,7 +33,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
 from vsync.conform.levels import FAULTS, LEVELS, Settings
-from vsync.conform.search import REAL_TIME_RUNS, RUNS, Report, check_program, replayed
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report, replayed
 from vsync.conform.slicing import sliced
 from vsync.conform.starters import STARTERS, write_starter
 from vsync.errors import InputError, VsyncError
@@ -41,7 +43,8 @@ from vsync.traces.writer import write_whole
 DESCRIPTION = (
     "Test an implementation of group communication, in any language. The command starts copies of the program, plays "
     "the network, the clock, the failure detector and the application, and checks each run. A failing run is "
-    "shrunk if possible, explained and saved.\n\n"
+    "saved at once, shrunk if possible, and explained. Ctrl-C or SIGTERM ends the shrinking, and the smallest run so "
+    "far is reported.\n\n"
     "The program exchanges JSON lines on standard input and output. --init writes one to begin with."
 )
 EXAMPLES = (
@@ -50,9 +53,9 @@ EXAMPLES = (
     "vsync conform --level fifo --runs 20 --faults delay,loss -- python3 node.py",
 )
 EXIT_CODES = {
-    0: "every run has passed",
+    0: "every run that was made has passed",
     1: "a run violates a guarantee, makes no progress, or breaks the protocol",
-    2: "the program does not start, invalid input, an error, or Ctrl-C",
+    2: "the program does not start, invalid input, an error, or Ctrl-C before any run has failed",
 }
 OUTPUT = "conform-failure"
 DEFAULTS = Settings(level="fifo")
@@ -66,6 +69,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--init", choices=STARTERS, metavar="LANGUAGE", help=f"write a starter instead: {', '.join(STARTERS)}")
     runs = f"how many runs; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
     add("--runs", type=positive, metavar="N", help=runs)
+    limit = "begin no run after this time, of the search or of shrinking (default: none)"
+    add("--time-limit", type=positive, metavar="SECONDS", help=limit)
     add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
     add("--nodes", type=positive, metavar="N", help="how many nodes a run begins with (default: 2 to 5)")
     add(
@@ -111,7 +116,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.junit and not Path(arguments.junit).parent.is_dir():
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
     try:
-        report = _search(arguments, settings, terminal)
+        report = _search(arguments, settings, folder)
     except VsyncError as error:
         if arguments.junit:  # or else CI would show an older report
             write_whole(Path(arguments.junit), junit_of_error(str(error), settings.level, command(*arguments.program)))
@@ -160,18 +165,15 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields={**fields, "failure": failure})
 
 
-def _search(arguments: argparse.Namespace, settings: Settings, terminal: Terminal) -> Report:
-    runs = arguments.runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
-    with terminal.progress("runs", runs) as meter:
-        return check_program(
-            arguments.program,
-            settings,
-            runs=runs,
-            seed=arguments.seed,
-            cores=arguments.cores or 1,
-            scheduler=arguments.dask,
-            on_progress=lambda count: meter.advance(count) if count else meter.note("shrinking"),
-        )
+def _search(arguments: argparse.Namespace, settings: Settings, folder: Path) -> Report:
+    """Test the program. After a signal, a failing run is still a verdict; without one, the signal ends the command."""
+    test = ProgramTest(
+        arguments.program, settings, arguments.runs, arguments.time_limit, is_shown=True, folder=lambda: folder
+    )
+    report = test.run(arguments.seed, arguments.cores or 1, arguments.dask)
+    if report.passed and test.progress.is_interrupted:
+        test.progress.finish()
+    return report
 
 
 def _settings(arguments: argparse.Namespace) -> Settings:

@@ -10,6 +10,7 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
+from vsync.check.narration import sentence_of
 from vsync.cli.layout import Hanging, counted
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.explain import render_explanation
@@ -38,12 +39,18 @@ def show_report(report: Report, terminal: Terminal) -> None:
             terminal.show(Text("This run is not shrunk, because each try would take long."))
         if report.moves_found > len(report.failed.made):
             terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
+        if report.stopped_by:
+            terminal.show(Text(f"The shrinking was ended by {report.stopped_by}, so a smaller run may fail too."))
         show_failure(report.failed, terminal)
     else:
         size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
         idle = sum(not runs for runs in report.exercised.values())
         but = f" Not exercised: {idle} of {len(report.exercised)} guarantees." if idle else ""
-        terminal.show(Text.assemble((f"{level}: passed {size}.", "green"), (but, "yellow")), Text())
+        terminal.show(Text.assemble((f"{level}: passed {size}.", "green"), (but, "yellow")))
+        if report.stopped_by:
+            tried = f"{report.runs:,} of {report.runs_planned:,} runs"
+            terminal.show(Text(f"The search was ended by {report.stopped_by}, after {tried}.", style="yellow"))
+        terminal.show(Text())
         terminal.show(*_coverage(report, terminal.columns))
         terminal.show(Text(), _costs(report))
     if report.nondeterminism:
@@ -84,6 +91,8 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
         "faults": settings.possible_faults(report.features),
         "features": report.features,
         "runs": report.runs,
+        "runs_planned": report.runs_planned,
+        "stopped_by": report.stopped_by or None,
         "steps": report.steps,
         "seconds": round(report.seconds, 3),
         "exercised": dict(report.exercised),
@@ -176,13 +185,12 @@ def _nondeterminism(report: Report) -> str:
 
 def _histories(result: RunResult) -> Iterator[tuple[str, str]]:
     """Yield each node with the last of its events, in a few words each."""
-    words = {"multicast": "multicasts", "deliver": "delivers", "crash": "stops", "join": "starts", "leave": "leaves"}
     histories: dict[str, list[str]] = {}
     for event in result.events:
         history = histories.setdefault(event["process"], [])
-        if event["event"] == "install":
-            history.append(f"view {event['view']['id']} ({', '.join(event['view']['members'])})")
-        elif event["event"] in words:
-            history.append(f"{words[event['event']]} {event.get('message', '')}".rstrip())
+        if event["event"] not in ("safe", "state"):
+            # The harness records a crash also for a node that it stops after an exclusion, so neither is called one.
+            sentence = sentence_of(event | {"is_orderly": True})
+            history.append(f"{sentence.verb} {sentence.rest}".rstrip())
     for node, history in histories.items():
         yield node, "; ".join(["..."] * (len(history) > EVENTS_SHOWN_MAX) + history[-EVENTS_SHOWN_MAX:])

@@ -1,0 +1,243 @@
+"""The progress of a search for a failing run: what the user is shown meanwhile, and what ends the search early.
+
+`vsync conform`, `vsync.testing.search` and `NodesMachine` all make runs until one fails, and then shrink that run.
+Either part can take minutes. Each uses a `SearchProgress` in the same way::
+
+    progress = SearchProgress("main", runs=100, time_limit=60, is_shown=True)
+    with progress:                      # Ctrl-C or SIGTERM ends the block, and nothing else
+        while progress.runs < 100 and not progress.must_stop():
+            ...                         # make a run, and call progress.count_runs()
+            ...                         # save a failing run, and call progress.found()
+    progress.finish(report)             # shows the best so far; only then does a signal have its usual effect
+"""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+import io
+import os
+import shutil
+import signal
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from types import FrameType
+from typing import Any, Final, Self, TextIO
+
+from vsync.errors import InputError
+
+TIME_LIMIT: Final = "the time limit"
+"""The value of `stopped_by` if no signal has ended the search."""
+SCREEN_SECONDS: Final = (1.0, 0.1)
+"""On a terminal: when the status first appears, and how often it is redrawn. A short search shows none."""
+LOG_SECONDS: Final = (5.0, 15.0)
+"""The same in a log, where each status is a line."""
+REPEATED_SIGNAL_SECONDS: Final = 2.0
+"""For how long a further signal is ignored. `timeout` and other wrappers send one twice, which would end a clean-up."""
+
+_SIGNALS: Final = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
+_ERASE_LINE: Final = "\r\x1b[K"
+
+
+class SearchProgress:
+    """Counts the runs of one search, shows its status, and knows when and why it must stop.
+
+    Args:
+        name: What is searched, for the beginning of each line.
+        runs: How many runs are planned.
+        time_limit: The seconds of real time for searching and shrinking together, or None for no limit.
+        is_shown: Whether to show the progress, on standard error.
+
+    Attributes:
+        runs: How many runs were made, without those of shrinking.
+        stopped_by: What has ended the search or the shrinking early: `TIME_LIMIT`, "Ctrl-C", "SIGTERM" or "SIGHUP".
+            It is empty if nothing has.
+
+    Raises:
+        InputError: The time limit is not a positive number.
+    """
+
+    def __init__(self, name: str, runs: int, time_limit: float | None, *, is_shown: bool) -> None:
+        if time_limit is not None and not (isinstance(time_limit, int | float) and time_limit > 0):
+            raise InputError(f"the time limit must be a positive number of seconds, but is {time_limit!r}")
+        self.runs = 0
+        self.runs_planned = runs
+        self.time_limit = time_limit
+        self.stopped_by = ""
+        self._name = name
+        self._began = time.monotonic()
+        self._status = _StatusLine(is_shown=is_shown)
+        self._shrink_runs = 0
+        self._best = ""  # the size of the smallest failing run, in words
+        self._signal: int | None = None
+        self._signalled_at = 0.0
+        self._handlers: dict[int, Any] = {}  # those that the block has replaced
+
+    @property
+    def seconds(self) -> float:
+        """The time since the search began."""
+        return time.monotonic() - self._began
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Whether a signal has arrived."""
+        return self._signal is not None
+
+    def count_runs(self, runs: int = 1) -> None:
+        """Count runs of the search."""
+        self.runs += runs
+        self._show_status()
+
+    def count_shrink_run(self) -> None:
+        """Count an attempt to make the failing run smaller."""
+        self._shrink_runs += 1
+        self._show_status()
+
+    def found(self, size: str, saved: str, *, will_shrink: bool = True) -> None:
+        """Note a failing run, or a smaller one. The first is announced.
+
+        Args:
+            size: Its size in words, such as "faults: 3".
+            saved: What has become of it, such as "saved at run.jsonl"; empty if it is not saved.
+            will_shrink: Whether smaller runs will be tried.
+        """
+        if not self._best:
+            news = ", ".join(filter(None, [f"found a failure in run {self.runs:,}", saved]))
+            self.say(f"{news}; shrinking" if will_shrink else news)
+        self._best = size
+
+    def say(self, text: str) -> None:
+        """Show a message that stays."""
+        self._status.say(f"{self._name}: {text}")
+
+    def must_stop(self) -> bool:
+        """Return whether the time is over. Ask only if there is more to do, since a yes is reported as an early end."""
+        self.raise_if_interrupted()
+        if self.time_limit is not None and self.seconds >= self.time_limit:
+            self.stopped_by = TIME_LIMIT
+        return bool(self.stopped_by)
+
+    def raise_if_interrupted(self) -> None:
+        """Raise KeyboardInterrupt again after a signal. Call this before believing the outcome of a run.
+
+        The code under test may have caught the first one, or failed because of it. That failure would be no bug.
+        """
+        if self.is_interrupted:
+            raise KeyboardInterrupt
+
+    def how_far(self) -> str:
+        """Return a sentence that says what has ended the search early, and how much was tried by then."""
+        cause = f"The time limit of {self.time_limit:g} s" if self.stopped_by == TIME_LIMIT else self.stopped_by
+        if self._best:
+            return f"{cause} ended the shrinking, so a smaller run may fail too."
+        return f"{cause} ended the search after {self.runs:,} of {self.runs_planned:,} runs. None of them has failed."
+
+    def finish(self, failure: str = "") -> None:
+        """Show what an early end would hide. Then let a signal have its usual effect, which may end this process.
+
+        Args:
+            failure: The report of the failing run, if there is one. It is shown only after a signal, because the
+                caller then gets no chance to raise it.
+        """
+        if failure and self.is_interrupted:
+            self.say(f"stopped by {self.stopped_by}. The smallest failing run so far:\n{failure}")
+        elif self.stopped_by and not failure:
+            self.say(self.how_far())
+        if self._signal is not None:
+            with contextlib.suppress(OSError, ValueError):
+                sys.stdout.flush()  # the default effect of SIGTERM would drop what is buffered
+            signal.raise_signal(self._signal)
+
+    def __enter__(self) -> Self:
+        """Take over the signals that would end the process. Only the main thread can."""
+        if threading.current_thread() is threading.main_thread():
+            for number in _SIGNALS:
+                if signal.getsignal(number) not in (signal.SIG_IGN, None):
+                    self._handlers[number] = signal.signal(number, self._interrupt)
+        return self
+
+    def __exit__(self, *error: object) -> bool:
+        """Give the signals back. After one of them, swallow the exception with which it has ended the block."""
+        for number, handler in self._handlers.items():
+            signal.signal(number, handler)
+        self._status.erase()
+        return self.is_interrupted
+
+    def _interrupt(self, number: int, frame: FrameType | None) -> None:
+        if self.is_interrupted and self.seconds < self._signalled_at + REPEATED_SIGNAL_SECONDS:
+            return
+        self._signal, self._signalled_at = number, self.seconds
+        self.stopped_by = "Ctrl-C" if number == signal.SIGINT else signal.Signals(number).name
+        raise KeyboardInterrupt  # also for SIGTERM, because Hypothesis takes SystemExit for a failing example
+
+    def _show_status(self) -> None:
+        if self._best:
+            doing = f"shrinking ({self._best}), attempt {self._shrink_runs:,}"
+        else:
+            doing = f"{self.runs:,} of {self.runs_planned:,} runs"
+        limit = "" if self.time_limit is None else f" of {self.time_limit:g}"
+        self._status.update(f"{self._name}: {doing}, {self.seconds:.0f}{limit} s")
+
+
+class _StatusLine:
+    """A line of standard error that is redrawn in place on a terminal, and written from time to time in a log."""
+
+    def __init__(self, *, is_shown: bool) -> None:
+        self._is_shown = is_shown
+        self._pytest = _pytest_config() if is_shown else None
+        self._is_screen = False
+        with self._standard_error() as file:
+            is_shared = hasattr(self._pytest, "workerinput")  # the workers of pytest-xdist would overwrite each other
+            self._is_screen = file.isatty() and os.environ.get("TERM") != "dumb" and not is_shared
+        delay, self._period = SCREEN_SECONDS if self._is_screen else LOG_SECONDS
+        self._due = time.monotonic() + delay
+        self._is_drawn = False
+        self._has_own_line = self._pytest is None  # pytest leaves the cursor behind the name of the test
+
+    def update(self, text: str) -> None:
+        if time.monotonic() < self._due:
+            return
+        self._due = time.monotonic() + self._period
+        if self._is_screen:
+            self._is_drawn = True
+            self._write(_ERASE_LINE + text[: shutil.get_terminal_size().columns - 1])  # a wrapped line cannot be erased
+        else:
+            self._write(f"{text}\n")
+
+    def say(self, text: str) -> None:
+        self.erase()
+        self._write(f"{text}\n")
+
+    def erase(self) -> None:
+        if self._is_drawn:
+            self._is_drawn = False
+            self._write(_ERASE_LINE)
+
+    def _write(self, text: str) -> None:
+        if self._is_shown:
+            with self._standard_error() as file, contextlib.suppress(OSError):  # a closed pipe ends no search
+                file.write(text if self._has_own_line else f"\n{text}")
+                file.flush()
+            self._has_own_line = True
+
+    @contextlib.contextmanager
+    def _standard_error(self) -> Iterator[TextIO]:
+        """Get past the capture of pytest, which shows output only when a test has ended."""
+        capture = self._pytest.pluginmanager.getplugin("capturemanager") if self._pytest else None
+        with capture.global_and_fixture_disabled() if capture else contextlib.nullcontext():
+            yield sys.stderr or io.StringIO()  # a program without a console has none
+
+
+def _pytest_config() -> Any:
+    """Return the configuration of the pytest run that has called this function, if any.
+
+    A plugin would be told it, but pytest would load that plugin in every project that has vsync installed.
+    """
+    frame = inspect.currentframe()
+    while frame:
+        if frame.f_code.co_name == "pytest_runtest_call" and "item" in frame.f_locals:
+            return frame.f_locals["item"].config
+        frame = frame.f_back
+    return None
