@@ -13,7 +13,10 @@ Either part can take minutes. Each uses a `SearchProgress` in the same way::
 
 from __future__ import annotations
 
+import _thread
+import asyncio
 import contextlib
+import contextvars
 import inspect
 import io
 import os
@@ -34,8 +37,8 @@ SCREEN_SECONDS: Final = (1.0, 0.1)
 """On a terminal: when the status first appears, and how often it is redrawn. A short search shows none."""
 LOG_SECONDS: Final = (5.0, 15.0)
 """The same in a log, where each status is a line."""
-REPEATED_SIGNAL_SECONDS: Final = 2.0
-"""For how long a further signal is ignored. `timeout` and other wrappers send one twice, which would end a clean-up."""
+PATIENCE_SECONDS: Final = 2.0
+"""How long a search may take to end after a signal, before it is interrupted wherever it is."""
 
 _SIGNALS: Final = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
 _ERASE_LINE: Final = "\r\x1b[K"
@@ -73,6 +76,7 @@ class SearchProgress:
         self._best = ""  # the size of the smallest failing run, in words
         self._signal: int | None = None
         self._signalled_at = 0.0
+        self._reminder: threading.Timer | None = None
         self._handlers: dict[int, Any] = {}  # those that the block has replaced
 
     @property
@@ -160,17 +164,31 @@ class SearchProgress:
 
     def __exit__(self, *error: object) -> bool:
         """Give the signals back. After one of them, swallow the exception with which it has ended the block."""
+        if self._reminder:
+            self._reminder.cancel()
         for number, handler in self._handlers.items():
             signal.signal(number, handler)
         self._status.erase()
         return self.is_interrupted
 
     def _interrupt(self, number: int, frame: FrameType | None) -> None:
-        if self.is_interrupted and self.seconds < self._signalled_at + REPEATED_SIGNAL_SECONDS:
-            return
+        """Raise KeyboardInterrupt, now or at the next safe place. SystemExit would be a failing test to Hypothesis."""
+        if self.is_interrupted:
+            if self.seconds >= self._signalled_at + PATIENCE_SECONDS:
+                raise KeyboardInterrupt
+            return  # `timeout` and other wrappers send a signal twice, which must not end the clean-up
         self._signal, self._signalled_at = number, self.seconds
         self.stopped_by = "Ctrl-C" if number == signal.SIGINT else signal.Signals(number).name
-        raise KeyboardInterrupt  # also for SIGTERM, because Hypothesis takes SystemExit for a failing example
+        loop = asyncio._get_running_loop()
+        # Hypothesis would take the exception for a flaky test, or lose it in its callback of the garbage collector.
+        is_in_hypothesis = frame is not None and frame.f_globals.get("__name__", "").startswith("hypothesis")
+        if loop is None and not is_in_hypothesis:
+            raise KeyboardInterrupt
+        if loop:  # in a task of the simulation, the exception would be logged as that task's error
+            loop.call_soon(self.raise_if_interrupted, context=contextvars.Context())
+        # The code under test may be in an endless loop, and never get to a safe place.
+        self._reminder = threading.Timer(PATIENCE_SECONDS, _thread.interrupt_main, [number])
+        self._reminder.start()
 
     def _show_status(self) -> None:
         if self._best:

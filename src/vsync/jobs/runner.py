@@ -1,6 +1,6 @@
 """The runner of seeded tests: it makes one run per seed, here or in worker processes, and reports the failing ones.
 
-Campaigns, the search for mutants and `vsync.testing.search` differ only in what one run is and when it has failed.
+Campaigns, the search for mutants and `vsync conform` differ only in what one run is and when it has failed.
 """
 
 from __future__ import annotations

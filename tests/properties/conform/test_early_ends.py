@@ -1,0 +1,98 @@
+"""A signal or the time limit ends a test of a program early, and nothing that it has found is lost."""
+
+import json
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support.command_line import as_process, unwrapped
+from vsync.conform import Settings, assert_conforms, check_program
+
+pytestmark = pytest.mark.slow
+
+TRACE = "conform-failure/run.jsonl"
+DELIVERY = 'self.tell("deliver", message=payload["message"], sender=sender)'
+DELIVERS_TWICE = (DELIVERY, f"{DELIVERY}; {DELIVERY}")
+AT_ONCE = 1e-9
+"""A time limit that is over before the first run ends."""
+
+
+def moves_in(trace: str) -> int:
+    header = json.loads(Path(trace).read_text().splitlines()[0])
+    return len(header["configuration"]["conform"]["scenario"]["moves"])
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+def test_a_signal_after_the_first_failure_loses_nothing(vsync, program, number):
+    """The program itself sends the signal, in the first run after the trace is saved."""
+    Path("conform-failure").mkdir()
+    Path("conform-failure/run.html").write_text("the picture of an earlier run")
+    sends = f"    if os.path.exists({TRACE!r}): os.kill(os.getppid(), {number}); time.sleep(5)\n    node = None\n"
+    command = program(DELIVERS_TWICE, ("    node = None\n", sends))
+    words = as_process("conform", "--level", "fifo", "--json", "--", *command)
+    harness = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
+    if number == signal.SIGKILL:
+        assert not Path("conform-failure/run.html").exists()
+    else:
+        report = json.loads(harness.stdout)
+        assert (harness.returncode, report["failure"]["rule"]) == (1, "NoDuplication")
+        assert report["stopped_by"] == {signal.SIGINT: "Ctrl-C", signal.SIGTERM: "SIGTERM"}[number]
+    assert f"found a failure in run 1, saved at {TRACE}; shrinking" in harness.stderr
+    assert vsync("replay", TRACE, "--", *program(DELIVERS_TWICE)) == 1
+    assert "the run fails, as recorded" in vsync.out
+
+
+def test_each_smaller_run_replaces_the_saved_one(program):
+    sizes = []
+
+    def look(runs: int) -> None:
+        if not runs:
+            sizes.append(moves_in("out/run.jsonl"))
+
+    report = check_program(program(DELIVERS_TWICE), Settings(level="fifo"), output="out", on_progress=look)
+    assert sizes[0] > sizes[-1] >= len(report.failed.made) == moves_in("out/run.jsonl")
+    assert not report.stopped_by
+
+
+def test_the_time_limit_ends_the_search_and_the_report_says_how_much_was_tried(vsync, program):
+    assert vsync("conform", "--level", "fifo", "--runs", "1000000", "--time-limit", "1", "--", *program()) == 0
+    runs = vsync.out.split("passed ")[1].split()[0]
+    assert f"The search was ended by the time limit, after {runs} of 1,000,000 runs." in unwrapped(vsync.out)
+    assert not Path("conform-failure").exists()
+
+
+def test_the_time_limit_ends_the_shrinking(program, capsys):
+    with pytest.raises(AssertionError, match=r"(?s)NoDuplication.*time limit of 1e-09 s ended the shrinking"):
+        assert_conforms(program(DELIVERS_TWICE), "fifo", output="out", time_limit=AT_ONCE)
+    assert moves_in("out/run.jsonl") > 5
+    assert not assert_conforms(program(), "fifo", time_limit=AT_ONCE).failed
+    assert "of 500 runs. None of them has failed." in capsys.readouterr().err
+
+
+def test_what_a_worker_finds_is_saved_before_it_is_shrunk(program):
+    sizes = []
+
+    def look(runs: int) -> None:
+        if not runs:
+            sizes.append(moves_in("out/run.jsonl"))
+
+    report = check_program(program(), Settings(level="causal"), runs=110, cores=2, output="out", on_progress=look)
+    assert sizes[0] == report.moves_found > len(report.failed.made)
+
+
+def test_a_folder_that_cannot_be_written_does_not_hide_the_failure(vsync, program):
+    command = program(DELIVERS_TWICE)
+    assert vsync("conform", "--level", "fifo", "--output", "node.py/out", "--", *command) == 2
+    assert "but cannot save it" in vsync.err
+    assert "NoDuplication is broken" in vsync.out
+
+
+def test_a_missing_program_leads_to_the_command_that_writes_one(vsync, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert vsync("conform", "--level", "causal", "--", "./my-node") == 2
+    _, *suggested = unwrapped(vsync.err).rpartition(": ")[2].split()
+    assert vsync(*suggested) == 0
+    assert "vsync conform --level causal -- python3 node.py" in vsync.out
+    assert [path.name for path in tmp_path.iterdir()] == ["node.py"]
