@@ -47,6 +47,15 @@ def _choices_do_not_depend_on_earlier_tests():
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _expected_failures_leave_no_files_and_no_lines(tmp_path_factory: pytest.TempPathFactory):
+    """Many tests expect a simulation to fail. It would be saved in the checkout, and announced past the capture."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("vsync.testing.failed_runs.TRACES", tmp_path_factory.mktemp("failed-runs"))
+        patch.setattr("vsync.jobs.progress._pytest_config", lambda: None)
+        yield
+
+
 def pytest_configure(config: pytest.Config) -> None:
     """Generate the sample traces once, before the workers collect the tests that list them."""
     if not hasattr(config, "workerinput"):

@@ -17,15 +17,20 @@ of them.) Begin reading with ``simulation``, which puts these parts together:
 - ``virtual_loop`` is the asyncio event loop in which virtual time advances: when nothing is ready to run, its clock
   jumps to the next timer. It knows to which simulated process each callback belongs, and can pause or kill one.
 - ``virtual_network`` simulates TCP connections and local sockets, with buffers and seeded delays.
-- ``cluster`` starts, crashes and pauses nodes, changes the node list, and loses or restores their files. ``hosts`` is
-  its other half, with partitions, bandwidth limits and clock skew. ``disks`` flips bits and restores backups for it.
+- ``cluster`` changes the node list, and loses or restores files. It builds on ``processes``, which starts, crashes and
+  pauses nodes, and on ``hosts``, with partitions, bandwidth limits and clock skew. ``disks`` flips bits and restores
+  backups for it.
 - ``node_faults`` has those faults as values, for whoever draws them at random.
 - ``stepping`` keeps the loop open between the steps of a ``SteppedCluster``.
 
 On top of that, ``searching`` draws the faults for ``search`` and watches the replicas. ``states`` compares their states
-and shows where they diverged, and ``service_states`` describes the difference for a ``tools.Service``. ``failures``
-shrinks a failing run, lists its steps in the error, and writes its trace. In ``nodes_machine``, Hypothesis draws the
-faults and the calls, and ``programs`` shrinks the Python program that it prints for a failing run.
+and shows where they diverged, and ``service_states`` describes the difference for a ``tools.Service``. For
+``nodes_machine``, ``machine_search`` lets Hypothesis draw the faults and the calls, and ``programs`` shrinks the Python
+program that it prints for a failing run. ``failures`` has the shrinking loop of both searches.
+
+Each run records its faults, views and calls in a ``timeline``. If it fails, ``timeline_text`` puts them into words, and
+``failed_runs`` adds them to the error and saves the run. A search does that for each smaller run at once, so that
+nothing is lost if it is killed.
 
 Shrinking relies on the same seed giving the same run, down to details that asyncio leaves open. When a ``TaskGroup``
 cancels two tasks, it takes them from a set, ordered by their addresses in memory. If each sends a message as it ends,

@@ -1,4 +1,4 @@
-"""Reduces a failing run, lists its steps in the error, and writes its trace for `vsync show`.
+"""Reduces a failing run, and names its files. `report` is for `callbacks`; whole nodes have `failed_runs`.
 
 Paper: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
+import os
 import shutil
 import sys
 import time
@@ -97,15 +98,28 @@ def with_failure(header: Header, error: BaseException | None, steps: Sequence[st
     )
 
 
+def numbered(steps: Sequence[str]) -> str:
+    """Return the steps of a run as a note for its error."""
+    return "\n".join(["The run:", *(f"  {number}. {step}" for number, step in enumerate(steps, start=1))])
+
+
+def file_names(test: Any, error: BaseException) -> tuple[str, str]:
+    """Return two names for the files of a failing run, without a suffix: for this cause, and for any of this test."""
+    name = getattr(test, "__name__", "run").strip("<>")
+    # Two tests of one application often fail at the same line. The second must not replace the run of the first.
+    identity = getattr(test, "__module__", ""), os.environ.get("PYTEST_CURRENT_TEST"), cause_of(error)
+    digest = hashlib.sha256(repr(identity).encode()).hexdigest()[:6]
+    return f"{name}-{digest}", name
+
+
 def report(error: BaseException, steps: Sequence[str], test: Any, write: Callable[[Path], object]) -> None:
     """Add the steps to an error, and the name of its trace. The last trace of a test is also kept under its name."""
-    name = getattr(test, "__name__", "run").strip("<>")
-    digest = hashlib.sha256(repr((getattr(test, "__module__", ""), cause_of(error))).encode()).hexdigest()[:6]
-    error.add_note("\n".join(["The run:", *(f"  {number}. {step}" for number, step in enumerate(steps, start=1))]))
+    name, test_name = file_names(test, error)
+    error.add_note(numbered(steps))
     try:
         TRACES.mkdir(parents=True, exist_ok=True)
-        write(path := TRACES / f"{name}-{digest}.jsonl")
-        shutil.copy(path, TRACES / f"{name}.jsonl")
+        write(path := TRACES / f"{name}.jsonl")
+        shutil.copy(path, TRACES / f"{test_name}.jsonl")
     except OSError as problem:
         error.add_note(f"The trace cannot be written to {TRACES}: {problem.strerror}.")
     else:

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
 from itertools import permutations
 from typing import Literal
 
 from vsync.errors import InputError
+from vsync.testing.timeline import Timeline
 from vsync.testing.virtual_network import Wires
 
 
 class Hosts:
-    """The half of ``Cluster`` that concerns the network. The first nodes run on the hosts with their numbers."""
+    """The part of ``Cluster`` that concerns the network. The first nodes run on the hosts with their numbers."""
 
     def __init__(self, wires: Wires, nodes: int) -> None:
         self.numbers: Sequence[int] = range(1, nodes + 1)
         self._wires = wires
+        self._timeline = Timeline()
         self._hosts = {number: number for number in self.numbers}
 
     def cut(self, *numbers: int, direction: Literal["both", "in", "out"] = "both", reject: bool = False) -> None:
@@ -55,6 +57,8 @@ class Hosts:
 
     def heal(self) -> None:
         """End all partitions."""
+        if self._wires.cut or self._wires.rejected:
+            self._timeline.fault("the network", "heals")
         self._wires.cut.clear()
         self._wires.rejected.clear()
 
@@ -70,6 +74,8 @@ class Hosts:
         """
         if bytes_per_second is not None and bytes_per_second <= 0:
             raise InputError(f"a bandwidth of {bytes_per_second} is not positive: use cut() to let nothing pass")
+        limit = "no longer limited" if bytes_per_second is None else f"limited to {bytes_per_second:,.0f} bytes/s"
+        self._timeline.fault(numbers, "is", limit)
         for address in map(self._address, numbers):
             if bytes_per_second is None:
                 self._wires.bandwidth.pop(address, None)
@@ -83,6 +89,7 @@ class Hosts:
             number: The node.
             seconds: How far ahead; negative for behind.
         """
+        self._timeline.fault([number], "has", f"a clock skew of {seconds:+g} s")
         self._wires.skew[self._address(number)] = seconds
 
     def install_keys(self, *numbers: int, keys: Sequence[str]) -> None:
@@ -92,11 +99,13 @@ class Hosts:
             *numbers: The nodes. Without any, it is the file of all hosts, also of new ones and of the operator.
             keys: A name for each key. A node presents the first, and accepts all. In the beginning there are none.
         """
+        self._timeline.fault(numbers or self.numbers, "gets", "a new key file")
         if not numbers:
             self._wires.keys.clear()
         self._wires.keys.update(dict.fromkeys([*map(self._address, numbers)] or [""], tuple(keys)))
 
-    def _cut(self, pairs: Iterable[tuple[int, int]], reject: bool) -> None:
+    def _cut(self, pairs: Sequence[tuple[int, int]], reject: bool) -> None:
+        self._timeline.cut(pairs)
         (self._wires.rejected if reject else self._wires.cut).update(
             (self._address(p), self._address(q)) for p, q in pairs
         )

@@ -8,20 +8,21 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from functools import partial
+from functools import partial, wraps
 from operator import attrgetter
 from typing import Any, ClassVar, Final, Self, TypeVar
 
 import hypothesis
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from vsync.errors import InputError
 from vsync.node.node import Node
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
-from vsync.testing.failures import kinds, without_warnings
-from vsync.testing.programs import shrunk
+from vsync.testing.failed_runs import report_failure
+from vsync.testing.failures import kinds
+from vsync.testing.machine_search import CURRENT, MachineSearch
 from vsync.testing.stepping import SteppedCluster
 
 T = TypeVar("T")
@@ -125,6 +126,9 @@ class NodesMachine(RuleBasedStateMachine):
         super().__init__()
         if unknown := sorted({*self.faults} - {*FAULTS}):
             raise InputError(f"unknown fault {unknown[0]!r}: choose a list from {', '.join(FAULTS)}")
+        self._search = CURRENT.get()
+        if self._search:
+            self._search.run_begins()
         self.cluster: Cluster
         self._create_cluster(self.nodes, self.daemons)
         self.backups = 0
@@ -150,29 +154,34 @@ class NodesMachine(RuleBasedStateMachine):
         """
 
     @classmethod
-    def search(cls, settings: hypothesis.settings | None = None) -> None:
-        """Make random runs, and raise the error of the first that fails, with its shortest program as a note.
+    def search(
+        cls, settings: hypothesis.settings | None = None, *, time_limit: float | None = None, progress: bool = True
+    ) -> None:
+        """Make random runs, and raise the error of the first that fails, with its timeline and its shortest program.
+
+        A failing run is saved in ``.hypothesis/vsync`` as soon as it is found, and again whenever it has shrunk. On
+        Ctrl-C or SIGTERM, the smallest so far is printed before the signal takes effect.
 
         Args:
             settings: The settings of Hypothesis. ``max_examples`` is the number of runs, and ``stateful_step_count``
                 the most steps in one. The default is 100 runs of 12 steps.
+            time_limit: The seconds of real time after which no further run begins, of the search or of shrinking.
+            progress: Whether to show the progress on standard error, also while pytest captures it.
         """
         __tracebackhide__ = True
-        given = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
-        chosen = hypothesis.settings(
-            given,
-            phases=[phase for phase in given.phases if phase.name not in ("shrink", "explain")],
-            deadline=None,
-            report_multiple_bugs=False,
-            suppress_health_check=[*hypothesis.HealthCheck],
-        )
-        with without_warnings():
-            try:
-                run_state_machine_as_test(cls, settings=chosen)
-                return
-            except kinds() as error:
-                found = error
-            raise shrunk(cls, found) or found
+        settings = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
+        MachineSearch(cls, settings, time_limit, is_shown=progress).run()
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        """Let the ``TestCase`` of a subclass, which is Hypothesis's usual way to run a machine, call ``search``."""
+        super().__init_subclass__(**options)
+
+        @wraps(cls.TestCase.runTest)
+        def run_test(case: Any) -> None:
+            __tracebackhide__ = True
+            cls.search(case.settings)
+
+        cls.TestCase.runTest = run_test  # type: ignore[assignment, method-assign]
 
     def call(self, node: int, function: Callable[[], Awaitable[T]], *, seconds: float = 5) -> asyncio.Task[T] | None:
         """Start a call in the application's process at a node, and run the cluster until it ends, or for ``seconds``.
@@ -209,11 +218,13 @@ class NodesMachine(RuleBasedStateMachine):
         """Call ``at_end``, check the guarantees of virtual synchrony, and free the cluster."""
         __tracebackhide__ = True
         if sys.exception() is not self._earlier_error:  # a step has failed, or Hypothesis drops the run
-            self._stepped._discard()
+            self._stepped._discard(sys.exception())
             return
         with self._stepped:
             self.wait(0)
             self.at_end()
+        if self._search:
+            self._search.run_passed()
 
     def __enter__(self) -> Self:
         return self
@@ -383,6 +394,8 @@ class NodesMachine(RuleBasedStateMachine):
 
     def _create_cluster(self, nodes: int, daemons: bool) -> None:
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)
+        report = partial(report_failure, test=type(self))
+        self._stepped._on_failure = self._search.run_failed if self._search else report
         self.cluster = self._stepped.cluster
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
@@ -392,6 +405,8 @@ class NodesMachine(RuleBasedStateMachine):
     def _step(self, action: Callable[[Cluster], Awaitable[T]], seconds: float) -> T:
         """Make a step that takes about so long. The cluster starts first, when the subclass is fully initialized."""
         __tracebackhide__ = True
+        if self._search:
+            self._search.step_begins()
         if not self._is_up:
             self._is_up = True
             self._stepped.step(Cluster.ready)

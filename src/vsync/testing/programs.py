@@ -13,39 +13,35 @@ import contextlib
 import inspect
 import sys
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from hypothesis.stateful import RuleBasedStateMachine
 
-from vsync.testing.failures import cause_of, kinds, smallest
+from vsync.testing.failures import kinds, smallest
 
 MACHINE: Final = "state"
 """What Hypothesis calls the state machine in its programs."""
 
 
-def shrunk(machine: type[RuleBasedStateMachine], error: BaseException) -> BaseException | None:
-    """Return the error of a shorter run with the same cause, with its program as a note.
-
-    Return None if the program in the notes of ``error`` does not fail, as when an argument does not print as Python.
-    """
-
-    def fails(some: Sequence[str]) -> bool:
-        other = _error_of(machine, some)
-        return other is not None and cause_of(other) == cause_of(error)
-
+def steps_in(error: BaseException) -> list[str]:
+    """Return the steps of the program that Hypothesis has added to an error."""
     steps = [note.strip() for note in getattr(error, "__notes__", ()) if _method_called(note)]
-    steps = [step for step in steps if _method_called(step) != "teardown"]
-    steps = smallest(steps, fails, lambda step: _without_one_argument(machine, step)) if fails(steps) else steps
-    result = _error_of(machine, steps)
-    if result is None or cause_of(result) != cause_of(error):
-        return None
+    return [step for step in steps if _method_called(step) != "teardown"]
+
+
+def shrink(machine: type[RuleBasedStateMachine], steps: Sequence[str], fails: Callable[[Sequence[str]], bool]) -> None:
+    """Try programs with fewer steps and fewer arguments. The last for which ``fails`` holds is the smallest."""
+    smallest(steps, fails, lambda step: _without_one_argument(machine, step))
+
+
+def program_text(machine: type[RuleBasedStateMachine], steps: Sequence[str]) -> str:
+    """Return steps as a ``with`` block, indented as in the body of a test."""
     body = textwrap.indent("\n".join(steps or ["pass"]), " " * 8)
-    result.add_note(f"The run, to paste into a test:\n    with {machine.__name__}() as {MACHINE}:\n{body}")
-    return result
+    return f"    with {machine.__name__}() as {MACHINE}:\n{body}"
 
 
-def _error_of(machine: type[RuleBasedStateMachine], steps: Sequence[str]) -> BaseException | None:
+def error_of(machine: type[RuleBasedStateMachine], steps: Sequence[str]) -> BaseException | None:
     """Execute the steps, and return the error, if any. A run that would violate a precondition has none."""
     state = machine()
     names = {**vars(sys.modules[machine.__module__]), MACHINE: state}
@@ -64,8 +60,8 @@ def _error_of(machine: type[RuleBasedStateMachine], steps: Sequence[str]) -> Bas
     return None
 
 
-class _NotAllowed(Exception):
-    """Hypothesis would not have taken this step."""
+class _NotAllowed(BaseException):
+    """Hypothesis would not have taken this step. An Exception would be reported as a failure of the run."""
 
 
 def _is_allowed(state: RuleBasedStateMachine, method: str) -> bool:

@@ -12,32 +12,34 @@ import contextlib
 import inspect
 import warnings
 from collections.abc import AsyncIterator, Callable, Sequence
-from pathlib import Path
 from random import Random
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
+import msgspec
 from attrs import evolve
 
 from vsync.errors import InputError
-from vsync.jobs.runner import first_failure
+from vsync.jobs.progress import SearchProgress
 from vsync.node.client.group import Group
 from vsync.node.client.state import transferable
 from vsync.node.node import Node
-from vsync.node.running import Main
+from vsync.node.running import Main, report_briefly
 from vsync.node.values.events import Event, Message, State, View
 from vsync.testing.cluster import Cluster
-from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure, without_warnings
+from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
+from vsync.testing.failures import asserted, cause_of, kinds, smallest, without_warnings
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.service_states import comparable, described_request, differing_part
-from vsync.testing.simulation import Simulated, simulate
+from vsync.testing.simulation import Simulated, Simulation, simulate
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.tools.members.member import Member
 from vsync.tools.members.states import ServiceState
 from vsync.tools.rpc.envelopes import Ask
-from vsync.traces.format import Header, open_trace
-from vsync.traces.writer import TraceWriter
 
 SECONDS_PER_FAULT: Final = 60
+KINDS: Final[dict[str, Crash | Partition]] = {"crash": KILL, "power loss": POWER_LOSS, "partition": PARTITION}
+
+_Seconds = Annotated[float, msgspec.Meta(ge=0)]
 
 
 def search(
@@ -49,15 +51,22 @@ def search(
     faults: int = 3,
     seconds: float = 2,
     at_end: Callable[[Simulated], object] | None = None,
+    time_limit: float | None = None,
+    progress: bool = True,
+    schedule: Sequence[tuple[str, int, float, float]] | None = None,
     **settings: Any,
 ) -> None:
     """Run an application many times under random faults, and raise the error of the first run that fails.
 
     In each run, nodes crash, lose power or are partitioned, one at a time. The ``state`` that members pass to ``join``
-    is compared at each view, and at the end among the members that have read the same events. A failing run is shrunk
-    until no single fault can be left out, or for about 30 seconds of CPU time. The error lists the remaining faults,
-    and names a trace for ``vsync show``. An exception of ``main`` or ``at_end``, such as a failed ``assert``, fails the
-    run too, except that ``Excluded`` restarts ``main``. If there was nothing to check, a warning says so.
+    is compared at each view, and at the end among the members that have read the same events. An exception of ``main``
+    or ``at_end``, such as a failed ``assert``, fails the run too, except that ``Excluded`` restarts ``main``. If there
+    was nothing to check, a warning says so.
+
+    A failing run is shrunk until no single fault can be left out, or for about 30 seconds of CPU time. It is saved in
+    ``.hypothesis/vsync`` as soon as it is found, and again whenever it has shrunk. The error has a timeline of its
+    faults, views and calls, and the arguments that repeat it. On Ctrl-C or SIGTERM, the smallest failing run so far is
+    printed before the signal takes effect.
 
     A field that ``save`` or ``checkpoint`` leaves out is found only when it changes a saved field, or the result of an
     ``update`` of a ``tools.Replicated`` item. So keep the application making such calls throughout the run. Whether
@@ -71,6 +80,11 @@ def search(
         faults: The most faults in one run.
         seconds: How long a run continues after its last fault, in virtual time.
         at_end: Called with the outcome of each run, to assert your own conditions.
+        time_limit: The seconds of real time after which no further run begins, of the search or of shrinking.
+        progress: Whether to show the progress on standard error, also while pytest captures it.
+        schedule: Make just one run, with these faults, and do not shrink it. Each is a kind (``"crash"``,
+            ``"power loss"`` or ``"partition"``), a node, the seconds before it once all nodes are in one view, and
+            the seconds that it lasts.
         **settings: Further arguments of ``simulate``, and settings of the nodes.
 
     Raises:
@@ -81,26 +95,83 @@ def search(
     __tracebackhide__ = True
     for name in settings.keys() & {"run", "node", "fault", "second"}:
         raise InputError(f"unknown argument {name!r}. Did you mean '{name}s'?")
-    has_compared = False
-    kinds_of_fault = KILL, POWER_LOSS, PARTITION
-    outages = Outages(range(1, nodes + 1), kinds_of_fault, [(0, 0.05), (0, 0.3), (0, 1)], [(0, 0.1), (0, 2), (0, 4)])
-
-    def make_run(number: int) -> tuple[_Run, list[Outage], BaseException] | None:
-        nonlocal has_compared
-        chance = Random(f"faults {number}")
-        count = chance.randint(min(1, faults), faults) if nodes > 2 else 0
-        schedule = [outages.draw(chance) for _ in range(count)]
-        run = _Run(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
-        error = run.error_with(schedule)
-        has_compared |= run.has_compared
-        return None if error is None else (run, schedule, error)
-
-    match first_failure(make_run, range(seed, seed + runs)):
-        case _, (run, schedule, error):
-            raise run.reduced(schedule, error)
-    if not has_compared and at_end is None:
+    application = _Application(main, nodes, seconds, at_end, settings)
+    if schedule is None:
+        status = SearchProgress(getattr(main, "__name__", "search"), runs, time_limit, is_shown=progress)
+        report = FailureReport(main, status)
+        with status:
+            _search(application, range(seed, seed + runs), faults, status, report)
+        report.end_search()
+    elif failed := application.failed_run(seed, _outages_of(schedule, nodes)):
+        report_failure(failed, main)
+        raise failed.error
+    if not application.has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
+
+
+def _search(
+    application: _Application, seeds: range, faults_max: int, status: SearchProgress, report: FailureReport
+) -> None:
+    """Make a run for each seed until one fails, and shrink that one."""
+    nodes = range(1, application.nodes + 1)
+    outages = Outages(nodes, [*KINDS.values()], [(0, 0.05), (0, 0.3), (0, 1)], [(0, 0.1), (0, 2), (0, 4)])
+    for seed in seeds:
+        if status.runs and status.must_stop():
+            return
+        chance = Random(f"faults {seed}")
+        count = chance.randint(min(1, faults_max), faults_max) if len(nodes) > 2 else 0
+        schedule = [outages.draw(chance) for _ in range(count)]
+        failed = application.failed_run(seed, schedule)
+        status.raise_if_interrupted()
+        status.count_runs()
+        if failed:
+            report.keep(failed, f"faults: {count}", will_shrink=bool(schedule))
+            if schedule:
+                _shrink(application, seed, schedule, status, report)
+            return
+
+
+def _shrink(
+    application: _Application, seed: int, schedule: Sequence[Outage], status: SearchProgress, report: FailureReport
+) -> None:
+    """Try fewer and simpler faults, and keep each run that fails for the same cause as the one in the report."""
+    assert report.run is not None
+    cause = cause_of(report.run.error)
+
+    def fails(some: Sequence[Outage]) -> bool:
+        if status.must_stop():
+            return False
+        failed = application.failed_run(seed, some)
+        status.raise_if_interrupted()
+        status.count_shrink_run()
+        if failed is None or cause_of(failed.error) != cause:
+            return False
+        report.keep(failed, f"faults: {len(some)}")
+        return True
+
+    smallest(schedule, fails, lambda outage: [evolve(outage, fault=Crash(outage.fault.nodes))])
+
+
+def _outages_of(schedule: object, nodes: int) -> list[Outage]:
+    """Return the faults of the argument ``schedule``."""
+    example = 'as in [("crash", 2, 0.1, 1.5)]'
+    try:
+        faults = msgspec.convert(schedule, list[tuple[str, int, _Seconds, _Seconds]])
+    except msgspec.ValidationError as error:
+        raise InputError(f"the schedule is not valid ({error}): list kind, node and two times, {example}") from None
+    for kind, node, _, _ in faults:
+        if kind not in KINDS:
+            raise InputError(f"unknown fault {kind!r} in the schedule: choose from {', '.join(map(repr, KINDS))}")
+        if not 1 <= node <= nodes:
+            raise InputError(f"the schedule names node {node}, but the nodes are 1 to {nodes}: set nodes=")
+    return [Outage(evolve(KINDS[kind], nodes=(node,)), after, duration) for kind, node, after, duration in faults]
+
+
+def _as_argument(outage: Outage) -> str:
+    """Return a fault as an element of the argument ``schedule``."""
+    kind = next(kind for kind, fault in KINDS.items() if fault == evolve(outage.fault, nodes=()))
+    return f'("{kind}", {outage.fault.nodes[0]}, {outage.after!r}, {outage.duration!r})'
 
 
 def _described(outage: Outage) -> str:
@@ -111,23 +182,33 @@ def _described(outage: Outage) -> str:
     return f"after {outage.after:g} s, node {outage.fault.nodes[0]} {begins}; {outage.duration:g} s later it {ends}"
 
 
-class _Run:
-    """The run of one seed, which can be repeated with other faults."""
+class _Application:
+    """The application under test, with all that its runs have in common."""
 
     def __init__(
-        self, main: Main[Any], seconds: float, at_end: Callable[[Simulated], object] | None, settings: dict[str, Any]
+        self,
+        main: Main[Any],
+        nodes: int,
+        seconds: float,
+        at_end: Callable[[Simulated], object] | None,
+        settings: dict[str, Any],
     ) -> None:
-        self.main, self.seconds, self.at_end, self.settings = main, seconds, at_end, settings
-        self.traces: list[bytes] = []
+        self.nodes = nodes
         self.has_compared = False
+        self._main, self._seconds, self._at_end = main, seconds, at_end
+        self._settings = dict(settings)
+        of_simulate = inspect.signature(simulate).parameters
+        self._cluster_options = {
+            name: self._settings.pop(name, of_simulate[name].default)
+            for name in ("delay_seconds", "directories", "daemons")
+        }
 
-    def error_with(self, schedule: Sequence[Outage]) -> BaseException | None:
-        """Make the run with these faults, and return its error, if any."""
-        comparison, self.traces = _Comparison(), []
+    def failed_run(self, seed: int, schedule: Sequence[Outage]) -> FailedRun | None:
+        """Make the run with this seed and these faults, and return it if it fails."""
 
         async def watched(node: Node) -> Any:
             comparison.attach(node)
-            if not inspect.isawaitable(running := self.main(node)):
+            if not inspect.isawaitable(running := self._main(node)):
                 raise InputError(f"main returned {brief(running)}, not a coroutine: write async def")
             return await running
 
@@ -136,53 +217,41 @@ class _Run:
                 await cluster.ready()
                 await inject(cluster, *outage.beginning(), *outage.end())
             await cluster.ready()
-            await asyncio.sleep(self.seconds)
+            await asyncio.sleep(self._seconds)
+            cluster._timeline.stop()
             comparison.at_rest()
-            self.has_compared = comparison.has_compared
+            self.has_compared |= comparison.has_compared
             cluster.crash(*cluster.numbers)
 
-        try:
-            with without_warnings():
-                most = self.seconds + SECONDS_PER_FAULT * (1 + len(schedule))
-                result = simulate(watched, faults=play, seconds=most, on_trace=self.traces.append, **self.settings)
-            if self.at_end:
-                asserted("at_end", self.at_end(result))
-        except kinds() as error:
-            return comparison.error or error
-        return comparison.error
-
-    def reduced(self, schedule: Sequence[Outage], error: BaseException) -> BaseException:
-        """Reproduce the error with fewer faults if possible, and add them and the trace to it."""
-
-        def fails(some: Sequence[Outage]) -> bool:
-            return (other := self.error_with(some)) is not None and cause_of(other) == cause_of(error)
-
-        def write(path: Path) -> None:
-            path.write_bytes(self.traces[-1] if self.traces else b"")
-            header, lines = Header(), []
-            if self.traces:
-                with open_trace(path) as reader:
-                    header, lines = reader.header, [fields for _, fields in reader.objects()]
-            with TraceWriter(path, with_failure(header, error, steps)) as writer:
-                for fields in lines:
-                    writer.write(fields)
-
-        schedule = smallest(schedule, fails, lambda outage: [evolve(outage, fault=Crash(outage.fault.nodes))])
-        error = self.error_with(schedule) or error
-        steps = [f"{self.settings['nodes']} nodes start (seed={self.settings['seed']})", *map(_described, schedule)]
-        report(error, steps, self.main, write)
-        return error
+        most = self._seconds + SECONDS_PER_FAULT * (1 + len(schedule))
+        simulation = Simulation(watched, self.nodes, seed, settings=self._settings, **self._cluster_options)
+        with without_warnings(), simulation:
+            comparison = _Comparison(on_difference=simulation.cluster._fail)
+            try:
+                simulation.run(lambda: simulation.cluster.run(play, most))
+                result = simulation.checked()
+                if self._at_end:
+                    asserted("at_end", self._at_end(result))
+                return None
+            except kinds() as error:
+                if isinstance(error, Exception):
+                    report_briefly(error)
+                repeat = f"seed={seed}, schedule=[{', '.join(map(_as_argument, schedule))}]"
+                failed = simulation.failed_run(error, f"To repeat this run, call search with: {repeat}")
+                if failed is None:
+                    raise
+                return evolve(failed, steps=[f"{self.nodes} nodes start (seed={seed})", *map(_described, schedule)])
 
 
 class _Comparison:
-    """Compares the members of all nodes. The first difference is kept, so that no application can swallow it."""
+    """Compares the members of all nodes. A difference goes to ``on_difference``, so no application can swallow it."""
 
-    def __init__(self) -> None:
+    def __init__(self, on_difference: Callable[[Exception], object]) -> None:
+        self.on_difference = on_difference
         self.states = States()
         self.members: dict[_WatchedGroup, None] = {}
         self.left: list[_WatchedGroup] = []  # those that have ended their ``join`` block without an error
         self.has_compared = False
-        self.error: Exception | None = None
 
     def attach(self, node: Node) -> None:
         @contextlib.asynccontextmanager
@@ -242,7 +311,7 @@ class _WatchedGroup(Group):
                 if not self._has_own_state:
                     self._comparison.states.at_view(self.address, event.number, self.trail)
             except AssertionError as error:
-                self._comparison.error = self._comparison.error or error
+                self._comparison.on_difference(error)
             self.trail = self.trail._replace(steps=[])
             self.read_in_view, self.current_event = 0, f"reads view {event.number}"
             self._has_own_state &= event.rank > 0

@@ -8,15 +8,17 @@ import tempfile
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from random import Random
-from typing import Any, Self, TypeVar
+from typing import Any, Final, Self, TypeVar
 
 from attrs import frozen
 
 from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.check.results import CheckResult
+from vsync.errors import InputError, VsyncError
 from vsync.node.running import Main, report_briefly
 from vsync.node.site.recorder import NODE_STEPS
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
+from vsync.testing.failed_runs import FailedRun, report_failure
 from vsync.testing.failures import kinds
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outages, inject
 from vsync.testing.service_states import different_results
@@ -26,6 +28,8 @@ from vsync.tools.data.replicated import ON_DIFFERENT_RESULTS
 from vsync.tools.rpc.replies import Replies
 
 T = TypeVar("T")
+
+HOW_TO_REPEAT: Final = 'The same call repeats this run. To step through it, add record="run" and then: vsync replay run'
 
 
 @frozen(kw_only=True)
@@ -59,7 +63,8 @@ def simulate(
     """Run an application on simulated nodes, as ``vsync.run`` does on a real one. The same seed gives the same run.
 
     The run ends when ``faults`` has returned and ``main`` has returned at every running node, or after ``seconds``.
-    An exception of ``main`` or ``faults`` is raised here, with notes that give the node, the time and the seed.
+    An exception of ``main`` or ``faults`` is raised here, with notes that give the node, the time, the seed, and a
+    timeline of the faults, views and calls. The trace of such a run is saved in ``.hypothesis/vsync``.
     ``Excluded`` restarts ``main`` instead, as in ``vsync.run``. ``pytest.fail`` ends the run from any task or callback.
 
     Args:
@@ -71,7 +76,7 @@ def simulate(
         delay_seconds: The least and the greatest one-way delay of the network.
         directories: Give each node a data directory, which survives its crashes.
         daemons: Run each node as a daemon, with the application attached from a process of its own.
-        on_trace: Called with each trace, also if the run fails.
+        on_trace: Called with each trace, also if the run fails. No file is saved then.
         **settings: Settings of the nodes, as for ``Node``.
 
     Returns:
@@ -94,6 +99,8 @@ def simulate(
             return simulation.checked()
         except kinds() as error:
             error.add_note(f"in the simulation with seed={seed}")
+            if run := simulation.failed_run(error, HOW_TO_REPEAT):
+                report_failure(run, main, saves=on_trace is None)
             if isinstance(error, Exception):
                 report_briefly(error)
             raise
@@ -149,17 +156,35 @@ class Simulation:
         traces = tuple(map(Path.read_bytes, self.traces()))
         return Simulated(results=self.cluster.results, check_results=check_results, traces=traces)
 
+    def failed_run(self, error: BaseException, how_to_repeat: str = "") -> FailedRun | None:
+        """End the run, and return what there is to tell of it; or None if the error is no failure of the run."""
+        timeline = self.cluster._timeline
+        is_wrong_setting = isinstance(error, InputError) and not timeline.systems
+        is_dropped = type(error).__module__.startswith("hypothesis")  # as by assume()
+        if is_wrong_setting or is_dropped or not isinstance(error, kinds()):
+            return None
+        self._kill_all()
+        traces: list[bytes] = []
+        with contextlib.suppress(VsyncError):  # a log that cannot be read must not hide the error of the run
+            order = {f"{system}.trace": place for place, system in enumerate(timeline.systems)}
+            traces = [path.read_bytes() for path in sorted(self.traces(), key=lambda path: order.get(path.name, -1))]
+        return FailedRun(error=error, timeline=timeline, traces=traces, how_to_repeat=how_to_repeat)
+
     def close(self) -> None:
         """Kill the nodes that still run, end the loop, and remove the folder."""
         with self._scratch, contextlib.closing(self._runner):
-            if self._traces is None and (self.cluster.nodes or self.cluster.sites):
-                self.run(lambda: inject(self.cluster, Crash(tuple(self.cluster.numbers))))
+            self._kill_all()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def _kill_all(self) -> None:
+        self.cluster._timeline.stop()
+        if self._traces is None and (self.cluster.nodes or self.cluster.sites):
+            self.run(lambda: inject(self.cluster, Crash(tuple(self.cluster.numbers))))
 
     def _traces_by_side(self) -> list[Path]:
         """Join the logs that each forced quorum has overruled separately, since their nodes may have continued."""

@@ -10,6 +10,8 @@ from typing import Any, Self, TypeVar, overload
 from vsync.errors import InputError
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster
+from vsync.testing.failed_runs import FailedRun, report_failure
+from vsync.testing.failures import kinds
 from vsync.testing.simulation import Simulated, Simulation
 
 T = TypeVar("T")
@@ -18,7 +20,8 @@ T = TypeVar("T")
 class SteppedCluster:
     """Runs an application on simulated nodes as ``simulate`` does, but only while one of its methods is called.
 
-    The nodes start with the first step. Use it in a ``with`` block, or call ``close``.
+    The nodes start with the first step. Use it in a ``with`` block, or call ``close``. An exception that ends the
+    block gets a timeline of the run, whose trace is saved, as in ``simulate``.
 
     Args:
         main: The application, an ``async`` function that takes a ``Node``.
@@ -47,6 +50,7 @@ class SteppedCluster:
         self._simulation = Simulation(main, nodes, seed, delay_seconds, directories, daemons, settings)
         self.cluster: Cluster = self._simulation.cluster
         self._has_started = self._is_closed = False
+        self._on_failure: Callable[[FailedRun], object] = lambda run: report_failure(run, main)
 
     @overload
     def step(self, action: Callable[[Cluster], Awaitable[T]], *, seconds: float = 60) -> T: ...
@@ -92,27 +96,33 @@ class SteppedCluster:
             GuaranteeViolated: The run violates a guarantee. That is a bug in vsync.
             InputError: The cluster is closed already.
         """
-        with self._simulation:
-            try:
-                self.step(lambda cluster: cluster.crash(*cluster.numbers))
-            finally:
-                self._is_closed = True
+        self.cluster._timeline.stop()
+        try:
+            self.step(lambda cluster: cluster.crash(*cluster.numbers))
             return self._simulation.checked()
+        except kinds() as error:
+            self._discard(error)
+            raise
+        finally:
+            self._discard()
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+    def __exit__(self, error_type: type[BaseException] | None, error: Any = None, *_: object) -> None:
         """Close the cluster. After an exception, nothing is checked, so that no other error hides it."""
         if error_type:
-            self._discard()
+            self._discard(error)
         elif not self._is_closed:
             self.close()
 
-    def _discard(self) -> None:
+    def _discard(self, error: BaseException | None = None) -> None:
+        """Close the cluster without checking the run, and report the error that has ended it, if any."""
         if not self._is_closed:
             self._is_closed = True
-            self._simulation.close()
+            with self._simulation:
+                if error and (run := self._simulation.failed_run(error)):
+                    self._on_failure(run)
 
     async def _step(self, action: Callable[[Cluster], Any], seconds: float) -> Any:
         if not self._has_started:

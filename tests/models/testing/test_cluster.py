@@ -208,4 +208,5 @@ def test_pytest_fail_anywhere_in_a_process_fails_the_run(where: str) -> None:
 
     with pytest.raises(pytest.fail.Exception, match="planted") as raised:
         simulate(main, nodes=1, seconds=5)
-    assert [note.partition(",")[0] for note in raised.value.__notes__] == ["at node 1", "in the simulation with seed=0"]
+    notes = raised.value.__notes__[:2]
+    assert [note.partition(",")[0] for note in notes] == ["at node 1", "in the simulation with seed=0"]

@@ -47,7 +47,7 @@ def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
     for wrong, steps in ((seller("cbcast"), 1), (seller("abcast", Forgetful), 2)):
         with pytest.raises(ReplicasDiffer, match=r"reads view \d+ -> .*\|") as caught:
             search(wrong)
-        *_, listed, where = caught.value.__notes__
+        *_, listed, _, where, _ = caught.value.__notes__
         assert len(listed.splitlines()[1:]) == steps
         assert main(["show", where.split()[-3], "-o", "page.html"]) == 1
 

@@ -53,6 +53,8 @@ def test_a_mistake_is_reported_in_one_line(mistake, remedy, tmp_path):
 
 def test_a_search_reports_a_mistake_with_its_run_and_without_a_traceback(tmp_path):
     errors = errors_of("tools.Recovery(service)", tmp_path, start="testing.search(main, runs=1)")
+    news, errors = errors.split("\n", 1)
+    assert news.startswith("main: found a failure in run 1")
     assert errors.startswith(f"{tmp_path / 'till.py'}:11: ")
     assert "directories=True" in errors
     assert "seed=" in errors

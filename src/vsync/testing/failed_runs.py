@@ -1,0 +1,145 @@
+"""What a user gets of a failing run: notes on its error, and files that outlast the process.
+
+The files are a trace, for ``vsync show``, and a report in plain text. They hold the error as it is printed, and the
+steps that repeat the run. They do not hold the bodies of messages or the arguments of calls, because such files end up
+among the artifacts of CI jobs. Those are only in the timeline of the error itself.
+"""
+
+from __future__ import annotations
+
+import io
+import traceback
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from vsync.errors import InputError
+from vsync.jobs.progress import SearchProgress
+from vsync.testing.failures import TRACES, file_names, numbered, with_failure
+from vsync.testing.timeline import Timeline
+from vsync.testing.timeline_text import all_lines, line_of, rows_of, short_lines
+from vsync.traces.format import Header, TraceReader
+from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
+
+
+@frozen(kw_only=True)
+class FailedRun:
+    """A simulated run that has failed.
+
+    Attributes:
+        error: How it has failed.
+        timeline: What has happened until then.
+        traces: One for each bootstrap of the cluster, the latest last.
+        steps: The steps that a search has drawn for it, in words.
+        how_to_repeat: The instructions for making this run again.
+    """
+
+    error: BaseException
+    timeline: Timeline
+    traces: Sequence[bytes]
+    steps: Sequence[str] = ()
+    how_to_repeat: str = ""
+
+    def timeline_lines(self, *, is_short: bool, with_bodies: bool) -> list[str]:
+        """Return the timeline, up to the failure."""
+        rows = rows_of(self.timeline, with_bodies=with_bodies)
+        lines = short_lines(rows) if is_short else all_lines(rows)
+        return [*lines, line_of(self.timeline.seconds, f"the run fails with {type(self.error).__name__}")]
+
+    def story(self, *, is_short: bool, with_bodies: bool) -> list[str]:
+        """Return the paragraphs that say what has happened."""
+        dropped = "" if self.timeline.is_complete else "; the earliest calls of this long run were not kept"
+        lines = self.timeline_lines(is_short=is_short, with_bodies=with_bodies)
+        timeline = "\n".join([f"The timeline (n1 is node 1{dropped}):", *lines])
+        return [numbered(self.steps), timeline] if self.steps else [timeline]
+
+
+class FailureReport:
+    """Keeps the smallest failing run of a test, in memory and in files.
+
+    Args:
+        test: The function or class after which the files are named.
+        progress: That of the search, if the runs come from one.
+
+    Attributes:
+        run: The run that was kept last, if any.
+    """
+
+    def __init__(self, test: Any, progress: SearchProgress | None = None) -> None:
+        self.run: FailedRun | None = None
+        self._test, self._progress = test, progress
+        self._names: tuple[str, str] | None = None
+        self._files = ""  # the note that says where they are
+
+    def keep(self, run: FailedRun, size: str = "", *, will_shrink: bool = True) -> None:
+        """Save a run in place of the one before. The other arguments are for the status line."""
+        self.run = run
+        self._names = self._names or file_names(self._test, run.error)
+        trace, text = TRACES / f"{self._names[0]}.jsonl", TRACES / f"{self._names[0]}.txt"
+        try:
+            TRACES.mkdir(parents=True, exist_ok=True)
+            write_whole(text, _report_text(run))  # first, since it says how to get everything else again
+            earlier = _write_traces(run, trace, TRACES / f"{self._names[1]}.jsonl")
+        except (OSError, InputError) as problem:  # the failure of the application matters more than this one
+            self._files = f"The run cannot be saved in {TRACES}: {problem}"
+            saved = f"but cannot save it in {TRACES}"
+        else:
+            self._files = f"The whole timeline is in {text}.\n"
+            if earlier:
+                self._files += f"The cluster was bootstrapped again. The traces before that: {', '.join(earlier)}.\n"
+            self._files += f"The trace is in {trace}: see vsync show {trace} -o page.html"
+            saved = f"saved at {text}"
+        if self._progress:
+            self._progress.found(size, saved, will_shrink=will_shrink)
+
+    def add_notes(self, run: FailedRun) -> BaseException:
+        """Add to the error of a run what has happened, where its files are, and how to repeat it. Return the error."""
+        progress = self._progress
+        early_end = progress.how_far() if progress and progress.stopped_by else ""
+        for note in (*run.story(is_short=True, with_bodies=True), early_end, self._files, run.how_to_repeat):
+            if note:
+                run.error.add_note(note)
+        return run.error
+
+    def end_search(self) -> None:
+        """Raise the error of the smallest failing run, if any. After a signal, print it and let that take effect."""
+        __tracebackhide__ = True
+        assert self._progress is not None
+        if self.run is None:
+            self._progress.finish()
+            return
+        error = self.add_notes(self.run)
+        self._progress.finish("".join(traceback.format_exception(error, limit=-1)).rstrip())
+        raise error
+
+
+def report_failure(run: FailedRun, test: Any, *, saves: bool = True) -> None:
+    """Add the notes to the error of a run that comes from no search, and save the run."""
+    report = FailureReport(test)
+    if saves:
+        report.keep(run)
+    report.add_notes(run)
+
+
+def _report_text(run: FailedRun) -> str:
+    error = "".join(traceback.format_exception(run.error)).rstrip()
+    paragraphs = [error, run.how_to_repeat, *run.story(is_short=False, with_bodies=False)]
+    text = "\n\n".join(filter(None, paragraphs)) + "\n"
+    return text.encode(errors="backslashreplace").decode()  # an error may quote a lone surrogate
+
+
+def _write_traces(run: FailedRun, path: Path, copy: Path) -> list[str]:
+    """Write the latest trace with the failure in its header, and any earlier ones beside it. Return their paths."""
+    for stale in path.parent.glob(f"{path.stem}.before-*.jsonl"):
+        stale.unlink(missing_ok=True)
+    *earlier, latest = run.traces or [encoded(header_fields(Header()))]
+    header = TraceReader(io.BytesIO(latest), path.name).header
+    steps = [line.strip() for line in run.timeline_lines(is_short=True, with_bodies=False)]
+    latest = encoded(header_fields(with_failure(header, run.error, steps))) + latest.partition(b"\n")[2]
+    others = {path.with_suffix(f".before-{number}.jsonl"): trace for number, trace in enumerate(earlier, start=1)}
+    for place, trace in {path: latest, copy: latest, **others}.items():
+        with whole_file(place) as partial:
+            partial.write_bytes(trace)
+    return [str(place) for place in others]

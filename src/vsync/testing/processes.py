@@ -1,0 +1,313 @@
+"""The processes of a simulated cluster: how they are started, paused and killed, and how their errors end the run."""
+
+from __future__ import annotations
+
+import asyncio
+import warnings
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from itertools import count
+from pathlib import Path
+from typing import Any, Literal, TypeVar
+
+from attrs import frozen
+
+from vsync.errors import InputError
+from vsync.node.client.attached import Attached
+from vsync.node.daemon import Daemon
+from vsync.node.host.environment import settings_of
+from vsync.node.node import Node
+from vsync.node.running import Main, served
+from vsync.node.server.embedded import Embedded
+from vsync.node.storage.database import StorageError
+from vsync.node.values.settings import Settings
+from vsync.testing.failures import is_pytest_failure, kinds
+from vsync.testing.hosts import Hosts, address_of
+from vsync.testing.virtual_loop import VirtualProcess
+from vsync.testing.virtual_network import Plug, Wires
+
+Part = Literal["application", "daemon"]
+"""One of the two processes of a node that has a daemon."""
+
+T = TypeVar("T")
+
+
+@frozen
+class _Running:
+    """A running process, its network attachments, and the function that stops it without telling anybody."""
+
+    process: VirtualProcess
+    plugs: tuple[Plug, ...]
+    abort: Callable[[], None]
+
+
+class NodeProcesses(Hosts):
+    """The part of ``Cluster`` that runs the applications and the daemons. ``Cluster`` describes the attributes."""
+
+    def __init__(
+        self,
+        main: Main[Any],
+        wires: Wires,
+        nodes: int,
+        folder: Path,
+        settings: dict[str, Any],
+        *,
+        daemons: bool = False,
+    ) -> None:
+        super().__init__(wires, nodes)
+        self.chance = wires.chance
+        self.nodes: dict[int, Node] = {}
+        self.sites: dict[int, Embedded] = {}
+        self.results: dict[int, Any] = {}
+        self.has_directories = False
+        self.has_daemons = daemons
+        self.wire_versions: dict[int, int] = {}  # by number: a node starts with no later version than this
+        self.on_block: Callable[[int, float], object] = lambda number, seconds: None
+        self._main = main
+        self._first = [*map(address_of, self.numbers)]
+        self._new_hosts = count(nodes + 1)
+        self._non_voters: set[int] = set()  # by host
+        self._folder = folder
+        self._overruled: list[set[Path]] = []  # for each forced quorum, the logs that the other nodes had by then
+        self._backup_file = folder / "cluster.backup"
+        self._settings = settings
+        for name in sorted(settings.keys() & {"address", "trace"}):
+            warnings.warn(f"the setting {name!r} has no effect, because a simulation chooses its own", stacklevel=2)
+        self._running: dict[tuple[int, Part], _Running] = {}
+        self._killed: dict[tuple[int, Part], VirtualProcess] = {}
+        self._errors: list[BaseException] = []
+        self._damaged: set[int] = set()  # the hosts at which a node may refuse to run
+        self._stopping: set[int] = set()  # the nodes that ``stop`` is closing under their applications
+
+    def start(self, *numbers: int) -> None:
+        """Start the applications and daemons of these nodes, unless they are running.
+
+        Args:
+            *numbers: The nodes.
+        """
+        for number in filter(self.numbers.__contains__, numbers):
+            if number not in self.nodes or number not in self.sites:
+                self._timeline.fault([number], "starts")
+            if self.has_daemons and number not in self.sites:
+                self._start_daemon(number)
+            if number not in self.nodes:
+                self._start_application(number)
+
+    def crash(self, *numbers: int, power: bool = True, only: Part | None = None) -> None:
+        """Kill these nodes, as SIGKILL does. All tasks of a killed process are cancelled.
+
+        Args:
+            *numbers: The nodes. Those that are not running are skipped.
+            power: If False, the hosts lose power: they close no connections, so only timeouts tell the other nodes.
+            only: Kill only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons, or together with ``power=False``.
+        """
+        if only and not power:
+            raise InputError("a loss of power ends all processes of a host: leave out only= or power=False")
+        if power:
+            self._note(numbers, only, "crashes")
+        else:
+            self._note(numbers, only, "loses", "power")
+        self._kill(numbers, power=power, only=only)
+
+    def pause(self, *numbers: int, only: Part | None = None) -> None:
+        """Stop these nodes, as SIGSTOP does. Their hosts still accept connections and buffer bytes.
+
+        Args:
+            *numbers: The nodes.
+            only: Pause only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons.
+        """
+        self._note(numbers, only, "is", "paused")
+        for key in self._parts(numbers, only):
+            self._running[key].process.pause()
+
+    def resume(self, *numbers: int, only: Part | None = None) -> None:
+        """Let these paused nodes continue, as SIGCONT does.
+
+        Args:
+            *numbers: The nodes.
+            only: Resume only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons.
+        """
+        self._note(numbers, only, "resumes")
+        for key in self._parts(numbers, only):
+            self._running[key].process.resume()
+
+    def run_at(self, number: int, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """Run a coroutine in the application's process at a node, so that it is paused and killed with it.
+
+        Args:
+            number: A running node.
+            coroutine: The coroutine, such as a client.
+
+        Returns:
+            Its task.
+
+        Raises:
+            KeyError: The node is not running.
+        """
+        task: asyncio.Task[T] = self._running[number, "application"].process.run(asyncio.create_task, coroutine)
+        return task
+
+    def is_suspended(self, number: int, only: Part | None = None) -> bool:
+        """Return whether a process of this node is paused, or blocked by its own code.
+
+        Args:
+            number: The node.
+            only: Consider only the ``"application"`` or the ``"daemon"``.
+        """
+        return any(self._running[key].process.is_suspended for key in self._parts([number], only))
+
+    async def stop(self, *numbers: int) -> None:
+        """Stop these nodes cleanly, so that they give up their votes. Their applications end as in a crash.
+
+        Args:
+            *numbers: The nodes. Those that are not running are skipped.
+        """
+        part: Part = "daemon" if self.has_daemons else "application"
+        running = {number: self._running[number, part] for number in numbers if number in self.sites}
+        closing = [each.process.run(asyncio.create_task, self.sites[n].close()) for n, each in running.items()]
+        if closing:
+            self._timeline.fault(running, "stops", "cleanly")
+            self._stopping.update(running)
+            await asyncio.wait(closing)
+            self._stopping.difference_update(running)
+        self._kill([number for number, each in running.items() if self._running.get((number, part)) is each])
+
+    def directory(self, number: int) -> Path:
+        """Return the data directory of a node.
+
+        Raises:
+            InputError: The simulation was started without ``directories=True``.
+        """
+        if not self.has_directories:
+            raise InputError("the nodes have no data directories: pass directories=True to simulate")
+        return self._folder / str(self._hosts.get(number, number))
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _fail(self, error: BaseException, where: str = "") -> None:
+        """End the run with this error, unless it has one already."""
+        if not any(error is each for each in self._errors):  # it may pass through several tasks
+            error.add_note(f"{where}after {asyncio.get_running_loop().time():.3f} s")
+            self._errors.append(error)
+            self._timeline.stop()
+
+    def _raise_first_error(self) -> None:
+        __tracebackhide__ = True
+        if self._errors:
+            raise self._errors[0]
+
+    def _parts(self, numbers: Iterable[int], only: Part | None) -> list[tuple[int, Part]]:
+        """The processes of these nodes that run."""
+        if only not in (None, "application", "daemon"):
+            raise InputError(f"unknown part {only!r} of a node: pass only='application' or only='daemon'")
+        if only and not self.has_daemons:
+            raise InputError("an embedded node is one process: leave out only=, or pass daemons=True to simulate")
+        parts: tuple[Part, ...] = (only,) if only else ("daemon", "application")
+        return [(n, part) for n in dict.fromkeys(numbers) for part in parts if (n, part) in self._running]
+
+    def _note(self, numbers: Iterable[int], only: Part | None, verb: str, rest: str = "") -> None:
+        """Put a fault into the timeline, for those of the nodes that are running."""
+        self._timeline.fault([number for number, _ in self._parts(numbers, only)], verb, rest, only=only)
+
+    def _kill(self, numbers: Iterable[int], *, power: bool = True, only: Part | None = None) -> None:
+        for key in self._parts(numbers, only):
+            number, part = key
+            running = self._running.pop(key)
+            if part == "application":
+                del self.nodes[number]
+            if part == "daemon" or not self.has_daemons:
+                del self.sites[number]
+            for plug in running.plugs:
+                plug.pull(power=power)
+            running.process.kill()
+            running.process.run(running.abort)
+            self._killed[key] = running.process
+
+    def _settings_of(self, number: int) -> Settings:
+        own: dict[str, Any] = {"address": self._address(number), "trace": self._folder / f"{self._hosts[number]}.jsonl"}
+        if own["address"] in self._first:
+            own["cluster"] = self._first
+        else:
+            own |= {"join": [*map(self._address, self.numbers)], "new": False, "machines": ()}
+            own["voting"] = self._hosts[number] not in self._non_voters
+        if self.has_directories:
+            own["directory"] = self.directory(number)
+        if self.has_daemons:
+            own["socket"] = f"vsync-{number}.sock"
+        return settings_of(self._settings | own, {})
+
+    def _start_daemon(self, number: int) -> None:
+        async def serve() -> None:
+            async with daemon:
+                await asyncio.Event().wait()
+
+        settings = self._settings_of(number)
+        plugs = Plug(self._wires, settings.address), Plug(self._wires, settings.socket, settings.address)
+        daemon = Daemon(settings, *plugs)
+        self.sites[number] = daemon.site
+        self._launch(number, "daemon", _Running(VirtualProcess(), plugs, daemon.abort), serve)
+
+    def _start_application(self, number: int) -> None:
+        has_started = False
+
+        async def main(node: Node) -> None:
+            nonlocal has_started
+            has_started = True
+            self.results[number] = await self._main(node)
+            await asyncio.Event().wait()  # the others may need this node for their majority
+
+        async def serve() -> None:
+            while True:
+                try:
+                    await served(main, node)
+                except InputError:
+                    if has_started or not self.has_daemons or (number in self.sites and not self.is_suspended(number)):
+                        raise  # else it has given up waiting for its daemon, and a supervisor starts it again
+
+        settings = self._settings_of(number)
+        if self.has_daemons:
+            plug = Plug(self._wires, f"application {number}", settings.address)
+            node = Node(settings, self._timeline.watched(Attached(settings.socket, plug), number))
+        else:
+            plug = Plug(self._wires, settings.address)
+            self.sites[number] = Embedded(settings, plug)
+            node = Node(settings, self._timeline.watched(self.sites[number], number))
+        self.nodes[number] = node
+        self.results.pop(number, None)
+        self._launch(number, "application", _Running(VirtualProcess(), (plug,), node.abort), serve)
+
+    def _launch(self, number: int, part: Part, running: _Running, serve: Callable[[], Awaitable[None]]) -> None:
+        async def report_errors() -> None:
+            failures: tuple[type[BaseException], ...] = (*kinds(), BaseExceptionGroup)
+            try:
+                await serve()
+            except failures as error:
+                site = self.sites.get(number)
+                is_expected = number in self._stopping or (site and site.supervisor.is_removed)
+                if running.process.is_killed or (is_expected and not is_pytest_failure(error)):
+                    return
+                if isinstance(error, StorageError) and self._hosts[number] in self._damaged:
+                    self._timeline.fault([number], "refuses", "its damaged files, and exits")
+                    self._kill([number], only=part if self.has_daemons and part == "application" else None)
+                else:
+                    self._fail(error, f"at node {number}, ")
+
+        def report_pytest_failure(error: BaseException) -> None:
+            """It is no ``Exception``, so it ends a task of a tool without reaching ``main``."""
+            if is_pytest_failure(error) and not running.process.is_killed:
+                self._fail(error, f"at node {number}, ")
+
+        if number in self.wire_versions and (part == "daemon" or not self.has_daemons):
+            self.sites[number].supervisor.version_max = self.wire_versions[number]
+        self._running[number, part] = running
+        running.process.on_block = lambda seconds: self.on_block(number, seconds)
+        running.process.on_error = report_pytest_failure
+        running.process.run(asyncio.create_task, report_errors())

@@ -1,0 +1,306 @@
+"""A failing run of an application is told as a timeline, saved at once, and can be made again."""
+
+import asyncio
+import os
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import hypothesis
+import pytest
+from hypothesis.stateful import rule
+
+from vsync import InputError, tools
+from vsync.cli import main as command
+from vsync.testing import SteppedCluster, failed_runs, search, simulate
+from vsync.testing.nodes_machine import NodesMachine
+
+pytestmark = pytest.mark.slow
+
+AT_ONCE = 1e-9
+"""A time limit that is over before the first run ends."""
+
+
+@pytest.fixture(autouse=True)
+def saved(tmp_path, monkeypatch) -> Path:
+    """The folder of the failing runs."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(failed_runs, "TRACES", Path("saved"))
+    return Path("saved")
+
+
+def note_of(error: BaseException, beginning: str) -> str:
+    (note,) = [note for note in error.__notes__ if note.startswith(beginning)]
+    return note
+
+
+def timeline_of(error: BaseException) -> list[str]:
+    """Return the lines of the timeline, without their times."""
+    return [line[11:] for line in note_of(error, "The timeline").splitlines()[1:]]
+
+
+async def shop(node) -> None:
+    """Node 1 sells, and the others only serve."""
+    stock = tools.Map(service := tools.Service(node, "shop"), "stock")
+    async with service:
+        if node.number == 1:
+            await asyncio.sleep(0.5)
+            await stock.put("sold", "a secret")
+            await node.cbcast("shop", "another secret")
+        await service.serve()
+
+
+async def fail_after_a_partition(cluster) -> None:
+    await asyncio.sleep(1)
+    cluster.cut(3)
+    await asyncio.sleep(3)
+    cluster.heal()
+    cluster.crash(2, power=False)
+    raise ValueError("a mistake")
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+def test_the_timeline_has_faults_views_and_calls_in_the_words_of_the_application(daemons: bool) -> None:
+    with pytest.raises(ValueError, match="a mistake") as caught:
+        simulate(shop, faults=fail_after_a_partition, daemons=daemons)
+    lines = timeline_of(caught.value)
+    first_call = lines.index('n1 calls stock.put("sold", "a secret") on shop -> 1')
+    assert lines[0] == "n1, n2 and n3 start"
+    assert re.fullmatch(r"n1, n2 and n3 install view 3 \(n., n., n.\) of group shop", lines[first_call - 1])
+    assert lines[first_call + 1 : first_call + 3] == [
+        'n1 multicasts "another secret" to shop',
+        "n3 is partitioned from n1 and n2",
+    ]
+    assert any(re.fullmatch(r"n1 and n2 install view 4 \(n[12], n[12]\) of group shop", line) for line in lines)
+    assert lines[-3:] == ["the network heals", "n2 loses power", "the run fails with ValueError"]
+    assert "  1.000 s  n3 is partitioned" in note_of(caught.value, "The timeline")
+
+
+def test_only_a_call_that_is_known_to_wait_is_said_to_have_no_reply() -> None:
+    """The only member answers its own update without a message. Then it is paused, and a client calls it."""
+
+    async def serve_or_call(node) -> None:
+        if node.number == 2:
+            await asyncio.sleep(0.5)
+            total = tools.Counter(tools.Client(node, "till"), "total")
+            await total.add(1)
+            await asyncio.sleep(0.6)
+            await total.add(2)
+        total = tools.Counter(service := tools.Service(node, "till"), "total")
+        async with service:
+            await total.add(5)
+            await service.serve()
+
+    async def pause_the_member(cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.pause(1)
+        await asyncio.sleep(0.3)
+        raise ValueError("a mistake")
+
+    with pytest.raises(ValueError, match="a mistake") as caught:
+        simulate(serve_or_call, nodes=2, faults=pause_the_member)
+    assert timeline_of(caught.value)[2:-1] == [
+        "n1 calls total.add(5) on till",
+        "n2 calls total.add(1) on till -> 6",
+        "n1 is paused",
+        "n2 calls total.add(2) on till (no reply)",
+    ]
+
+
+def test_the_files_have_the_run_but_no_bodies(saved: Path) -> None:
+    with pytest.raises(ValueError, match="a mistake") as caught:
+        simulate(shop, faults=fail_after_a_partition)
+    (text,) = saved.glob("*.txt")
+    assert "n1 calls stock.put(...) on shop" in text.read_text()
+    assert not [path for path in saved.iterdir() if "secret" in path.read_text()]
+    _, *words = note_of(caught.value, "The whole timeline").rpartition(": see ")[2].split()
+    assert command(words) == 1
+    assert "ValueError: a mistake" in Path("page.html").read_text()
+
+
+def test_the_advice_for_stepping_through_a_run_works() -> None:
+    with pytest.raises(ValueError, match=r'add record="run" and then: vsync replay run'):
+        simulate(shop, faults=fail_after_a_partition, record="run")
+    assert command(["replay", "run"]) == 0
+
+
+def test_nothing_is_saved_of_a_pass_or_a_wrong_setting_or_if_the_caller_takes_the_traces(saved: Path) -> None:
+    search(lambda node: asyncio.sleep(0), runs=1, faults=0, at_end=lambda run: None)
+    with pytest.raises(InputError):
+        search(shop, no_such_setting=1)
+    with pytest.raises(ValueError, match="The timeline"):
+        simulate(shop, faults=fail_after_a_partition, on_trace=len)
+    assert list(Path().iterdir()) == []
+
+
+def test_a_folder_that_cannot_be_written_does_not_hide_the_failure(saved: Path) -> None:
+    saved.touch()
+    with pytest.raises(ValueError, match=r"(?s)a mistake.*The timeline.*cannot be saved in saved"):
+        simulate(shop, faults=fail_after_a_partition)
+
+
+def test_the_calls_of_a_busy_application_do_not_crowd_out_an_early_fault() -> None:
+    """The name of its group would clear a terminal."""
+
+    async def busy(node) -> None:
+        async with node.join("\x1b[2J") as group:
+            await asyncio.sleep(1)
+            for number in range(200 if node.number == 1 else 0):
+                await group.cbcast(number)
+            await asyncio.Event().wait()
+
+    def fail() -> None:
+        with SteppedCluster(busy) as stepped:
+            stepped.wait(0.5)
+            stepped.step(lambda cluster: cluster.partition([1, 2], [2, 3]))
+            stepped.step(lambda cluster: cluster.cut_link(2, 3, one_way=True))
+            stepped.wait(0.6)
+            raise ValueError("a mistake")
+
+    with pytest.raises(ValueError, match="a mistake") as caught:
+        fail()
+    lines = timeline_of(caught.value)
+    assert len(lines) <= 35
+    assert {"n1 is partitioned from n3", "n2 loses all packets to n3"} < {*lines}
+    assert lines[-2] == "n1 multicasts 199 to \\x1b[2J"
+    left_out = sum(int(found[1]) for line in lines if (found := re.fullmatch(r"\((\d+) calls\)", line)))
+    assert left_out + sum("multicasts" in line for line in lines) == 200
+
+
+def test_the_trace_is_that_of_the_bootstrap_in_which_the_run_fails(saved: Path) -> None:
+    async def member(node) -> None:
+        async with node.join("g") as group:
+            if asyncio.get_running_loop().time() > 1:
+                await group.cbcast(1)
+            await asyncio.Event().wait()
+
+    async def start_again(cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.crash(1)
+        await asyncio.sleep(1)
+        cluster.start(1)
+        await asyncio.sleep(1)
+        raise ValueError("a mistake")
+
+    with pytest.raises(ValueError, match="bootstrapped again"):
+        simulate(member, nodes=1, faults=start_again)
+    (earlier,) = saved.glob("*.before-1.jsonl")
+    assert '"multicast"' in (saved / "member.jsonl").read_text()
+    assert '"multicast"' not in earlier.read_text()
+
+
+async def fails_after_a_restart(node) -> None:
+    async with node.join("g"):
+        assert asyncio.get_running_loop().time() < 0.1, "started late"
+        await asyncio.Event().wait()
+
+
+def test_the_printed_arguments_repeat_the_shrunk_run() -> None:
+    with pytest.raises(AssertionError, match="started late") as found:
+        search(fails_after_a_restart)
+    arguments = note_of(found.value, "To repeat this run").partition("with: ")[2]
+    assert arguments.count('("') == 1
+    with pytest.raises(AssertionError, match="started late") as repeated:
+        eval(f"search(fails_after_a_restart, {arguments})")
+    assert note_of(repeated.value, "The timeline") == note_of(found.value, "The timeline")
+
+
+@pytest.mark.parametrize(
+    ("schedule", "message"),
+    [
+        ([("kill", 1, 0, 1)], "unknown fault 'kill'"),
+        ([("crash", 4, 0, 1)], "the nodes are 1 to 3"),
+        ([("crash", 1, -1, 1)], "the schedule is not valid"),
+        ("crash", "the schedule is not valid"),
+    ],
+)
+def test_a_wrong_schedule_is_explained(schedule, message: str) -> None:
+    with pytest.raises(InputError, match=message):
+        search(shop, schedule=schedule)
+
+
+class Counting(NodesMachine):
+    """It fails in its second ``count``, if that is forbidden."""
+
+    nodes, faults, counts, is_forbidden = 1, (), 0, True
+
+    async def main(self, node) -> None:
+        pass
+
+    @rule()
+    def count(self) -> None:
+        self.counts += 1
+        assert not (self.is_forbidden and self.counts == 2), "counted twice"
+
+
+def test_the_time_limit_ends_a_search_and_says_how_much_was_tried(capsys) -> None:
+    search(shop, runs=50, faults=0, time_limit=AT_ONCE)
+    assert "ended the search after 1 of 50 runs" in capsys.readouterr().err
+    type("Allowed", (Counting,), {"is_forbidden": False}).search(time_limit=AT_ONCE)
+    assert "ended the search after 1 of 100 runs" in capsys.readouterr().err
+
+
+def test_the_time_limit_ends_the_shrinking() -> None:
+    with pytest.raises(AssertionError, match="ended the shrinking") as caught:
+        search(fails_after_a_restart, time_limit=AT_ONCE)
+    assert note_of(caught.value, "To repeat this run").count('("') > 1
+
+
+def test_the_test_case_of_a_machine_searches_alike() -> None:
+    case = Counting.TestCase()
+    case.settings = hypothesis.settings(derandomize=True, stateful_step_count=6)
+    with pytest.raises(AssertionError, match="counted twice") as caught:
+        case.runTest()
+    assert note_of(caught.value, "The run, to paste").split()[-3:] == ["state:", "state.count()", "state.count()"]
+    assert timeline_of(caught.value)[-1] == "the run fails with AssertionError"
+
+
+STOPPED_WHILE_SHRINKING = """
+import os, pathlib
+from hypothesis import settings
+from test_failed_runs import Counting, fails_after_a_restart, search
+
+def stop_once_saved(text):
+    if any(text in path.read_text() for path in pathlib.Path(".hypothesis/vsync").glob("*.txt")):
+        os.kill(os.getpid(), int(os.environ["SIGNAL"]))
+
+class Machine(Counting):
+    async def main(self, node):
+        stop_once_saved("to paste")
+
+async def main(node):
+    stop_once_saved("")
+    await fails_after_a_restart(node)
+
+def test_machine():
+    Machine.search(settings(derandomize=True, stateful_step_count=6))
+
+def test_search():
+    search(main)
+
+def test_that_comes_later():
+    pathlib.Path("continued").touch()
+"""
+
+
+@pytest.mark.parametrize(
+    ("test", "number", "exit_code", "repeat"),
+    [
+        ("machine", signal.SIGTERM, -signal.SIGTERM, "state.count()"),
+        ("search", signal.SIGINT, pytest.ExitCode.INTERRUPTED, "schedule=[("),
+        ("search", signal.SIGKILL, -signal.SIGKILL, "schedule=[("),
+    ],
+)
+def test_a_signal_ends_pytest_but_loses_nothing(test: str, number: int, exit_code: int, repeat: str) -> None:
+    """What is shown gets past pytest's capture."""
+    Path("test_stopped.py").write_text(STOPPED_WHILE_SHRINKING)
+    path = os.pathsep.join(filter(None, [str(Path(__file__).parent), os.environ.get("PYTHONPATH")]))
+    environment = os.environ | {"SIGNAL": str(number), "PYTHONPATH": path, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    words = [sys.executable, "-m", "pytest", "-k", f"{test} or later", "test_stopped.py"]
+    ended = subprocess.run(words, env=environment, capture_output=True, text=True, timeout=120, check=False)
+    assert (ended.returncode, Path("continued").exists()) == (exit_code, False)
+    announced = re.search(r"found a failure in run \d+, saved at (\S+); shrinking", ended.stderr)
+    assert repeat in Path(announced[1]).read_text()
+    assert (repeat in ended.stderr) == (number != signal.SIGKILL)
