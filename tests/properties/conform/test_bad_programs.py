@@ -214,7 +214,7 @@ def test_no_process_is_left_if_the_harness_is_stopped(program, number):
     """The node hangs and has children, so none would notice that its input has ended. That is in a drawn run."""
     hang = f"{CHILDREN}\n            open('hangs', 'w'); time.sleep(60)"
     command = program(on_delivery(f"if len(self.members) == 3:\n            {hang}"))
-    words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--", *command)
+    words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--junit", "report.xml", "--", *command)
     harness = subprocess.Popen(words, stderr=subprocess.PIPE, text=True, env=os.environ | {"TMPDIR": os.getcwd()})
     while not Path("hangs").exists():
         assert harness.poll() is None
@@ -224,6 +224,9 @@ def test_no_process_is_left_if_the_harness_is_stopped(program, number):
     assert harness.returncode == {signal.SIGINT: 2, signal.SIGTERM: 143, signal.SIGKILL: -9}[number]
     assert "Traceback" not in errors
     assert ("stopped by Ctrl-C" in errors) == (number == signal.SIGINT)
+    if number != signal.SIGKILL:
+        assert "of 500 runs. None of them has failed." in errors
+        assert "interrupted" in Path("report.xml").read_text()
     assert_all_end(Path("pids").read_text().split())
 
 

@@ -3,6 +3,7 @@
 import json
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -26,20 +27,25 @@ def moves_in(trace: str) -> int:
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_a_signal_after_the_first_failure_loses_nothing(vsync, program, number):
-    """The program itself sends the signal, in the first run after the trace is saved."""
+    """The signal comes in the first run after the trace is saved, in which the program hangs."""
     Path("conform-failure").mkdir()
     Path("conform-failure/run.html").write_text("the picture of an earlier run")
-    sends = f"    if os.path.exists({TRACE!r}): os.kill(os.getppid(), {number}); time.sleep(5)\n    node = None\n"
-    command = program(DELIVERS_TWICE, ("    node = None\n", sends))
-    words = as_process("conform", "--level", "fifo", "--json", "--", *command)
-    harness = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
+    hangs = f"    if os.path.exists({TRACE!r}): open('hangs', 'w'); time.sleep(60)\n    node = None\n"
+    command = program(DELIVERS_TWICE, ("    node = None\n", hangs))
+    words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--json", "--", *command)
+    harness = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    while not Path("hangs").exists():
+        assert harness.poll() is None
+        time.sleep(0.05)
+    harness.send_signal(number)
+    output, errors = harness.communicate(timeout=60)
     if number == signal.SIGKILL:
         assert not Path("conform-failure/run.html").exists()
     else:
-        report = json.loads(harness.stdout)
+        report = json.loads(output)
         assert (harness.returncode, report["failure"]["rule"]) == (1, "NoDuplication")
         assert report["stopped_by"] == {signal.SIGINT: "Ctrl-C", signal.SIGTERM: "SIGTERM"}[number]
-    assert f"found a failure in run 1, saved at {TRACE}; shrinking" in harness.stderr
+    assert f"found a failure in run 1, saved at {TRACE}; shrinking" in errors
     assert vsync("replay", TRACE, "--", *program(DELIVERS_TWICE)) == 1
     assert "the run fails, as recorded" in vsync.out
 

@@ -117,9 +117,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
     try:
         report = _search(arguments, settings, folder)
-    except VsyncError as error:
+    except (VsyncError, KeyboardInterrupt, SystemExit) as error:
         if arguments.junit:  # or else CI would show an older report
-            write_whole(Path(arguments.junit), junit_of_error(str(error), settings.level, command(*arguments.program)))
+            why = str(error) if isinstance(error, VsyncError) else "the test was interrupted before any run had failed"
+            write_whole(Path(arguments.junit), junit_of_error(why, settings.level, command(*arguments.program)))
         raise
     show_report(report, terminal)
     files = save(report.failed, folder) if report.failed else {}
