@@ -126,9 +126,9 @@ class NodesMachine(RuleBasedStateMachine):
         super().__init__()
         if unknown := sorted({*self.faults} - {*FAULTS}):
             raise InputError(f"unknown fault {unknown[0]!r}: choose a list from {', '.join(FAULTS)}")
-        self._search = CURRENT.get()
-        if self._search:
-            self._search.run_begins()
+        self._machine_search = CURRENT.get()
+        if self._machine_search:
+            self._machine_search.run_begins()
         self.cluster: Cluster
         self._create_cluster(self.nodes, self.daemons)
         self.backups = 0
@@ -223,8 +223,8 @@ class NodesMachine(RuleBasedStateMachine):
         with self._stepped:
             self.wait(0)
             self.at_end()
-        if self._search:
-            self._search.run_passed()
+        if self._machine_search:
+            self._machine_search.run_passed()
 
     def __enter__(self) -> Self:
         return self
@@ -395,7 +395,7 @@ class NodesMachine(RuleBasedStateMachine):
     def _create_cluster(self, nodes: int, daemons: bool) -> None:
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)
         report = partial(report_failure, test=type(self))
-        self._stepped._on_failure = self._search.run_failed if self._search else report
+        self._stepped._on_failure = self._machine_search.run_failed if self._machine_search else report
         self.cluster = self._stepped.cluster
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:
@@ -405,8 +405,8 @@ class NodesMachine(RuleBasedStateMachine):
     def _step(self, action: Callable[[Cluster], Awaitable[T]], seconds: float) -> T:
         """Make a step that takes about so long. The cluster starts first, when the subclass is fully initialized."""
         __tracebackhide__ = True
-        if self._search:
-            self._search.step_begins()
+        if self._machine_search:
+            self._machine_search.step_begins()
         if not self._is_up:
             self._is_up = True
             self._stepped.step(Cluster.ready)
