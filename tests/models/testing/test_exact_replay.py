@@ -41,6 +41,20 @@ def test_the_application_sees_the_same_values_in_the_same_order(name, tmp_path):
 
 
 @pytest.mark.slow
+def test_code_with_one_more_step_replays_through_a_crash(tmp_path):
+    """The tolerant player keeps together the notices that came together, such as those of a view change."""
+
+    async def changed(node, see):
+        await asyncio.sleep(0)
+        await PROGRAMS["counting"](node, see)
+
+    for journal, seen in simulated(PROGRAMS["counting"], 0, tmp_path, Counter(), is_long=False).items():
+        replay, again = replayed(changed, journal)
+        assert replay.player.departure is not None
+        assert again[: len(seen)] == seen
+
+
+@pytest.mark.slow
 @pytest.mark.sockets
 @pytest.mark.parametrize("run", range(REAL_RUNS))
 def test_the_journals_of_killed_processes_replay(run, tmp_path):

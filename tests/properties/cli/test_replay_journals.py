@@ -112,11 +112,12 @@ def test_the_first_call_that_differs_is_shown_with_its_line(vsync, program):
     assert vsync.json["journals"][0]["difference"]["place"] == "app.py:15"
 
 
-def test_an_exception_of_the_program_is_its_failure(vsync, program):
+@pytest.mark.parametrize(("line", "error"), [("1 / sold", "ZeroDivisionError"), ("raise SystemExit(7)", "SystemExit")])
+def test_an_exception_of_the_program_is_its_failure(vsync, program, line, error):
     """It is no bug of vsync."""
-    change(program, "1 / sold")
+    change(program, line)
     assert vsync("replay", "logs/n.journal", "--main", "app.py") == 1
-    assert "ZeroDivisionError" in vsync.out
+    assert error in vsync.out
     assert "internal error" not in vsync.err
 
 

@@ -164,9 +164,11 @@ class _Run(Observer):
 
     def report(self) -> dict[str, Any]:
         """Run the application, show the result, and return its fields for `--json`."""
-        failure: Exception | None = None
+        failure: BaseException | None = None
         try:
             self._replay.run()
+        except SystemExit as end:  # that of the application must not end this command
+            failure = end if end.code else None
         except Exception as error:
             failure = error
         if self._output_error:
@@ -237,7 +239,7 @@ class _Run(Observer):
 
     # -- The result -----------------------------------------------------------------------------
 
-    def _conclude(self, failure: Exception | None) -> str:
+    def _conclude(self, failure: BaseException | None) -> str:
         replay, contents, show = self._replay, self._contents, self._terminal.show
         if self.has_quit or replay.is_stopped:
             show(Text("Stopped."))

@@ -58,7 +58,7 @@ class Reader:
         self._compares = compares and self.opened is not None  # older journals lack the bodies
         self.error: InputError | None = None
         self.head = self._next()
-        self.seconds = 0.0  # of the last entry that was taken
+        self.seconds, self.step = 0.0, 0  # of the last entry that was taken
         self.closed: Closed | None = None
         self.names: dict[Address, str] = {}
         self.difference: Difference | None = None
@@ -76,7 +76,7 @@ class Reader:
         """Return the head, and go on to the next entry."""
         entry = self.head
         assert entry is not None
-        self.head, self.seconds = self._next(), entry.seconds
+        self.head, self.seconds, self.step = self._next(), entry.seconds, entry.step
         match what := entry.what:
             case Closed():
                 self.closed = what

@@ -27,6 +27,9 @@ REQUIRED_CALL_SECONDS: Final = 60
 OPTIONAL_CALL_SECONDS: Final = 0.1
 """The same for the calls that fixed code may leave out: multicasts, lookups and flushes."""
 
+BURST_SECONDS: Final = 0.05
+"""An entry that follows another by more than this comes at its own time, even if the application was idle between."""
+
 SPAWNED: Final = "the application spawns a process, which replays only if it does exactly what a new journal has"
 
 
@@ -95,7 +98,7 @@ class TolerantPlayer:
             assert self._listener is not None
             self._listener.notify(calls.Done(BATCH_ID))
         while entry := self._reader.head:
-            if began + entry.seconds > self._loop.time():
+            if began + entry.seconds > self._loop.time() and not self._is_in_burst():
                 await asyncio.sleep(began + entry.seconds - self._loop.time())
             what = self._reader.take().what
             if isinstance(what, Sample):
@@ -154,7 +157,18 @@ class TolerantPlayer:
             notice = replace(notice, **{field: self._ids[getattr(notice, field)]})
         if self._listener:
             self._listener.notify(notice)
-        await asyncio.sleep(0)
+        if not self._is_in_burst():
+            await asyncio.sleep(0)
+
+    def _is_in_burst(self) -> bool:
+        """Whether the application did not run between the last entry and the next.
+
+        If it ran there now, its tasks could number their requests in another order, and get each other's replies.
+        """
+        reader, head = self._reader, self._reader.head
+        if reader.opened is None or head is None:  # older journals do not say
+            return False
+        return head.step == reader.step and head.seconds - reader.seconds < BURST_SECONDS
 
     async def _wait_until(self, condition: Callable[[], object], seconds: float = REQUIRED_CALL_SECONDS) -> bool:
         with contextlib.suppress(TimeoutError):
