@@ -85,6 +85,16 @@ def test_each_journal_runs_a_fresh_copy_of_the_program(vsync, main):
     assert vsync.err.splitlines() == ["starts: [1]", "starts: [2]"]
 
 
+def test_a_folder_with_recordings_stands_for_those(vsync):
+    """Its journals are mentioned, and replayed with `--main`."""
+    simulate(lambda node: node.ready(), nodes=1, record="logs")
+    vsync("replay", "logs", "--json")
+    assert "journals" not in vsync.json
+    assert "logs also has journals" in vsync.err
+    assert vsync("replay", "logs", "--main", "app.py", "--json") == 0
+    assert len(vsync.json["journals"]) == 2
+
+
 def test_steps_have_the_lines_that_made_the_calls(vsync):
     """A member's read is among them, although it sends nothing."""
     assert vsync("replay", "logs/n.journal", "--main", "app.py", "--step", "--bodies") == 0

@@ -121,28 +121,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    from vsync.node.client.journal_format import head_of
     from vsync.node.site.recording_format import is_recording
 
     if arguments.program and (saved := Path(arguments.file, "run.jsonl")).is_file():  # the folder of vsync conform
         arguments.file = str(saved)
     path = Path(arguments.file)
-    if arguments.main or _stands_for_journals(path):
+    files = [*path.rglob("*")] if path.is_dir() else [path]
+    has_journals = any(map(head_of, files))
+    if arguments.main or (has_journals and not any(map(is_recording, files))):
         from vsync.cli.simulation.replay_journals import replay_journals
 
         return replay_journals(arguments, terminal)
+    if has_journals:
+        terminal.say(f"{arguments.file} also has journals. To run your program on those, add --main app.py.")
     outcome = (_replay_recordings if path.is_dir() or is_recording(path) else _replay_trace)(arguments, terminal)
     is_cut = outcome.fields.get("truncated")
     unused = outcome.fields.get("unused") or ({CUT_OFF: "the last line of the trace is cut off"} if is_cut else {})
     return concluded(outcome, unused, arguments.allow, terminal)
-
-
-def _stands_for_journals(path: Path) -> bool:
-    """Whether this is a journal, or a folder with journals and no recordings."""
-    from vsync.node.client.journal_format import head_of
-    from vsync.node.site.recording_format import is_recording
-
-    files = [*path.rglob("*")] if path.is_dir() else [path]
-    return not any(map(is_recording, files)) and any(map(head_of, files))
 
 
 def _replay_recordings(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

@@ -36,7 +36,7 @@ from vsync.node.values.settings import Settings
 from vsync.version import __version__
 
 CLOCK_SECONDS: Final = 0.001
-"""Within one step, the application's clock advances in ticks of this length. It is read for each message, and every
+"""Between two inputs, the application's clock advances in ticks of this length. It is read for each message, and every
 reading that differs from the last one has to be written."""
 
 T = TypeVar("T")
@@ -134,7 +134,7 @@ class Recorder:
         return task
 
     def _run_step(self, callback: Callback, arguments: tuple[Any, ...]) -> None:
-        self._enter()
+        self._note_cancellation()
         self._step += 1
         self._site_calls = self._clock_readings = 0
         self._readings.clear()
@@ -152,8 +152,11 @@ class Recorder:
             self._leave()
 
     def _enter(self) -> None:
-        """Note that code of the application is about to run."""
-        self._clock_due = 0.0
+        """Note that the application is about to get an input."""
+        self._clock_due = 0.0  # a timer's callback must not read a time before that for which it was set
+        self._note_cancellation()
+
+    def _note_cancellation(self) -> None:
         before, self._cancellations = self._cancellations, self._task.cancelling()
         if self._cancellations > before:
             self._disturbed_step = self._step
@@ -166,7 +169,7 @@ class Recorder:
 
     def _note_disturbance(self) -> None:
         """Other code schedules a step. A replay can repeat that only if it is a cancellation of the main task."""
-        self._enter()
+        self._note_cancellation()
         if self._disturbed_step != self._step:
             self._disturbed_step = self._step
             self._add(entries.Disturbed())
