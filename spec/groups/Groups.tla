@@ -506,7 +506,7 @@ GroupsInit(known) ==
     /\ log       = [p \in Process |-> Shown(p, EmptyDirectory, EmptyDirectory, known)]
     /\ history   = [p \in Process |-> [i \in DOMAIN log[p] |-> log[p][i].entry]]
 
-(* s begins a GBCAST with this change.                                      *)
+(* s begins a GBCAST to propose `change`.                                   *)
 Propose(s, change) == proposed' = [proposed EXCEPT ![s] = Append(@, change)]
 
 (* s multicasts a packet; if it is for nobody, that is all.                 *)
@@ -541,8 +541,8 @@ AskToJoin(s, p, g, credentials) ==
     /\ Unseen
     /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, memberships, informed, asked>>
 
-(* A site has come into the group that has not heard of the request of p:   *)
-(* it is asked, too.                                                        *)
+(* s repeats the request of p to join g, for a site that has come into the  *)
+(* group and has not heard of it.                                           *)
 AskAgain(s, p, g) ==
     \E j \in joining[s] : \E S \in {SitesOf(s, g) \ j.sites} :
         /\ MayBegin(s)
@@ -556,6 +556,7 @@ AskAgain(s, p, g) ==
 (* Every site of the group keeps the request, whether it decides or not.    *)
 Keeps(s, request) == request.process \notin Members(directory[s][request.group])
 
+(* s receives a request to join.                                            *)
 ReceiveRequest(s, m) ==
     /\ m.kind = "request"
     /\ Handed(s, m)
@@ -563,9 +564,9 @@ ReceiveRequest(s, m) ==
     /\ Unseen
     /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, memberships, informed, joining>>
 
-(* The site of the oldest member verifies the credentials, and has the      *)
-(* process added or refused.  Should it fail before that is done, then the  *)
-(* others still have the request.                                           *)
+(* s verifies the credentials of p, and proposes to add it to g or to       *)
+(* refuse it. It must be the site of the oldest member. Should it fail      *)
+(* before that is done, then the others still have the request.             *)
 Verify(s, p, g) ==
     \E r \in asked[s] :
         /\ MayBegin(s)
@@ -579,7 +580,7 @@ Verify(s, p, g) ==
 (* The directory is known at the site of q, as far as s can tell.           *)
 MayBeEnrolled(s, q) == SiteOf[q] \in informed[s]
 
-(* p, a member of g, adds q to it.                                          *)
+(* p, a member of g, has its site propose to add q.                         *)
 Enrol(s, p, q, g) ==
     /\ MayCall(s, p)
     /\ p \in Members(directory[s][g]) /\ q \notin Members(directory[s][g])
@@ -592,6 +593,7 @@ Enrol(s, p, q, g) ==
 (* that enrols its successor and then leaves is really succeeded.           *)
 MayLeave(s, g) == g \notin {x[1] : x \in MayWelcome(s)}
 
+(* p asks to leave g, and its site s proposes that change.                  *)
 Leave(s, p, g) ==
     /\ MayCall(s, p)
     /\ MayLeave(s, g)
@@ -664,7 +666,7 @@ ReplaceDirectory(s, i, next, changes, S) ==
 AfterChanges(s, changes) ==
     IF Knows(s) THEN Changed(directory[s], unwelcomed[s], changes, Members(sites[s])) ELSE directory[s]
 
-(* A GBCAST with these changes has been delivered to s.                     *)
+(* s delivers a GBCAST, and applies `changes`.                              *)
 ApplyChanges(s, changes) ==
     \E i \in NextElement(s) :
         /\ Working(s)
@@ -677,7 +679,7 @@ ApplyChanges(s, changes) ==
 (* The directory after the install of a site view.                          *)
 AfterSites(s, view) == WithoutFailedSites(directory[s], unwelcomed[s], Members(view))
 
-(* s installs a site view.                                                  *)
+(* s installs `view` of the sites.                                          *)
 ApplySites(s, view) ==
     \E i \in NextElement(s) :
         /\ s \notin crashed
@@ -687,8 +689,9 @@ ApplySites(s, view) ==
         /\ informed' = [informed EXCEPT ![s] = @ \cap Members(view)]
         /\ \E next \in {AfterSites(s, view)} : ReplaceDirectory(s, i, next, <<>>, Members(view))
 
-(* The oldest site sends the directory to the whole view, before anything   *)
-(* else. If it does not know the directory itself, it sends an empty one.   *)
+(* s sends the directory to all sites. The oldest site does that before     *)
+(* anything else. If it does not know the directory itself, it sends an     *)
+(* empty one.                                                               *)
 TellDirectory(s) ==
     /\ MayBegin(s)
     /\ Informs(s)
@@ -700,8 +703,8 @@ TellDirectory(s) ==
 (* What s takes from such a message: the directory of the epoch of both.    *)
 Taken(m) == m.known
 
-(* s is told this directory.  If it has one, then it learns only that now   *)
-(* all sites of the view have.                                              *)
+(* s receives the directory `known`. If it has one, then it learns only     *)
+(* that now all sites of the view have.                                     *)
 Inform(s, known) ==
     \E m \in inflight :
         /\ m.kind = "directory" /\ m.known = known
@@ -712,8 +715,8 @@ Inform(s, known) ==
         /\ Unseen
         /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, joining, asked>>
 
-(* s tells all sites whom its members welcome; but not before all know the  *)
-(* directory.                                                               *)
+(* s tells all sites that its members welcome newcomers. That waits until   *)
+(* all know the directory.                                                  *)
 Welcome(s, new) ==
     /\ MayBegin(s) /\ Knows(s)
     /\ Members(sites[s]) \subseteq informed[s]
@@ -723,7 +726,8 @@ Welcome(s, new) ==
     /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, directory, informed, joining, asked>>
     /\ Record([p \in Process |-> Come(p)])
 
-(* s hears of a welcome: after the directory, which came before it.         *)
+(* s hears that newcomers are welcome. The directory was sent before that,  *)
+(* and comes first.                                                         *)
 ReceiveWelcome(s, m) ==
     /\ m.kind = "welcome"
     /\ \A x \in inflight : x.kind = "directory" /\ Present(s, x) => s \notin x.awaited
@@ -752,7 +756,8 @@ Multicast(s, ids, to) ==
 (* What s delivers of a packet to p: all of it, or nothing.                 *)
 Hears(s, m, p, id) == p \in Recipients(s, m.to)
 
-(* s delivers messages to those of its processes that are addressed.        *)
+(* s receives a multicast, and delivers it to those of its processes that   *)
+(* are addressed.                                                           *)
 Deliver(s, m) ==
     /\ m.kind = "message"
     /\ Handed(s, m)
@@ -788,8 +793,8 @@ SaidSafe(p, x) ==
     [x EXCEPT !.entry.event = "safe", !.entry.past = {x.entry.message},
               !.views = ViewsSoFar(p, Group)]
 
-(* p has called `flush` after n multicasts, and the call returns: they are  *)
-(* stable.  (Birman and Joseph 1987, section 3.4.)                          *)
+(* The call of flush by p returns. It was made after n multicasts, which    *)
+(* are stable now. (Birman and Joseph 1987, section 3.4.)                   *)
 ReturnFlush(s, p, n) ==
     /\ Working(s)
     /\ p \in Local(s) \ failed
@@ -816,8 +821,8 @@ GroupsReact(s) ==
 (* The environment                                                          *)
 (****************************************************************************)
 
-(* s crashes with its processes, possibly before it has installed its first *)
-(* view. Its state is lost.                                                 *)
+(* The site s crashes with its processes. It may not have installed its     *)
+(* first view yet. Its state is lost.                                       *)
 Crash(s) ==
     /\ s \notin crashed
     /\ applied[s] > 0 \/ NextElement(s) # {}
@@ -855,19 +860,20 @@ LastSites == agreed[Max({i \in DOMAIN agreed : agreed[i].view # NoView})].view
 (* The sites that have neither crashed nor been excluded.                   *)
 Survivors == Site \ (crashed \cup excluded)
 
-(* The sites decide a view without the sites S, which may be running. The   *)
-(* view takes its place in `agreed` later (AgreeOnSites), because its flush *)
-(* may still deliver a GBCAST.                                              *)
+(* The sites decide on a view without S, whether running or not. The view   *)
+(* takes its place in `agreed` later (AgreeOnSites), because its flush may  *)
+(* still deliver a GBCAST.                                                  *)
 Exclude(S) ==
     /\ S # {} /\ S \subseteq Members(LastSites) \ excluded
     /\ excluded' = excluded \cup S
     /\ Unseen
     /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, inflight, own>>
 
-(* The GBCAST of s with its first n changes ends the epoch, which all       *)
-(* survivors have entered. So has s if it is excluded. If it has only       *)
-(* crashed, it may be behind: what it had begun may still take effect in    *)
-(* any epoch up to the site view that removes it.                           *)
+(* The sites agree on a GBCAST of s, with the first n of its proposed       *)
+(* changes. It ends the epoch, which all survivors have entered. So has s   *)
+(* if it is excluded. If it has only crashed, it may be behind: what it had *)
+(* begun may still take effect in any epoch up to the site view that        *)
+(* removes it.                                                              *)
 AgreeOnChanges(s, n) ==
     /\ n \in DOMAIN proposed[s]
     /\ s \in excluded => applied[s] = Len(agreed)
@@ -877,8 +883,9 @@ AgreeOnChanges(s, n) ==
     /\ Unseen
     /\ UNCHANGED <<applied, removed, failed, inflight, own>>
 
-(* The next site view: these sites have crashed or are excluded, and these  *)
-(* join, in this order. The changes that the former had begun are lost.     *)
+(* The sites agree on their next view, which loses `gone` and gains         *)
+(* `joiners`. The former have crashed or are excluded, and the latter join  *)
+(* in this order. The changes that the former had begun are lost.           *)
 AgreeOnSites(gone, joiners) ==
     /\ gone \subseteq Members(LastSites) \ Survivors
     /\ Range(joiners) \cap UNION {Members(agreed[i].view) : i \in DOMAIN agreed} = {}
@@ -955,10 +962,12 @@ Genuine(s, m) ==
       [] m.kind = "kill"      -> \A r \in m.request : SiteOf[r.process] = m.from /\ MayKill(s, r)
 
 (* Genuine Senders. A site may accept every packet that it has to deliver   *)
-(* now, and may propose every change that it proposes.                      *)
+(* now.                                                                     *)
 GenuineInv ==
     \A m \in inflight : \A s \in m.awaited :
         Present(s, m) /\ (Knows(s) \/ m.kind # "welcome") => Genuine(s, m)
+
+(* A site proposes only changes that it may propose.                        *)
 GenuineProp ==
     [][\A s \in Site : \A i \in (Len(proposed[s]) + 1)..Len(proposed'[s]) :
             GenuineChange(s, proposed'[s][i])]_vars

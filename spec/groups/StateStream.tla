@@ -118,9 +118,13 @@ Enter(p) ==
     /\ owed' = IF Holders = {} THEN owed ELSE owed \cup {p}
     /\ UNCHANGED <<state, marker, saved, slow, updates, origins>>
 
+(* p joins the group, and waits for a marker that names its donor.          *)
 Join(p)   == phase[p] = "out" /\ Enter(p)
+
+(* p joins the group again.                                                 *)
 Rejoin(p) == phase[p] = "again" /\ MayRejoin /\ Enter(p)
 
+(* An update is multicast, and each member queues it.                       *)
 Update ==
     /\ members # <<>> /\ updates' = updates + 1
     /\ queue' = [p \in Process |->
@@ -129,21 +133,24 @@ Update ==
 
 IsNext(p, kind) == p \notin slow /\ queue[p] # <<>> /\ Head(queue[p]).kind = kind
 
+(* p applies the next update.                                               *)
 Apply(p) ==
     /\ phase[p] = "loaded" /\ IsNext(p, "update")
     /\ state' = [state EXCEPT ![p].applied = Append(@, Head(queue[p]).what)]
     /\ queue' = [queue EXCEPT ![p] = Tail(@)]
     /\ UNCHANGED <<members, phase, transfer, slow, updates, origins, owed>>
 
+(* p saves its state for a joiner.                                          *)
 Save(p) ==
     /\ MaySave(p) /\ IsNext(p, "save")
     /\ saved' = [saved EXCEPT ![Head(queue[p]).what] = [by |-> p, state |-> state[p]]]
     /\ queue' = [queue EXCEPT ![p] = Tail(@)]
     /\ UNCHANGED <<members, phase, state, donor, marker, slow, updates, origins, owed>>
 
-(* StateTransfer: the oldest elder gives the marker, when all elders have   *)
-(* theirs. (One that the site of a departed elder gives might as well have  *)
-(* come just before the departure.)                                         *)
+(* p receives the marker that names its donor. StateTransfer: the oldest    *)
+(* elder gives the marker, when all elders have theirs. (One that the site  *)
+(* of a departed elder gives might as well have come just before the        *)
+(* departure.)                                                              *)
 ReceiveMarker(p) ==
     /\ phase[p] = "marker" /\ Elders(p) # {} /\ Elders(p) \cap In({"marker"}) = {}
     /\ marker' = [marker EXCEPT ![p] = members[1]]
@@ -156,9 +163,11 @@ Take(p, its) ==
     /\ saved' = [saved EXCEPT ![p] = NotSaved] /\ owed' = owed \ {p}
     /\ UNCHANGED <<members, queue, slow, updates>>
 
-(* The donor may have left or been excluded since it saved.                 *)
+(* p loads the state that was saved for it. The donor may have left or been *)
+(* excluded since it saved.                                                 *)
 Load(p) == phase[p] = "stream" /\ MayLoad(p) /\ Take(p, saved[p].state) /\ UNCHANGED origins
 
+(* p begins with an empty state.                                            *)
 BeginEmpty(p) ==
     /\ MayBeginEmpty(p) /\ origins' = origins + 1
     /\ Take(p, State(origins', updates - Len(Pending(p)), <<>>))
@@ -176,7 +185,8 @@ Remove(Q, to) ==
 (* The connection of p breaks, and it leaves.                               *)
 Break(p) == phase[p] = "stream" /\ Remove({p}, "again") /\ UNCHANGED owed
 
-(* The member that the marker names is gone, or is not the donor.           *)
+(* p gives up the transfer and leaves, because the member that the marker   *)
+(* names is gone, or is not the donor.                                      *)
 GiveUp(p) == marker[p] # donor[p] /\ Break(p)
 
 (* p crashes, leaves, or is partitioned and excluded.                       *)
@@ -184,14 +194,17 @@ Fail(p) ==
     /\ p \in Members /\ Remove({p}, "ended")
     /\ owed' = IF Holders \subseteq {p} THEN {} ELSE owed \ {p}
 
+(* p becomes slow, and handles no more events.                              *)
 Stall(p) ==
     /\ p \in Holders \ slow /\ slow' = slow \cup {p}
     /\ UNCHANGED <<members, phase, queue, state, transfer, updates, origins, owed>>
 
+(* p is no longer slow.                                                     *)
 Resume(p) ==
     /\ p \in slow /\ slow' = slow \ {p}
     /\ UNCHANGED <<members, phase, queue, state, transfer, updates, origins, owed>>
 
+(* The group excludes Q for being slow.                                     *)
 Exclude(Q) == Q # {} /\ Q \subseteq slow /\ MayExclude(Q) /\ Remove(Q, "ended") /\ UNCHANGED owed
 
 (****************************************************************************)

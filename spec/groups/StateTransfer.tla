@@ -263,7 +263,7 @@ TransferInit ==
 (* space small.                                                             *)
 SendTo(p, Q, packet) == net' = Send(net, p, (Q \ {p}) \ crashed, <<packet>>)
 
-(* p is told of an update: it is delivered, or waits for the state.         *)
+(* p is told of the next update. That is delivered, or waits for the state. *)
 HearUpdate(p) ==
     \E i \in ToHear(p) :
         /\ Member(p)
@@ -277,8 +277,8 @@ HearUpdate(p) ==
         /\ UNCHANGED <<service, complete, origin, blocks, total, donor, sources, serving, net,
                        foundings>>
 
-(* p is told of a view that contains it. It takes a snapshot if there are   *)
-(* younger joiners, and stops serving those that are gone.                  *)
+(* p is told of `view`. That view contains it. It takes a snapshot if there *)
+(* are younger joiners, and stops serving those that are gone.              *)
 HearView(p) ==
     \E i \in ToHear(p) : \E view \in {events[i].view} :
         /\ p \notin crashed
@@ -328,7 +328,8 @@ Forfeit(p, k) ==
     /\ snapshots' = [snapshots EXCEPT ![p] = {s \in @ : s.view < k}]
     /\ UNCHANGED <<service, heard, joining, pending, asked, net, foundings>>
 
-(* A joiner asks the next of its elders for all blocks: step 1.             *)
+(* The joiner p asks the next of its elders for all blocks of the state.    *)
+(* This is step 1.                                                          *)
 Ask(p) ==
     /\ Member(p)
     /\ ~ complete[p] /\ ~ AllReceived(p)
@@ -339,8 +340,8 @@ Ask(p) ==
     /\ SendTo(p, {NextDonor(p)}, AskPacket(JoinView(p), Len(Kept(p))))
     /\ UNCHANGED <<service, heard, complete, state, origin, buffered, sources, serving, foundings>>
 
-(* A joiner is told that the site of an elder that is no longer in the view *)
-(* has failed, and will not ask that elder.                                 *)
+(* The joiner p is told that the site of q has failed, and will not ask q.  *)
+(* That is an elder which is no longer in the view.                         *)
 HearFailure(p, q) ==
     /\ Member(p)
     /\ ~ complete[p]
@@ -369,7 +370,7 @@ ReceiveAsk(p, q) ==
                     \cup {[joiner |-> q, view |-> x.view, next |-> x.number, sent |-> x.number]}]
     /\ UNCHANGED <<service, heard, joining, snapshots, pending, foundings>>
 
-(* p sends j the next block: step 2.                                        *)
+(* p sends j the next block of the state. This is step 2.                   *)
 SendBlock(p, j) ==
     /\ p \notin crashed
     /\ \E r \in asked[p] : \E s \in SnapshotFor(p, r.view) :
@@ -445,7 +446,7 @@ Begin(p, s, from) ==
     /\ SendTo(p, Audience(p), DonePacket(JoinView(p)))
     /\ UNCHANGED <<service, heard, pending, asked>>
 
-(* The joiner has all blocks: step 3.                                       *)
+(* The joiner p has all blocks, and thus the state. This is step 3.         *)
 Complete(p) ==
     /\ Member(p)
     /\ ~ complete[p]
@@ -453,7 +454,8 @@ Complete(p) ==
     /\ Begin(p, Assembled(blocks[p]), origin[p])
     /\ UNCHANGED foundings
 
-(* No member that has the state is left: the joiner p starts a new one.     *)
+(* The joiner p starts a new state, because it finds no member left that    *)
+(* has one.                                                                 *)
 Found(p) ==
     /\ Member(p)
     /\ ~ complete[p] /\ ~ AllReceived(p)
@@ -470,9 +472,9 @@ ReceiveDone(p, q) ==
     /\ asked'     = [asked EXCEPT ![p] = {r \in @ : r.joiner # q}]
     /\ UNCHANGED <<service, heard, joining, foundings>>
 
-(* A bulk channel to p breaks: what was in it is lost, and p asks the donor *)
+(* A bulk channel to p breaks, and what was in it is lost. p asks the donor *)
 (* for the blocks after the break, or for all if it has not kept those      *)
-(* before.  It may be the channel of an earlier donor; p asks all the same. *)
+(* before. It may be the channel of an earlier donor; p asks all the same.  *)
 Break(p, kept) ==
     /\ Member(p)
     /\ donor[p] # NoProcess /\ ~ AllReceived(p)
@@ -489,8 +491,8 @@ Break(p, kept) ==
 (* The environment                                                          *)
 (****************************************************************************)
 
-(* The service orders one more event: module Groups, seen from here.  It    *)
-(* may be a view without some whose sites have failed.                      *)
+(* The service orders its next event, `event`. This is module Groups, seen  *)
+(* from here. It may be a view without some whose sites have failed.        *)
 Order(event, down) ==
     /\ events' = Append(events, event)
     /\ failed' = failed \cup down
@@ -511,8 +513,7 @@ Crash(p) ==
     /\ net' = Deafened(net, p)
     /\ UNCHANGED <<events, failed, heard, joining, serving, foundings>>
 
-(* The last packet that p sent to q before it crashed was not sent after    *)
-(* all.                                                                     *)
+(* p crashed before its last packet to q had left.                          *)
 Lose(p, q) ==
     /\ p \in crashed
     /\ net[p][q] # <<>>

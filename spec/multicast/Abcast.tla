@@ -192,7 +192,7 @@ MulticastAtOnce(p, n, to) ==
     /\ Begin(p, Message(<<p, n>>, current[p], to, Stamp(p, "cbcast", clock[p])), p \in to)
     /\ UNCHANGED numbering
 
-(* p proposes a number for a message that it has received.                  *)
+(* p proposes the number `number` for m.                                    *)
 Propose(p, m) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)
@@ -219,7 +219,7 @@ ReceiveProposal(p, q) ==
 Numbered(p, id, number) ==
     {IF m.id = id THEN [m EXCEPT !.time.number = number] ELSE m : m \in received[p]}
 
-(* The second phase: the sender gives the message its number.               *)
+(* p gives its message m the final number `number`: the second phase.       *)
 Order(p, m) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)
@@ -241,7 +241,7 @@ ReceiveOrder(p, q) ==
         /\ UNCHANGED <<world, known, current, flushes, readies, history, ordering>>
         /\ UNCHANGED <<proposals, noted, released>>
 
-(* p says that it has noted the number of a uniform message.                *)
+(* p says that it has noted the number of the uniform message m.            *)
 Note(p, m) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)
@@ -258,7 +258,7 @@ ReceiveNoted(p, q) ==
                     ELSE noted
         /\ UNCHANGED <<world, flushing, history, ordering, clock, proposals, released>>
 
-(* The third phase, of a uniform message.                                   *)
+(* p releases its uniform message m for delivery: the third phase.          *)
 Release(p, m) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)
@@ -299,7 +299,7 @@ InstallInOrder(p) ==
     /\ released'  = [released EXCEPT ![p] = {}]
     /\ UNCHANGED clock
 
-(* With a message, p forgets what it knows of its number.                   *)
+(* p forgets the numbers of the messages that it no longer holds.           *)
 ForgetNumbers(p) ==
     /\ Forget(p)
     /\ \E held \in {{m.id : m \in received'[p]}} :

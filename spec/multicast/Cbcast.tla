@@ -132,7 +132,7 @@ ReceiveAcknowledgement(p, q) ==
                     ELSE heard
         /\ UNCHANGED <<world, flushing, history, time>>
 
-(* p forgets what is stable: no flush needs to carry it.                    *)
+(* p forgets what is stable, here `stable`, so no flush needs to carry it.  *)
 Forget(p) ==
     /\ p \notin crashed
     /\ \E stable \in {{m \in received[p] : Stable(p, m)}} :

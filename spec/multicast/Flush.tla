@@ -218,8 +218,8 @@ Receive(p, q) ==
         /\ received' = Holding(p, net[q][p][i].messages)
         /\ UNCHANGED <<world, known, current, flushes, readies, history>>
 
-(* The site of p tells it of the next view.  p stops multicasting and       *)
-(* forwards all that it holds of earlier views: step 1.                     *)
+(* p is told of view k, and stops multicasting. This is step 1: it forwards *)
+(* all that it holds of earlier views.                                      *)
 Forward(p) ==
     \E k \in ToldNext(p) :
         /\ p \notin crashed
@@ -238,7 +238,8 @@ ReceiveFlush(p, q) ==
         /\ flushes' = [flushes EXCEPT ![p] = Later(@ \cup {<<q, net[q][p][i].view>>}, current[p])]
         /\ UNCHANGED <<world, known, current, readies, history>>
 
-(* p has Flush(k) from all who continue into k, and says so: step 2.        *)
+(* p has a Flush from every member that continues into view k. It says so:  *)
+(* step 2.                                                                  *)
 Confirm(p, k) ==
     /\ p \notin crashed
     /\ k <= known[p]
@@ -255,8 +256,9 @@ ReceiveReady(p, q) ==
         /\ readies' = [readies EXCEPT ![p] = Later(@ \cup {<<q, net[q][p][i].view>>}, current[p])]
         /\ UNCHANGED <<world, known, current, received, flushes, history>>
 
-(* Failures are clean: nothing is accepted from a process whose failure has *)
-(* been observed (Birman and Joseph 1987, section 2.2).                     *)
+(* p ignores the packet, because it knows that q is excluded. Failures are  *)
+(* clean: nothing is accepted from a process whose failure has been         *)
+(* observed (Birman and Joseph 1987, section 2.2).                          *)
 Discard(p, q) ==
     /\ p \notin crashed
     /\ \E i \in Arriving(net, q, p) :
@@ -292,7 +294,8 @@ Advance(p) ==
 (* The environment                                                          *)
 (****************************************************************************)
 
-(* The sites agree on a further view: module SiteViews, seen from here.     *)
+(* The sites agree on `view` as the next one. This is module SiteViews,     *)
+(* seen from here.                                                          *)
 Agree(view) ==
     /\ views' = Append(views, view)
     /\ UNCHANGED <<crashed, flushing, net, history>>
@@ -306,8 +309,8 @@ Crash(p) ==
     /\ history' = [history EXCEPT ![p] = Crashed(p)]
     /\ UNCHANGED <<views, flushing>>
 
-(* The last packet that p sent to q before it crashed was not sent after    *)
-(* all: so a crash can strike between any two packets of one multicast.     *)
+(* p crashed before its last packet to q had left. So a crash can strike    *)
+(* between any two packets of one multicast.                                *)
 Lose(p, q) ==
     /\ p \in crashed
     /\ net[p][q] # <<>>

@@ -110,8 +110,8 @@ UnorderedGuarantees ==
     /\ SendingViewDelivery  /\ SameViewDelivery       /\ VirtualSynchrony
     /\ CleanFailure
 
-(* A fault of the network: only where its guarantee is weak enough.  At     *)
-(* most two packets are in a channel after it.                              *)
+(* The network loses or duplicates a packet, if its guarantee allows that.  *)
+(* At most two packets are in a channel after it.                           *)
 Fault ==
     /\ net' \in {faulty \in Faulty(net) :
                     \A p, q \in Process : Len(faulty[p][q]) <= 2}

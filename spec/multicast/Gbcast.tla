@@ -169,7 +169,8 @@ Close(p) ==
     /\ TellAll(p, Members(CurrentView(p)), received[p])
     /\ UNCHANGED <<Unclosed, received, history, settles>>
 
-(* The same in a large view, towards the members Q.                         *)
+(* p hands what it holds over to Q. This takes the place of Close in a      *)
+(* large view.                                                              *)
 HandOver(p, Q) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)
@@ -209,6 +210,7 @@ ReceiveTaken(p, q) ==
         /\ awaited' = IF OfEpoch(p, net[q][p][i]) THEN [awaited EXCEPT ![p] = @ \ {q}] ELSE awaited
         /\ UNCHANGED <<Unclosed, closing, received, history, closes, settles>>
 
+(* p has heard what the others hold of the epoch, and says so.              *)
 Settle(p) ==
     /\ p \notin crashed
     /\ MaySettle(p)
@@ -241,10 +243,10 @@ DeliverRest(p, m) ==
     /\ clock' = After(p, m)
     /\ UNCHANGED <<proposals, noted, released, closure>>
 
-(* Everything of the epoch but its GBCASTs is delivered: p delivers those,  *)
-(* forgets the epoch, and begins the next. The others do the same, so they  *)
-(* need no acknowledgements from p. The gatherer tells them that all have   *)
-(* settled.                                                                 *)
+(* p ends its epoch. Everything of the epoch but its GBCASTs is delivered:  *)
+(* p delivers those, forgets the epoch, and begins the next. The others do  *)
+(* the same, so they need no acknowledgements from p. The gatherer tells    *)
+(* them that all have settled.                                              *)
 End(p) ==
     /\ p \notin crashed
     /\ Closed(p)
@@ -308,6 +310,7 @@ GbcastReact(p) ==
 (* Only the gatherer of a view speaks for all its members.                  *)
 GenuineForAll(q, packet) == packet.type = "all settled" => q = Gatherer(views[packet.view])
 
+(* Only the gatherer of a view sends a packet that speaks for all members.  *)
 GenuineForAllInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : GenuineForAll(q, net[q][p][i])
 

@@ -18,9 +18,10 @@ MembershipPrecision ==
 
 HasGot(q, m) == \E i \in Places(q, "deliver") : history[q][i].message = m
 
-(* Termination of Delivery, and Self Delivery. Every message that a member  *)
-(* of the last view has multicast or delivered, of any sender and           *)
-(* primitive, is eventually delivered by all its destinations in that view. *)
+(* Termination of Delivery. Every message that a member of the last view    *)
+(* has multicast or delivered, of any sender and primitive, is eventually   *)
+(* delivered by all its destinations in that view. This includes Self       *)
+(* Delivery.                                                                *)
 TerminationOfDelivery ==
     <>[](\A p \in Members(LastView) :
         \A i \in Places(p, "multicast") \cup Places(p, "deliver") :

@@ -77,5 +77,6 @@ ChannelsNext ==
             \/ Deliver(p, q)
             \/ Lose(p, q)
 
+(* Each step is one of a reliable FIFO channel.                             *)
 Spec == ChannelsInit /\ [][ChannelsNext]_channels
 =============================================================================

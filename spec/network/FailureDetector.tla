@@ -227,6 +227,9 @@ ExcludedInv ==
 (* site is not taken for failed". (A silence beyond the cap is.)            *)
 OverloadInv ==
     \A s \in Site : \A t \in Watched(s) : timeout[s][t] >= Least(longest[s][t])
+
+(* A site is suspected only after a longer silence than any earlier one of  *)
+(* it, or at the cap.                                                       *)
 OverloadProp ==
     [][\A s, t \in Site :
         Overdue(s, t) /\ t \in suspected'[s] =>

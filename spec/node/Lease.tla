@@ -263,9 +263,11 @@ Tick(rate) ==
 (* Exclusion. No site holds a lease once a view without it is committed.    *)
 ExclusionInv == \A a \in Asker : Holds(a) => a \in Latest
 
+(* The sites that have started again, and have no promise to a.             *)
+Rested(a)  == {s \in Site : status[s] = "witness" /\ promises[s][a] = 0}
+
 (* Restart. No site holds a lease once so many nodes have started again,    *)
 (* and have waited for their promises, that the rest are too few for it.    *)
-Rested(a)  == {s \in Site : status[s] = "witness" /\ promises[s][a] = 0}
 RestartInv == \A a \in Asker : Holds(a) => Cardinality(Site \ Rested(a)) >= VotersMin(a)
 
 (* Progress. Promises only delay a view: if the sites run and hear the      *)

@@ -47,6 +47,7 @@ Init == /\ directories = <<FirstDirectory>>
         /\ installed = [p \in Process |-> 1] /\ delivered = [p \in Process |-> <<>>]
         /\ view = [p \in Process |-> [g \in Group |-> Due(p, g)]]
 
+(* p is excluded: it has crashed, or is thought to have.                    *)
 Exclude(p) == /\ excluded' = excluded \cup {p}
               /\ UNCHANGED <<directories, installed, sent, delivered, view, lapsed, stable, states>>
 
@@ -59,6 +60,8 @@ Follows(v, w) == \/ w = v
 (* Only excluded processes are dropped, and from all their groups at once.  *)
 (* A join that was in flight may still list one later; it receives nothing. *)
 DropsCleanly(gone, next) == gone \subseteq excluded /\ \A g \in Group : gone \cap Members(next.views[g]) = {}
+
+(* The sites agree on the next directory of groups.                         *)
 Agree(next) == LET last == directories[Len(directories)] IN
     /\ directories' = Append(directories, next)
     /\ \A g \in Group : Follows(last.views[g], next.views[g])
@@ -68,6 +71,8 @@ Agree(next) == LET last == directories[Len(directories)] IN
 
 (* p moves on to the next directory that has it. This it does not see.      *)
 IsNext(p, k) == {j \in (installed[p] + 1)..k : p \in directories[j].processes} = {k}
+
+(* p moves on to directory k.                                               *)
 Advance(p) == \E k \in DOMAIN directories :
     /\ installed' = [installed EXCEPT ![p] = k]
     /\ IsNext(p, k) /\ UpToDate(p)
@@ -83,9 +88,9 @@ Install(p, g) ==
     /\ view' = [view EXCEPT ![p][g] = Due(p, g)]
     /\ UNCHANGED <<directories, excluded, installed, sent, delivered, lapsed, stable, states>>
 
-(* A joiner that directory k removes again, because all older members have  *)
-(* failed for example, may never enter. The messages to that group are then *)
-(* resolved again, without it.                                              *)
+(* The join of p to g lapses. A joiner that directory k removes again,      *)
+(* because all older members have failed for example, may never enter. The  *)
+(* messages to that group are then resolved again, without it.              *)
 Lapse(p, g) == \E k \in (installed[p] + 1)..Len(directories) :
     /\ view[p][g] = NoView /\ {j \in installed[p]..k : ~ In(p, g, j)} = {k}
     /\ lapsed' = lapsed \cup {<<p, g, j>> : j \in installed[p]..(k - 1)}
@@ -111,6 +116,8 @@ Deliver(p) == \E m \in Base!Pending(p) :
 IsStable(m) ==
     /\ \A q \in m.to \ excluded : Base!Has(q, m)
     /\ \A g \in m.addresses \cap Group : \A q \in Listed(g, m.view) \cap Members(view[m.from][g]) : Base!Has(q, m)
+
+(* m is reported as stable.                                                 *)
 ReportStable == \E m \in sent :
     /\ stable' = stable \cup {m.id} /\ IsStable(m)
     /\ UNCHANGED <<directories, excluded, installed, sent, delivered, view, lapsed, states>>
@@ -122,6 +129,8 @@ ReportStable == \E m \in sent :
 (* after later messages, which the joiner applies on top of it, or never.   *)
 Updates(g, k) == {m.id : m \in {x \in sent : g \in x.addresses /\ x.view < k /\
                      \E q \in x.to : In(q, g, x.view) /\ Base!Has(q, x) /\ Base!MovedOn(q, x)}}
+
+(* p gets the state of g.                                                   *)
 Transfer(p, g) == \E k \in 2..installed[p] :
     /\ view[p][g] # NoView /\ ~ In(p, g, k - 1) /\ \A j \in {k} \cup k..(installed[p] - 1) : In(p, g, j)
     /\ states' = states \cup {[process |-> p, group |-> g, view |-> directories[k].views[g].id,

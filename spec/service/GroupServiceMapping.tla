@@ -101,6 +101,7 @@ RECURSIVE Path(_, _)
 Path(x, f) ==
     CHOOSE path \in UNION {OneOr({<<z>> \o Path(y, f) : y \in Following(z, f)}, {<<z>>}) : z \in {x}} : TRUE
 
+(* The service's view of the run catches up with what has happened.         *)
 CatchUp == \E f \in {facts} : \E path \in {Path(shown, f)} : shown' = path[Len(path)]
 
 (****************************************************************************)
@@ -124,9 +125,11 @@ AreSteps(Holds(_)) ==
         /\ shown' = path[Len(path)]
         /\ \A i \in 2..Len(path) : \E x \in {path[i - 1]}, y \in {path[i]} : IsStep(x, y) /\ Holds(y)
 
+(* Each step is one that GroupService allows, and keeps its guarantees.     *)
 Refines == On(shown)!Init /\ [][AreSteps(LAMBDA x : On(x)!Guarantees)]_shown
 
-(* The same without the guarantees about order.                             *)
+(* Each step is one that GroupService allows, and keeps its guarantees,     *)
+(* except those about order.                                                *)
 RefinesUnordered ==
     On(shown)!Init /\ [][AreSteps(LAMBDA x : On(x)!Base!Atomicity /\ On(x)!Base!Agreement /\ On(x)!StableKept)]_shown
 =============================================================================

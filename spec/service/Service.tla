@@ -80,6 +80,7 @@ Successors(view) ==
     {SelectSeq(view, LAMBDA p : p \in stay) \o joiners :
         stay    \in SUBSET Range(view) \ {{}},
         joiners \in UNION {Orders(J) : J \in SUBSET (Process \ (Range(view) \cup excluded))}}
+(* The next view is agreed on, with the members `next`.                     *)
 Agree == \E next \in Successors(views[Len(views)]) :
     /\ views' = Append(views, next)
     /\ excluded' = excluded \cup (Range(views[Len(views)]) \ Range(next))

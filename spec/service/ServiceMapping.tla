@@ -65,10 +65,12 @@ IsStep(Holds(_)) ==
               \/ On(both)!Agree
            /\ Holds(after)
 
-(* The behavior is one of Service: this is On(Mapped)!Spec.                 *)
+(* Each step is one that Service allows, and keeps its guarantees. This is  *)
+(* On(Mapped)!Spec.                                                         *)
 Refines == On(Mapped)!Init /\ [][IsStep(LAMBDA x : On(x)!Guarantees)]_observed
 
-(* The same without the guarantees about order.                             *)
+(* Each step is one that Service allows, and keeps its guarantees, except   *)
+(* those about order.                                                       *)
 RefinesUnordered ==
     On(Mapped)!Init /\ [][IsStep(LAMBDA x : On(x)!Atomicity /\ On(x)!Agreement)]_observed
 =============================================================================

@@ -363,7 +363,7 @@ GroupsNext ==
 (* Assumptions: what Groups needs from the layers below                     *)
 (****************************************************************************)
 
-(* Groups assumes one sequence `agreed`. From a site view that they share,  *)
+(* Groups assumes one sequence `agreed`: from a site view that they share,  *)
 (* two sites are told the same, for as long as both are told anything. That *)
 (* includes sites that crash or are excluded later.                         *)
 AgreedInv ==
@@ -373,22 +373,22 @@ AgreedInv ==
                 x[i].view.id = y[j].view.id =>
                     \A d \in 0..(Len(x) - i) : j + d \in DOMAIN y => x[i + d] = y[j + d]
 
-(* It assumes that a multicast is delivered in the epoch in which it began  *)
-(* (Groups!Present), so that both sites resolve its addresses alike.        *)
+(* Groups assumes that a multicast is delivered in the epoch in which it    *)
+(* began (Groups!Present), so that both sites resolve its addresses alike.  *)
 SameEpochInv ==
     \A e \in Range(effects) : e.effect = "deliver" => ContentOf(e.id).epoch = EpochOf(e.site)
 
-(* It assumes that a site has delivered all multicasts of an epoch before   *)
-(* it leaves it (Groups!Complete), except that one whose sender does not    *)
-(* leave the epoch may be lost for all who do (Groups!Lose).                *)
+(* Groups assumes that a site has delivered all multicasts of an epoch      *)
+(* before it leaves it (Groups!Complete), except that one whose sender does *)
+(* not leave the epoch may be lost for all who do (Groups!Lose).            *)
 CompleteInv ==
     \A now \in {[s \in Site |-> EpochOf(s)]} : \A x \in lists : \A content \in {ContentOf(x.id)} :
         \A beyond \in {{s \in Site : Casts!Precedes(content.epoch, now[s])}} :
             (x.id[1] \in beyond \/ \E s \in x.to \cap beyond : x.id \in handed[s])
                 => \A s \in x.to \cap beyond : x.id \in handed[s]
 
-(* It assumes that a joining site gets the directory before a welcome of    *)
-(* the same epoch (Groups!ReceiveWelcome). Causal order provides that.      *)
+(* Groups assumes that a joining site gets the directory before a welcome   *)
+(* of the same epoch (Groups!ReceiveWelcome). Causal order provides that.   *)
 DirectoryFirstInv ==
     \A s \in Site : \A m \in Arrived(s) : m.kind = "welcome" => Groups!Knows(s)
 

@@ -130,7 +130,7 @@ LeaseSpec == Init /\ LeaseInit /\ [][LeaseNext]_<<vars, leaseVars>>
 WaitedInv ==
     \A v \in decided : v.id > 1 => Majority({s \in Site : <<s, v>> \in waited}, Leases!Voters(v.id - 1))
 
-(* It assumes that a site knows of its vote until it installs the next      *)
+(* Lease assumes that a site knows of its vote until it installs the next   *)
 (* view, and so grants nothing in between.                                  *)
 KeepsVoteInv ==
     \A x \in waited : x[1] \notin crashed /\ Len(knownViews[x[1]]) < x[2].id => Leases!HasAccepted(x[1])

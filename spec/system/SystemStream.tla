@@ -138,14 +138,14 @@ OneDonorInv ==
     \A j \in Numbers :
         Cardinality({n \in Numbers : saved[j].by = n \/ Streams(NoView)!Event("save", j) \in Range(queue[n])}) <= 1
 
-(* It assumes that a joiner gets no marker only if no elder is left in its  *)
-(* view.                                                                    *)
+(* StateStream assumes that a joiner gets no marker only if no elder is     *)
+(* left in its view.                                                        *)
 NoElderInv == \A m \in Membership : IsLost(m) => Streams(ViewAt(m))!MayBeginEmpty(NumberOf(m))
 
-(* It assumes that a joiner is handed all updates after the view at which   *)
-(* its donor saves, and no others. Then a loaded state, with the updates    *)
-(* that wait for it, is the one that StateTransfer would have given, of     *)
-(* which StateAtJoinInv speaks.                                             *)
+(* StateStream assumes that a joiner is handed all updates after the view   *)
+(* at which its donor saves, and no others. Then a loaded state, with the   *)
+(* updates that wait for it, is the one that StateTransfer would have       *)
+(* given, of which StateAtJoinInv speaks.                                   *)
 StreamedStateInv ==
     \A n \in Numbers : phase[n] = "loaded" =>
         \A all \in {streamed[n].applied \o Streams(NoView)!Pending(n)} :

@@ -49,8 +49,9 @@ Stopped(s) ==
     /\ history' = [history EXCEPT ![s] = Crashed(s)]
     /\ UNCHANGED decided
 
-(* s learns that it has been excluded, and shuts down: whoever is excluded  *)
-(* has to go through recovery (Birman and Joseph 1987, section 2.2).        *)
+(* s learns from q that it has been excluded, and shuts down. Whoever is    *)
+(* excluded has to go through recovery (Birman and Joseph 1987, section     *)
+(* 2.2).                                                                    *)
 Cease(s, q) ==
     \E i \in Arriving(net, q, s) :
         /\ s \notin crashed
@@ -61,8 +62,8 @@ Cease(s, q) ==
 (* s crashes, at any point.                                                 *)
 Crash(s) == s \notin crashed /\ Stored(s) /\ Stopped(s)
 
-(* The last packet that s sent to q before it crashed was not sent after    *)
-(* all: so a crash can strike between any two packets of one step.          *)
+(* s crashed before its last packet to q had left. So a crash can strike    *)
+(* between any two packets of one step.                                     *)
 Lose(s, q) ==
     /\ s \in crashed
     /\ net[s][q] # <<>>
@@ -168,10 +169,11 @@ Precise ==
     /\ \A s \in Live \ Sites(LastDecided) :
             Sites(Current(s)) \cap Sites(LastDecided) = {}
 
-(* Settled. The same as a state formula: when no packet is in flight and no *)
-(* coordinator can take a step, the view is accurate. No site can take      *)
-(* steps forever without new suspicions or requests, so Membership          *)
-(* Precision follows, and this formula is far easier to check.              *)
+(* Settled. When no packet is in flight, the suspicions are right, a        *)
+(* majority runs and no coordinator can take a step, the view is accurate.  *)
+(* No site can take steps forever without new suspicions or requests, so    *)
+(* Membership Precision follows, and this state formula is far easier to    *)
+(* check.                                                                   *)
 SettledInv ==
     /\ net = Quiet(Site)
     /\ SuspicionsRight

@@ -151,9 +151,9 @@ Interrogate(s) ==
                      Interrogation(known[s], NextBallot(s)))
     /\ UNCHANGED <<crashed, known, wanted, accepted, decided, history>>
 
-(* s takes over: it is the oldest site that it does not suspect, and it     *)
-(* suspects the leader. A younger leader that is not suspected is left to   *)
-(* finish.                                                                  *)
+(* s takes over as coordinator. It is the oldest site that it does not      *)
+(* suspect, and it suspects the leader. A younger leader that is not        *)
+(* suspected is left to finish.                                             *)
 TakeOver(s) ==
     /\ Working(s)
     /\ Coordinator(Current(s), wanted[s]) = s
@@ -167,7 +167,7 @@ Reconsider(s) ==
     /\ Overtaken(s) \/ Outdated(s)
     /\ Interrogate(s)
 
-(* s answers a coordinator that takes over, and promises to follow it.      *)
+(* s promises to follow q, a coordinator that takes over.                   *)
 Respond(s, q) ==
     \E i \in DOMAIN net[q][s] :
         LET b == net[q][s][i].ballot
@@ -187,7 +187,7 @@ ReceiveResponse(s, q) ==
         /\ net' = Take(net, q, s, i)
         /\ UNCHANGED <<crashed, known, wanted, promised, accepted, decided, history>>
 
-(* s has promised a later ballot, and tells the coordinator of an earlier.  *)
+(* s refuses q, because it has promised to follow a later ballot.           *)
 Refuse(s, q) ==
     \E i \in DOMAIN net[q][s], type \in {"interrogation", "proposal"} :
         /\ Arrives(s, q, i, type)
@@ -216,9 +216,9 @@ Proposals(s) ==
     THEN {found[s].view}
     ELSE {v \in Successors(Current(s), wanted[s]) : KeepsMajority(Current(s), v)}
 
-(* s proposes a view: step 1.  It does so under the first ballot as soon as *)
-(* it wants a change, under a later one when a majority has told it what    *)
-(* they had accepted.                                                       *)
+(* s proposes `view`. This is step 1. It does so under the first ballot as  *)
+(* soon as it wants a change, under a later one when a majority has told it *)
+(* what they had accepted.                                                  *)
 Propose(s, view) ==
     /\ Working(s)
     /\ Leads(s)
@@ -234,7 +234,7 @@ Propose(s, view) ==
     /\ replies'  = [replies EXCEPT ![s] = {s}]
     /\ UNCHANGED <<crashed, known, wanted, promised, decided, history>>
 
-(* s accepts a proposal and acknowledges it.                                *)
+(* s accepts the proposal.                                                  *)
 Acknowledge(s, q) ==
     \E i \in DOMAIN net[q][s] :
         LET b == net[q][s][i].ballot
@@ -254,8 +254,8 @@ ReceiveAcknowledgement(s, q) ==
         /\ net' = Take(net, q, s, i)
         /\ UNCHANGED <<crashed, known, wanted, promised, accepted, found, decided, history>>
 
-(* A majority has accepted the proposal of s: it is decided, and s commits  *)
-(* it: step 2.                                                              *)
+(* s commits its proposal, which is now decided. This is step 2: a majority *)
+(* has accepted it.                                                         *)
 Commit(s) ==
     /\ Working(s)
     /\ Proposing(s)

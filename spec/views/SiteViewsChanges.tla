@@ -29,11 +29,12 @@ Want(s, changes) ==
     /\ net' = Reported(net, s, known[s], wanted[s] \cup changes)
     /\ UNCHANGED <<crashed, known, voting, decided, history>>
 
-(* The failure detector of s suspects the sites Q, rightly or wrongly; all  *)
-(* at once, if their silences began together.                               *)
+(* s suspects Q. Its failure detector may be right or wrong, and names      *)
+(* several sites at once if their silences began together.                  *)
 Suspect(s, Q) == s \notin Q /\ Want(s, {Fail(t) : t \in Q})
 
-(* It withdraws these suspicions, which have not been committed yet.        *)
+(* s trusts Q again. It withdraws these suspicions, which have not been     *)
+(* committed yet.                                                           *)
 Trust(s, Q) ==
     /\ Working(s)
     /\ Q # {}
@@ -43,8 +44,9 @@ Trust(s, Q) ==
         /\ net' = Reported(net, s, known[s], wanted[s] \ trusted)
     /\ UNCHANGED <<crashed, known, voting, decided, history>>
 
-(* s is asked for a change: by a site that would join, or by a process of   *)
-(* its own that starts, or that leaves or has crashed after it had started. *)
+(* s is asked for the change c. That comes from a site that would join, or  *)
+(* from a process of its own that starts, or that leaves or has crashed     *)
+(* after it had started.                                                    *)
 Ask(s, c) ==
     /\ c.change # "fail"
     /\ c.change = "join" => Earlier(c.who) \subseteq crashed

@@ -82,8 +82,8 @@ Install(s, q) ==
             /\ history' = [history EXCEPT ![s] = Installed(s, Shown(Last(views)))]
             /\ UNCHANGED <<crashed, decided>>
 
-(* s acts on an outdated view: q sends it the newer ones, and s may then    *)
-(* ask again.                                                               *)
+(* s sees that q acts on an outdated view. It sends q the newer ones, and q *)
+(* may then ask again.                                                      *)
 Inform(s, q) ==
     \E i \in Arriving(net, q, s) :
         /\ Working(s)
@@ -100,6 +100,8 @@ Dismiss(s, q) ==
     /\ net' = SendTo(net, s, {q}, Commitment(known[s]))
     /\ UNCHANGED <<crashed, sites, decided, history>>
 
+(* s ignores the packet, which is out of date or from a site outside its    *)
+(* view.                                                                    *)
 Discard(s, q) ==
     \E i \in Arriving(net, q, s) :
         /\ \/ Working(s) /\ Stale(s, net[q][s][i])

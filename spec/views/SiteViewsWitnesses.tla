@@ -21,8 +21,8 @@ StoredPromise(s) == promised[s]
 StoredVote(s)    == accepted[s]
 Stored(s)        == Remembers(s) => net[s][s] = <<>>
 
-(* s leads, and asks a witness what it has asked the sites. It may do so    *)
-(* again and again.                                                         *)
+(* s leads, and asks the witness q what it has asked the sites. It may do   *)
+(* so again and again.                                                      *)
 Summon(s, q) ==
     /\ Working(s)
     /\ s \in replies[s]
@@ -31,9 +31,9 @@ Summon(s, q) ==
                                   ELSE Interrogation(known[s], promised[s])>>)
     /\ UNCHANGED <<crashed, sites, decided, history>>
 
-(* The witness s answers as in Inform, Refuse, Respond or Acknowledge. It   *)
-(* takes newer views from the packet, but installs nothing. What it is      *)
-(* asked may come in any order.                                             *)
+(* The witness s answers q. It does so as in Inform, Refuse, Respond or     *)
+(* Acknowledge. It takes newer views from the packet, but installs nothing. *)
+(* What it is asked may come in any order.                                  *)
 Testify(s, q) ==
     \E i \in DOMAIN net[q][s] :
         LET packet == net[q][s][i]

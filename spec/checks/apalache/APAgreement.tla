@@ -147,6 +147,9 @@ AgreedInit ==
     /\ OneProposal
     /\ promised \in [Site -> Ballot \cup {0}]
     /\ AgreedInv
+
+(* The variables have their types, and the invariant of the agreement       *)
+(* holds.                                                                   *)
 TypedAgreedInv == TypeOK /\ AgreedInv
 
 (* What follows: as SiteViews!AgreementInv, one view is decided.            *)

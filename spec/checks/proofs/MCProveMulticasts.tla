@@ -185,6 +185,8 @@ ProvedStep ==
     \E F \in {fixed'}, top \in {Max({clock'[p] : p \in Process})} :
         /\ IF UNCHANGED <<shown, crashed>> THEN TRUE ELSE Proved(F, top)!Next
         /\ IF UNCHANGED fixed THEN TRUE ELSE Proved(F, top)!Axioms
+
+(* The initial state and each step of the protocol are those of the proof.  *)
 ProvedProp == ProvedInit /\ [][ProvedStep]_tied
 
 (****************************************************************************)

@@ -98,6 +98,8 @@ ProvedStep ==
     \E V \in {ViewsSoFar'}, B \in {BallotsSoFar'} :
         /\ Proved(V, B)!Next
         /\ (V = ViewsSoFar /\ B = BallotsSoFar) \/ Proved(V, B)!Axioms
+
+(* The initial state and each step of the protocol are those of the proof.  *)
 ProvedProp == ProvedInit /\ [][IF UNCHANGED <<shown, crashed, decided>> THEN TRUE ELSE ProvedStep]_tied
 
 (* A site that has joined is in a view that has excluded a crashed one.     *)

@@ -139,24 +139,28 @@ AdmissionInv ==
         \/ <<p, x>> \in Creates
         \/ Credentials(p) \in Admits[x]
 
-(* Failures Seen. When nothing is left to do, and the crashed sites are     *)
-(* excluded, no group has a member that has failed.                         *)
+(* All has been delivered and applied, and the crashed sites are excluded.  *)
 AllDone ==
     /\ \A m \in inflight : Lost(m) \/ m.awaited \cap Survivors = {}
     /\ Members(LastSites) \subseteq Survivors
     /\ \A s \in Survivors : proposed[s] = <<>> /\ NextElement(s) = {}
+
+(* Failures Seen. When nothing is left to do, and the crashed sites are     *)
+(* excluded, no group has a member that has failed.                         *)
 FailuresSeenInv ==
     AllDone => \A s \in Survivors : \A x \in Group :
         Members(directory[s][x]) \cap failed = {}
 
-(* Requests Answered.  When there is nothing left to do, then nobody waits  *)
-(* to join or to be welcomed, and no site keeps a request.                  *)
+(* All is done, and no site can decide a request or welcome anybody.        *)
 NothingToDo ==
     /\ AllDone
     /\ \A s \in Survivors :
         /\ \A r \in asked[s] : ~ Decides(s, r.group)
         /\ \A j \in joining[s] : SitesOf(s, j.request.group) \subseteq j.sites
         /\ applied[s] > 0 => MayWelcome(s) = {} /\ ~ Informs(s)
+
+(* Requests Answered. When there is nothing left to do, then nobody waits   *)
+(* to join or to be welcomed, and no site keeps a request.                  *)
 RequestsAnsweredInv ==
     NothingToDo =>
         /\ \A s \in Survivors : asked[s] = {} /\ joining[s] = {} /\ unwelcomed[s] = {}

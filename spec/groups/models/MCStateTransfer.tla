@@ -108,11 +108,14 @@ LiveSpec == Spec /\ Fairness
 (* Whoever leaves, and when, is left open.                                  *)
 Precise == <>[](crashed \subseteq failed /\ Members(LastView) \cap failed = {})
 
-(* Then all its members have their state eventually, and nothing is left.   *)
+(* If all crashes are eventually noticed, all members of the last view      *)
+(* eventually have their state.                                             *)
 CompletionProp == Precise => <>[](\A p \in Members(LastView) : complete[p])
 NothingLeftBehindProp == Precise => <>[]AtRest
 
-(* What must be violated: a donor that is never excluded is waited for.     *)
+(* All running members eventually have their state, even if a crash is      *)
+(* never noticed. This must be violated: a donor that is never excluded is  *)
+(* waited for.                                                              *)
 CompletionWithoutPremise == <>[](\A p \in Members(LastView) \ crashed : complete[p])
 
 (* State at Join, as VSProperties has it: all who keep the state of the     *)

@@ -49,7 +49,7 @@ Join(p, q) ==
     /\ joins' = Append(joins, [joiner |-> p, founder |-> q])
     /\ UNCHANGED has
 
-(* The joiner of the n-th join gets its state.                              *)
+(* The joiner of join n gets its state.                                     *)
 Get(n) ==
     /\ n \in DOMAIN joins \ has
     /\ Ready(n)

@@ -70,15 +70,16 @@ ServiceProp == Service!Refines
 (* The behaviors of this model are among those that the theorem is about.   *)
 WithinSpecProp == CbcastListsSpec /\ lists = {} /\ [][lists' = WithHeld(lists, received')]_all
 
-(* No message survives its causes. Each cause of a message that a running   *)
-(* process has delivered is held by a running process, or is about to reach *)
-(* one, as long as a running destination lacks it.                          *)
+(* The message is held by a running process, or is about to reach one.      *)
 SomewhereYet(id) ==
     \E r \in Process \ crashed :
         \/ \E m \in received[r] : m.id = id
         \/ \E q \in Process : \E i \in DOMAIN net[q][r] :
                 \E m \in net[q][r][i].messages : m.id = id
 
+(* Each cause of a message that a running process has delivered is held by  *)
+(* a running process, or is about to reach one, as long as a running        *)
+(* destination lacks it. So no message survives its causes.                 *)
 SupportedInv ==
     \A c \in OfMessages(WithinOneView(Caused)) :
         \A p \in Process \ crashed, q \in For(c[1]) \ crashed :

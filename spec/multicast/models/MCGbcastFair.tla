@@ -12,7 +12,7 @@ fairVars == <<all, asked>>
 
 FairInit == Init /\ asked = [p \in Process |-> 0]
 
-(* A process that does not make GBCASTs is asked to multicast, once.        *)
+(* p, which makes no GBCASTs, is asked to multicast. That happens once.     *)
 Ask(p) ==
     /\ p \notin Talkers
     /\ current[p] > 0 /\ asked[p] = 0 /\ Places(p, "multicast") = {}

@@ -24,6 +24,7 @@ Spec ==
     /\ HeartbeatsInit /\ events = 0 /\ spoilt = {}
     /\ [][Event \/ (Round /\ UNCHANGED <<events, spoilt>>)]_all
 
+(* Two running sites whose own channels always worked hear of each other.   *)
 AccurateInv == \A c \in Pairs : {c, <<c[2], c[1]>>} \cap spoilt = {} => Accurate(c[1], c[2])
 CheapInv == events = 0 => Cheap
 

@@ -40,16 +40,19 @@ Fairness ==
 
 LiveSpec == Spec /\ Fairness
 
-(* Both run, and stay so, and have a link with each other.                  *)
+(* Each message that a link accepts is eventually delivered, provided that  *)
+(* both ends keep running and keep their link with each other.              *)
 DeliveryProp ==
     \A p, q \in Address : \A k \in DOMAIN Lengths :
         (Len(accepted[p][q]) >= k) ~> (~ Joined(p, q) \/ Len(delivered[q][p]) >= k)
 
-(* Backpressure ends.                                                       *)
+(* Backpressure ends: a sender that has to wait may eventually send again,  *)
+(* unless the link ends.                                                    *)
 RoomProp ==
     \A p, q \in Address : ~ MaySend(p, q) ~> (~ Joined(p, q) \/ MaySend(p, q))
 
-(* What must be violated: without its premise the first does not hold.      *)
+(* Each message that a link accepts is eventually delivered, even if an end *)
+(* stops. This must be violated: DeliveryProp needs its premise.            *)
 DeliveryWithoutPremise ==
     \A p, q \in Address : \A k \in DOMAIN Lengths :
         (Len(accepted[p][q]) >= k) ~> (Len(delivered[q][p]) >= k)

@@ -130,11 +130,14 @@ InEachGroup(Holds(_)) ==
 
 For(histories) == INSTANCE VSProperties WITH history <- histories
 
+(* The views of each group keep the guarantees about membership.            *)
 MembershipInv == InEachGroup(LAMBDA y :
     /\ For(y)!SelfInclusion /\ For(y)!LocalMonotonicity /\ For(y)!InitialViewEvent
     /\ For(y)!RankAgreement /\ For(y)!RankByAge         /\ For(y)!TransitionalSet
     /\ For(y)!PrimaryComponentMembership /\ For(y)!AgreementOnSuccessors)
 
+(* Each group keeps the guarantees about the views in which its messages    *)
+(* are delivered, and by whom.                                              *)
 MessagesInv == InEachGroup(LAMBDA y :
     /\ For(y)!SendingViewDelivery /\ For(y)!SameViewDelivery /\ For(y)!VirtualSynchrony
     /\ For(y)!CleanFailure        /\ For(y)!Atomicity)
@@ -143,8 +146,10 @@ OrderInv == InEachGroup(LAMBDA y :
     /\ For(y)!ReliableFIFO   /\ For(y)!ReliableCausal     /\ For(y)!UniformAgreement
     /\ For(y)!WeakTotalOrder /\ For(y)!ReliableTotalOrder /\ For(y)!GBCASTOrder)
 
+(* In each group, all members deliver a message that is reported as stable. *)
 SafeIndicationInv == InEachGroup(LAMBDA y : For(y)!SafeIndication)
 
+(* The guarantees about order and failures also hold across groups.         *)
 AcrossGroupsInv ==
     \A logs \in {AllCrashed} : \A y \in {[p \in Process |-> Of(logs, <<>>)!Whole(p, Len(logs[p]))]} :
         /\ For(y)!DeliveryIntegrity /\ For(y)!NoDuplication /\ For(y)!SenderIntegrity
@@ -163,6 +168,7 @@ StatesOf(p, x) ==
                     first \in began(i), j \in {j \in installs : i <= j /\ \A k \in i..j : log[p][k].views[x] # NoView}} :
                i \in installs}
 
+(* All who get the state of a group for one view get the same.              *)
 StateAtJoinInv ==
     \A x \in Group : \A y \in {[p \in Process |-> [s \in StatesOf(p, x) |-> [event |-> "state", state |-> s]]]} :
         For(y)!StateAtJoin

@@ -82,8 +82,12 @@ SendingViewDelivery   == Now!SendingViewDelivery
 VirtualSynchronyInv   == Now!VirtualSynchronyInv
 AtomicityInv          == Now!AtomicityInv
 UniformAgreementInv   == Now!UniformAgreementInv
+
+(* No process delivers a message before one that may have caused it.        *)
 Causal                == Now!FIFO /\ Now!Causal /\ Now!CausalAcrossPrimitives
 ReliableCausalInv     == \A h \in {AllCrashed} : Of(h)!ReliableFIFOInv /\ Of(h)!ReliableCausalInv
+
+(* Processes that continue have delivered ABCASTs in one order.             *)
 WeakTotalOrder        == Now!WeakTotalOrder /\ Now!ABCASTOrder
 StrongTotalOrder      == Now!StrongTotalOrder
 ReliableTotalOrderInv == Now!ReliableTotalOrderInv
@@ -92,7 +96,9 @@ OtherGuaranteesInv ==
     /\ Now!LocalMonotonicity /\ Now!RankAgreement    /\ Now!TransitionalSet
     /\ Now!DeliveryIntegrity /\ Now!SameViewDelivery /\ Now!CleanFailure
 
-(* For messages to whole views, no projection is needed.                    *)
+(* Processes that go together from one view to the next have delivered the  *)
+(* same messages in the first. For messages to whole views, no projection   *)
+(* is needed.                                                               *)
 VirtualSynchrony == Now!VirtualSynchrony
 
 (* Two processes in one view can still talk: the next message of p would    *)

@@ -19,6 +19,8 @@ IgnoresAge(W, i, j) == j <= i
 
 (* Those behind a withdrawn request are not looked at again.                *)
 WakesNobody(i) == waiting' = Without(waiting, i) /\ UNCHANGED held
+
+(* A request waits only while something is in its way.                      *)
 NoNeedlessWaitInv == \A i \in DOMAIN waiting : InTheWay(held, waiting, i) # {}
 
 (* No request is ever refused.                                              *)

@@ -33,6 +33,7 @@ Spec == TransactionsInit /\ committed = <<>> /\ [][Next]_<<vars, committed>>
 
 TwoPhasesProp == [][KeepsLocks(committed')]_vars
 
+(* No Starvation. The request with the oldest age is never refused.         *)
 NoStarvationInv ==
     \A t \in Askers, m \in Modes : Idle(t) => KeepsOldest(held, Append(waiting, Asked(t, m)))
 

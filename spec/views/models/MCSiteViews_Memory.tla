@@ -33,6 +33,7 @@ Recover(s) ==
 (* The operator is right: these sites have crashed, some time ago.          *)
 IsRight(Q) == Q = crashed /\ HaveEnded(Q)
 
+(* An operator tells s to evict Q.                                          *)
 WriteOff(s) ==
     /\ ~ Remembers(s)
     /\ lost = {}

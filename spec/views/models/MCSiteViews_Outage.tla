@@ -44,6 +44,7 @@ OneSiteAMachineInv ==
 Unheard(s) ==
     Sites(Current(s)) \cap (crashed \cup (IF s \in silent THEN Site \ {s} ELSE silent))
 
+(* An outage begins: nobody hears Q.                                        *)
 FallSilent(Q) ==
     /\ silent = {}
     /\ spent.faults < MaxFaults
@@ -51,6 +52,7 @@ FallSilent(Q) ==
     /\ Spend("faults")
     /\ UNCHANGED vars
 
+(* The outage ends.                                                         *)
 Return ==
     /\ silent # {}
     /\ silent' = {}
@@ -103,13 +105,15 @@ OutageNext ==
 
 OutageSpec == Init /\ silent = {} /\ [][OutageNext]_outageVars
 
-(* No Running Site Is Excluded.                                             *)
+(* No running site learns that it has been excluded.                        *)
 NobodyExcludedProp == [][~ \E s, q \in Site : Cease(s, q)]_vars
 
-(* All Running Sites Are in One View. When nothing is in flight and no step *)
-(* is enabled, although the network works and more than half of the initial *)
-(* sites are running, the view is accurate.                                 *)
+(* More than half of the initial sites are running.                         *)
 MostNeverCrashed == Majority(Site \ crashed, Range(Founders))
+
+(* When nothing is in flight and no step is enabled, although the network   *)
+(* works and more than half of the initial sites are running, all running   *)
+(* sites are in one view.                                                   *)
 AllInOneViewInv ==
     /\ silent = {}
     /\ net = Quiet(Site)

@@ -35,6 +35,7 @@ Happen ==
     /\ stage' = stage + 1
     /\ UNCHANGED <<away, dismissed>>
 
+(* The sites that were partitioned can be reached again.                    *)
 Return == away' = {} /\ UNCHANGED <<vars, stage, dismissed>>
 
 Hears(s, q) == Reaches(q, s)
