@@ -8,6 +8,7 @@ Each subpackage imports only those above it:
 
 - `tla` reads and writes the text of TLA+: modules, configurations, values and counterexamples. It runs nothing.
 - `tlc` runs the model checker TLC as a Java process, and turns its output into a verdict.
+- `stories` tells a counterexample in sentences, and argues from it why the formula is violated.
 - `catalog` has the stored models, their expected results, and the record of what has been checked (`vsync models`).
 - `apalache` runs the symbolic model checker Apalache, if it is installed (`vsync models --engine apalache`).
 - `validation` checks recorded traces with TLC (`vsync check --spec`).

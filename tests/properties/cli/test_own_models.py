@@ -30,14 +30,14 @@ def my(tmp_path: Path) -> Path:
 def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
     """It holds, or its counterexample is printed; a module may have several configurations."""
     assert vsync("models", my / "Small.cfg") == 0
-    assert "has 3 states. It lists no invariant" in vsync.out
+    assert "has 3 states, but lists no invariant" in vsync.out
     (my / "Small.cfg").write_text("SPECIFICATION Spec\nPROPERTY Spec\n")
     assert vsync("models", my / "Small.cfg") == 0
     assert "holds in all 3 states" in vsync.out
     (my / "Small_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Tiny\n")
     assert vsync("models", my / "Small_Tiny.cfg") == 1
     assert "violates Tiny" in vsync.out
-    assert [line.split("  ")[-1] for line in vsync.out.splitlines() if "x = " in line][-2:] == ["x = 1", "x = 2"]
+    assert "2 Step: x = 1. 3 Step: x = 2." in " ".join(vsync.out.split())
 
 
 @pytest.mark.java

@@ -56,19 +56,19 @@ def clock(tmp_path: Path) -> Path:
 def test_what_is_found_is_reported_state_by_state(vsync: CommandLine, clock: Path) -> None:
     """Each state has the action that led to it, with its arguments, and only what that changed."""
     assert vsync("models", "ClockStops", "--spec-directory", clock) == 0
-    assert "nothing happens any more" in vsync.out
+    assert "Nothing happens any more." in vsync.out
     assert vsync("models", "Clock", "--spec-directory", clock, "--json") == 0
     told = [(step["state"], step["action"], step["changes"]) for step in vsync.json["found"]]
     assert told[1:] == [(2, "Tick(2)", ["hour = 2"]), (3, "Tick(2)", ["hour = 4"]), (4, "Ring", ["rung = <<4>>"])]
 
 
-def test_a_long_counterexample_fits_a_screen() -> None:
-    """Its beginning and its end are printed, with how many states are between them."""
+def test_a_long_counterexample_is_shortened() -> None:
+    """Its beginning and its end are printed, with how many steps are between them."""
     lines = [Text(str(number)) for number in range(100)]
-    first, note, last = shortened(lines)[14:17]
-    assert (str(first), str(last)) == ("14", "85")
-    assert "70 states" in str(note)
-    assert shortened(lines[:30]) == lines[:30]
+    first, note, last = shortened(lines)[29:32]
+    assert (str(first), str(last)) == ("29", "70")
+    assert "40 steps" in str(note)
+    assert shortened(lines[:60]) == lines[:60]
 
 
 @pytest.mark.java

@@ -1,50 +1,94 @@
-"""Counterexamples of models: prints one state by state, or writes all into a directory, as text and as traces."""
+"""Counterexamples of models: prints the story of one, or writes all into a directory, as text and as traces."""
 
-from collections.abc import Sequence
+import argparse
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 import attrs
-from rich.console import RenderableType
+from rich.console import Group, RenderableType
 from rich.text import Text
 
-from vsync.cli.layout import command, counted, suggested
-from vsync.cli.modelcheck import model_report
+from vsync.cli.layout import Hanging, command, counted, suggested, visible
 from vsync.cli.terminal import Terminal
 from vsync.locate import module_folders
 from vsync.modelcheck.catalog import findings
 from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.stories.conclusion import Conclusion
+from vsync.modelcheck.stories.story import Step
 
-STATES_MAX = 30
+STEPS_MAX = 60
 """Of a longer counterexample, only the beginning and the end are printed."""
 
 
-def report(results: Sequence[ModelResult], directory: Path | None, terminal: Terminal) -> dict[str, Any]:
-    """Write the counterexamples into `directory`, if it is given; otherwise print that of a single model.
+def report(results: Sequence[ModelResult], arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
+    """Write the counterexamples into the directory of `--counterexamples`; otherwise print that of a single model.
 
     Returns the fields that it adds to the JSON object of the command.
     """
     violated = [result for result in results if findings.found(result)]
+    if arguments.counterexamples is not None:
+        return _write(violated, arguments.counterexamples, terminal)
+    if len(results) == 1 and violated:
+        return _tell(violated[0], arguments, terminal)
+    surprises = [result for result in violated if result.model.verdict == "holds" or not result.as_expected]
+    if surprises:
+        terminal.show(suggested({again(surprises[0], arguments): "tells its counterexample"}, terminal.columns))
+    return {}
+
+
+def again(result: ModelResult, arguments: argparse.Namespace, *options: str) -> str:
+    """Return the command that checks only the model of this result."""
+    model = result.model
+    where = ("--spec-directory", arguments.spec_directory) if arguments.spec_directory else ()
+    return command("vsync", "models", model.name if model.listed_in else model.config, *where, *options)
+
+
+def _write(violated: Sequence[ModelResult], directory: Path, terminal: Terminal) -> dict[str, Any]:
     library = module_folders()
-    if directory is not None:
-        paths = [path for each in violated for path in findings.write_counterexample(each, directory, library=library)]
-        terminal.show(Text(f"Wrote {', '.join(map(str, paths)) or 'nothing: there is no counterexample'}"))
-        drawn = next((path for path in paths if path.suffix == ".jsonl"), None)
-        if drawn is not None:
-            terminal.show(suggested({command("vsync", "show", drawn): "draws it"}, terminal.columns))
-        return {"counterexamples": list(map(str, paths))}
-    if len(results) != 1 or not violated:
-        return {}
-    steps = findings.described_steps(violated[0], library=library)
-    terminal.show(Text(), *shortened([*model_report.of_steps(steps)]))
-    return {"found": [attrs.asdict(step) for step in steps]}
+    paths = [path for each in violated for path in findings.write_counterexample(each, directory, library=library)]
+    terminal.show(Text(f"Wrote {', '.join(map(str, paths)) or 'nothing: there is no counterexample'}"))
+    drawn = next((path for path in paths if path.suffix == ".jsonl"), None)
+    if drawn is not None:
+        terminal.show(suggested({command("vsync", "show", drawn): "draws it"}, terminal.columns))
+    return {"counterexamples": list(map(str, paths))}
 
 
-def shortened(lines: Sequence[RenderableType]) -> Sequence[RenderableType]:
-    """Return the lines about the states; if there are too many, the first and the last of them."""
-    omitted = len(lines) - STATES_MAX
+def _tell(result: ModelResult, arguments: argparse.Namespace, terminal: Terminal) -> dict[str, Any]:
+    story = findings.story_of(result, library=module_folders())
+    if introduction := findings.introduction(result):
+        terminal.show(Text(), Text(visible(introduction)))
+    width = len(str(story.steps[-1].state))
+    steps = [Group(*_of_step(step, width, variables=arguments.variables)) for step in story.steps]
+    terminal.show(Text(), *shortened(steps))
+    if story.in_flight:
+        terminal.show(Hanging(" " * (width + 4), Text(visible(story.in_flight))))
+    terminal.show(Text(), *_of_conclusion(story.conclusion), Text())
+    if not arguments.variables:
+        more = {again(result, arguments, "--variables"): "adds the TLA+ actions and variables"}
+        terminal.show(suggested(more, terminal.columns))
+    return {"found": [attrs.asdict(step) for step in story.steps], "conclusion": attrs.asdict(story.conclusion)}
+
+
+def _of_step(step: Step, width: int, *, variables: bool) -> Iterator[Hanging]:
+    yield Hanging(Text(f"  {step.state:>{width}}  ", style="bold"), Text(visible(step.told)))
+    if variables:
+        yield Hanging(" " * (width + 6), Text(visible(step.variables), style="dim"))
+
+
+def _of_conclusion(conclusion: Conclusion) -> Iterator[Hanging]:
+    yield Hanging("", Text.assemble((conclusion.finding, "bold red"), f" {visible(conclusion.stated)}"))
+    for sentence in conclusion.argument:
+        yield Hanging("  - ", Text(visible(sentence), style="bold" if sentence.startswith("However") else ""))
+    for meaning in conclusion.legend:
+        yield Hanging("    ", Text(visible(meaning), style="dim"))
+
+
+def shortened(steps: Sequence[RenderableType]) -> Sequence[RenderableType]:
+    """Return the steps; if there are too many, the first and the last of them."""
+    omitted = len(steps) - STEPS_MAX
     if omitted <= 0:
-        return lines
-    half = STATES_MAX // 2
-    note = f"   ... {counted(omitted, 'state')} omitted; --counterexamples DIR writes all"
-    return [*lines[:half], Text(note, style="dim"), *lines[-half:]]
+        return steps
+    half = STEPS_MAX // 2
+    note = f"   ... {counted(omitted, 'step')} omitted; --counterexamples DIR writes all"
+    return [*steps[:half], Text(note, style="dim"), *steps[-half:]]

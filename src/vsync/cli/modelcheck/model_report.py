@@ -7,12 +7,13 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.cli.layout import Hanging, command, counted
+from vsync.cli.layout import Hanging, command, counted, visible
 from vsync.locate import spec_directory
-from vsync.modelcheck.catalog.findings import Step
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.unread import edited
+from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, remark_on, verdict_of
+from vsync.modelcheck.tlc.tlc import Verdict
 
 MODEL_LINES_MAX = 18
 """With more models than this, the report has a line for each module, so that it fits a screen."""
@@ -47,9 +48,35 @@ def of_modules(results: Sequence[ModelResult]) -> Iterator[Hanging]:
     return in_columns((module, _of_module(own)) for module, own in by_module.items())
 
 
-def of_steps(steps: Sequence[Step]) -> Iterator[Hanging]:
-    """Yield a line for each state of a counterexample: the action that led to it, and what that changed."""
-    return in_columns((f"{step.state:>2} {step.action}", "; ".join(step.changes)) for step in steps)
+def of_single(result: ModelResult) -> Iterator[Text | Hanging]:
+    """Yield the report on the only model: its verdict, what that is about, and how it differs from the expected one."""
+    yield Hanging(f"{result.model.name}  ", _verdict(result))
+    yield from scope(result)
+    if result.as_expected:
+        yield from unclaimed(result.model)
+        return
+    yield Text(f"Not as expected: {remark_on(result)}.", style="yellow")
+    if _holds(result) and result.model.states not in (None, result.tlc and result.tlc.distinct):
+        yield Text("An edit that adds or removes runs changes the counts. --pin records the new ones.", style="dim")
+
+
+def scope(result: ModelResult) -> Iterator[Hanging]:
+    """Yield which formulas of a model hold, and within which bounds; nothing unless they hold."""
+    if _holds(result):
+        rows = {"  Checked:": formulas_of(result.model), "  Bounds:": bounds_of(result.model)}
+        yield from in_columns((heading, "; ".join(parts)) for heading, parts in rows.items() if parts)
+
+
+def style_of(result: ModelResult) -> str:
+    """Return the style for a verdict. A model that holds only because little happens in it gets a warning's."""
+    if not _holds(result):
+        return "" if result.as_expected and result.model.verdict == "violated" else "bold red"
+    return "yellow" if result.never_reached or not result.as_expected else "green"
+
+
+def in_a_line(result: ModelResult) -> str:
+    """Return the verdict, followed by how the result differs from the expected one."""
+    return _verdict(result).plain + ("" if result.as_expected else f". NOT AS EXPECTED: {remark_on(result)}")
 
 
 def unclaimed(model: Model) -> Iterator[Text]:
@@ -80,7 +107,11 @@ def _files_line(place: str, names: Sequence[str], number: int) -> Text:
 def summary(results: Sequence[ModelResult]) -> Text:
     """Return a sentence that sums up the results."""
     wrong = [result.model.name for result in results if not result.as_expected]
-    return Text(models_as_expected(wrong, len(results)), style="bold red" if wrong else "green")
+    sentences = [models_as_expected(wrong, len(results))]
+    meant_to_hold = [result for result in results if result.model.verdict == "holds"]
+    if wrong and meant_to_hold and all(map(_holds, meant_to_hold)):
+        sentences.insert(0, "The guarantees hold in every model without a planted bug.")
+    return Text(" ".join(sentences), style="bold red" if wrong else "green")
 
 
 def models_as_expected(wrong: Sequence[str], number: int) -> str:
@@ -110,26 +141,28 @@ def skipped(models: Sequence[Model], selected: Sequence[Model], names: Sequence[
     return f"Skipped {counted(len(slow), 'slow model')}. To include all: {again}"
 
 
+def _holds(result: ModelResult) -> bool:
+    return result.tlc is not None and result.tlc.verdict is Verdict.HOLDS
+
+
+def _verdict(result: ModelResult) -> Text:
+    text = Text(verdict_of(result), style=style_of(result))
+    if result.as_expected and not _holds(result):
+        return text.append(", as expected")
+    return text.append(", not pinned") if result.as_expected and not result.pinned else text
+
+
 def _of_model(result: ModelResult) -> Text:
     if not result.as_expected:
-        return Text(f"NOT AS EXPECTED: {'; '.join(result.reasons)}", style="bold red")
-    assert result.tlc is not None, "an expected result comes from TLC"
-    if result.tlc.violated:
-        return Text(f"violates {result.tlc.violated}, as expected")
-    listed = result.model.configuration.listed
-    if not (listed.invariants or listed.properties or result.model.deadlock):
-        return Text("lists no invariant or property to check")
-    if result.model.random:
-        return Text(f"holds in {result.model.random.runs} random runs, with {result.tlc.generated} states")
-    states = "its only state: no step changes it" if result.tlc.distinct == 1 else f"all {result.tlc.distinct} states"
-    return Text(f"holds in {states}{'' if result.pinned else ', not pinned'}")
+        return Text(in_a_line(result), style="bold red")
+    return Text.assemble(_verdict(result), (f" ({visible(result.model.note)})", "dim"))
 
 
 def _of_module(results: Sequence[ModelResult]) -> Text:
     counts = Counter({_HOLDS: 0})
     counts.update(_FOUND.get(result.model.kind, _HOLDS) for result in results if result.as_expected)
     expected = ", ".join(phrases[count > 1].format(count) for phrases, count in counts.items() if count)
-    wrong = [result.model.name for result in results if not result.as_expected]
+    wrong = [f"{result.model.name} {verdict_of(result)}" for result in results if not result.as_expected]
     if not wrong:
         return Text(expected)
-    return Text.assemble((f"NOT AS EXPECTED: {', '.join(wrong)}", "bold red"), f"; {expected}" if expected else "")
+    return Text.assemble((f"NOT AS EXPECTED: {'; '.join(wrong)}", "bold red"), f"; {expected}" if expected else "")

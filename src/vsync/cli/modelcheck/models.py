@@ -11,8 +11,10 @@ A name that is a file selects a model of your own: see `vsync.cli.modelcheck.own
 JSON: `models`, a list of objects, see `vsync.modelcheck.catalog.reports.results_json`; with `--list` only the expected
 results (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`,
 the names of the models whose counts were rewritten. If one model is checked and violated, `found` is its
-counterexample: a list of `state`, `action` and `changes`. With `--counterexamples` it is `counterexamples`, the paths
-of the files. `unread` has a sentence for each file of `--spec-directory` that should have been read, and was not.
+counterexample, a list of `state`, `action`, `changes`, `told` and `variables`, and `conclusion` has
+`finding`, `rule`, `argument`, `source` and `legend`: see `Step` and `Conclusion` in `vsync.modelcheck.stories`. With
+`--counterexamples` there is `counterexamples` instead, the paths of the files. `unread` has a sentence for each file of
+`--spec-directory` that should have been read, and was not.
 
 Spec: each `models.toml` below `spec/`.
 """
@@ -58,7 +60,8 @@ LONG_RUN_MODELS = 100
 DESCRIPTION = (
     "Model-check the TLA+ specification with TLC: all quick models, the quick models of a module, or one model by "
     "name. Each must give its expected verdict and any recorded number of states; a model with a planted bug "
-    "must be violated. Given a .cfg file, check a model of your own. Needs Java."
+    "must be violated. Given a .cfg file, check a model of your own. If you check one model and it is violated, its "
+    "counterexample is told step by step, with the reason why it is one. Needs Java."
 )
 EXAMPLES = ("vsync models --list", "vsync models Flush", "vsync models MCFlush_ForwardsNothing")
 EXIT_CODES = {
@@ -89,6 +92,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--time-limit", type=positive, metavar="SECONDS", help="with apalache: the limit per query (default: none)"
     )
     parser.add_argument(
+        "--variables", action="store_true", help="show the TLA+ action and the changed variables of each step"
+    )
+    parser.add_argument(
         "--counterexamples",
         type=Path,
         metavar="DIR",
@@ -115,10 +121,13 @@ def add_spec_directory(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    refuse_beside(arguments, "--list", ["--pin", "--distributed", "--counterexamples"], why="it checks nothing")
+    refuse_beside(
+        arguments, "--list", ["--pin", "--distributed", "--counterexamples", "--variables"], why="it checks nothing"
+    )
     if arguments.engine == "apalache":
-        if arguments.distributed or arguments.changed:
-            raise InputError(f"{'--changed' if arguments.changed else '--distributed'} requires --engine tlc")
+        for option in ("changed", "distributed", "variables"):
+            if getattr(arguments, option):
+                raise InputError(f"--{option} requires --engine tlc")
         return apalache_models.run(arguments, terminal)
     if any(map(own_models.is_file, arguments.name)):
         return own_models.run(arguments, terminal)
@@ -167,22 +176,23 @@ def _check(
         terminal,
         cores=arguments.cores,
         distributed=arguments.distributed,
+        watches=True,
         verbose=len(models) > LONG_RUN_MODELS,
         on_result=pin,
     )
     if arguments.all:
         terminal.show(results_table(results))
+    elif len(results) == 1:
+        terminal.show(*model_report.of_single(results[0]))
     else:
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
         terminal.show(*(model_report.of_modules if many else model_report.of_models)(results))
     terminal.show(*([model_report.summary(results)] if len(results) != 1 else []), *([more] if more else []))
-    if len(results) == 1 and results[0].as_expected:
-        terminal.show(*model_report.unclaimed(results[0].model))
     if arguments.distributed:
         terminal.show(Text(_how_distributed(results)))
     fields: dict[str, Any] = {
         "models": results_json(results),
-        **counterexamples.report(results, arguments.counterexamples, terminal),
+        **counterexamples.report(results, arguments, terminal),
     }
     terminal.show(*model_report.files_read(each.files for each in results))
     if arguments.pin:
@@ -222,6 +232,7 @@ def check_models(
     *,
     cores: int | None,
     distributed: bool = False,
+    watches: bool = False,
     verbose: bool = False,
     on_result: Callable[[ModelResult], None] = lambda _: None,
 ) -> list[ModelResult]:
@@ -233,6 +244,7 @@ def check_models(
             on_event=_ProgressReporter(meter, on_result, verbose=verbose).on_event,
             library=module_folders() if models else (),
             distributed=distributed,
+            watches=watches,
         )
 
 
@@ -281,12 +293,7 @@ class _ProgressReporter:
 
 
 def _describe(result: ModelResult) -> str:
-    if not result.as_expected:
-        return "; ".join(result.reasons)
-    assert result.tlc is not None, "an expected result comes from TLC"
-    verdict = f"violates {result.tlc.violated}, as expected" if result.tlc.violated else "holds"
-    states = f"{result.tlc.generated} random" if result.model.random else result.tlc.distinct
-    return f"{verdict}, {states} states, {result.tlc.seconds:.1f} s"
+    return model_report.in_a_line(result) + (f" ({result.tlc.seconds:.1f} s)" if result.tlc else "")
 
 
 def _as_json(model: Model) -> dict[str, Any]:

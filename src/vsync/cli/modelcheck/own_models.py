@@ -1,6 +1,6 @@
-"""`vsync models my/FiveProcesses.cfg`: runs TLC on a user's own model, in any directory.
+"""`vsync models my/SenderCrashes.cfg`: runs TLC on a user's own model, in any directory.
 
-The module is the one with the same name next to the configuration; for `FiveProcesses_Crash.cfg`, it may also be the
+The module is the one with the same name next to the configuration; for `SenderCrashes_Crash.cfg`, it may also be the
 one named by the part before the underscore. It can extend the modules of the specification, their bounded models, and
 the modules next to it. There is no expected result: the model holds or is violated according to its own properties.
 A deadlock is not an error. `vsync.modelcheck.tla.sources` says which file of a module is read.
@@ -11,7 +11,7 @@ JSON: `models`, as for `vsync models`.
 import argparse
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 from rich.text import Text
@@ -21,9 +21,11 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import module_folders
+from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.models import Model, refuse_unknown_constants
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_empty, refuse_other_text
+from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
@@ -56,7 +58,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return exported_models.for_tlc(models, arguments, terminal)
     results = [_check(model, arguments.cores, terminal) for model in models]
     terminal.show(*map(_describe, results))
-    fields = {"models": results_json(results), **counterexamples.report(results, arguments.counterexamples, terminal)}
+    if len(results) == 1:
+        terminal.show(*model_report.scope(results[0]))
+    fields = {"models": results_json(results), **counterexamples.report(results, arguments, terminal)}
     terminal.show(*model_report.files_read(each.files for each in results))
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
 
@@ -115,6 +119,7 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
     """Run TLC on a model. Raises InputError, with the cause, if TLC cannot check it."""
     library = model.sources.search_path(module_folders())
     modules = modules_of(model, library)
+    events = basic_events(model, library)
     with terminal.progress(model.name, None) as meter:
         tlc = run_tlc(
             model.module,
@@ -122,6 +127,7 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
             workers=cores or os.cpu_count() or 1,
             heap_mb=model.heap_mb,
             library=library,
+            premises=events,
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
         )
     if tlc.verdict is not Verdict.HOLDS and not tlc.verdict.violated:
@@ -129,7 +135,7 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
     refuse_empty(model, tlc)
-    return ModelResult(model=model, tlc=tlc, reasons=())
+    return ModelResult(model=model, tlc=tlc, reasons=(), never_reached=never_reached(events, tlc))
 
 
 def _failure_message(model: Model, tlc: TlcResult) -> str:
@@ -165,15 +171,7 @@ def _parse_error(message: str) -> str:
 
 
 def _describe(result: ModelResult) -> Text:
-    assert result.tlc is not None, "a model without a verdict raises InputError"
-    tlc = result.tlc
-    listed = result.model.configuration.listed
-    if tlc.verdict is Verdict.HOLDS and not (listed.invariants or listed.properties):
-        return Text(f"{result.model.name} has {tlc.distinct} states. It lists no invariant or property to check.")
-    if tlc.verdict is Verdict.HOLDS:
-        return Text(f"{result.model.name} holds in all {tlc.distinct} states.", style="green")
-    violated: Sequence[str] = (tlc.violated,) if tlc.violated else tlc.candidates
-    return Text(f"{result.model.name} violates {' or '.join(violated)}.", style="bold red")
+    return Text(f"{result.model.name} {verdict_of(result)}.", style=model_report.style_of(result))
 
 
 def _exit(result: ModelResult) -> Exit:

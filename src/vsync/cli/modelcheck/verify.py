@@ -27,7 +27,7 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from vsync.cli.layout import counted
-from vsync.cli.modelcheck import model_report, models, unread_files
+from vsync.cli.modelcheck import counterexamples, model_report, models, unread_files
 from vsync.cli.modelcheck.models import add_spec_directory
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation import campaigns, scenario
@@ -37,6 +37,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import module_folders, modules_from, spec_directory
+from vsync.modelcheck.catalog import findings
 from vsync.modelcheck.catalog.models import Model, load_models, models_to_verify
 from vsync.modelcheck.catalog.reports import results_json
 from vsync.modelcheck.catalog.running import ModelResult
@@ -89,7 +90,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with modules_from(library):
         campaign = campaigns.run_and_check(arguments, terminal)
     proofs = prover.check_proofs(directory, terminal) if prover else None
-    problems = [*_problems(results, scenarios, campaign), *(proofs.problems if proofs else ())]
+    problems = [*_problems(results, scenarios, campaign, arguments), *(proofs.problems if proofs else ())]
     unread = [] if problems else _unread(arguments.spec_directory, known, results, campaign, library)
     problems += unread
     seconds = time.monotonic() - began
@@ -164,11 +165,17 @@ def _scenario_as_json(each: ScenarioReport) -> dict[str, Any]:
     return {"name": each.name, "lines": len(each.result.lines), "failures": list(each.failures)}
 
 
-def _problems(results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport], campaign: Campaign) -> Iterator[str]:
+def _problems(
+    results: Sequence[ModelResult],
+    scenarios: Sequence[ScenarioReport],
+    campaign: Campaign,
+    arguments: argparse.Namespace,
+) -> Iterator[str]:
     """Yield a sentence for each problem."""
     for result in results:
-        for reason in result.reasons:
-            yield f"model {result.model.name}: {reason}"
+        if not result.as_expected:
+            story = f"; see {counterexamples.again(result, arguments)}" if findings.found(result) else ""
+            yield f"model {result.model.name}: {model_report.in_a_line(result)}{story}"
     for each in scenarios:
         for failure in each.failures:
             yield f"scenario {each.name}: {failure}; see vsync scenario --golden {each.name}"

@@ -7,7 +7,8 @@ People write `models.toml`, with a table for each model, and a few `.cfg` files.
 2. `bases` generates the configuration of a model that is stated as another model and some differences.
 3. `twins` adds, for a planted bug, the same model without the bug.
 4. `running` checks the models in parallel, and compares each result with the expected one.
-5. `reports` presents the results, and `findings` describes a counterexample step by step.
+   Meanwhile `basic_events` watches whether a model reaches a view change, a delivery and a crash at all.
+5. `verdicts` says what holds, and on what. `reports` presents the results, and `findings` the counterexamples.
 6. `pins` stores the state count and the depth, and `checked` a digest of the text that was checked. `results` has the
    format of the file for both, and `toml_files` does the writing. `digests` decides which text counts.
 

@@ -7,7 +7,7 @@ from rich.markup import escape
 from rich.table import Table
 
 from vsync.modelcheck.catalog.running import ModelResult
-from vsync.modelcheck.tlc.tlc import Verdict
+from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, verdict_of
 
 
 def results_table(results: Sequence[ModelResult]) -> Table:
@@ -60,6 +60,9 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "tlc": result.tlc.version if result.tlc else None,
             "premises": [each.name for each in result.model.claimed if result.witnessed],
             "unreached": result.model.unclaimed | {each.name: each.guarantees for each in result.missed},
+            "never_reached": None if result.never_reached is None else list(result.never_reached),
+            "formulas": list(formulas_of(result.model)),
+            "bounds": list(bounds_of(result.model)),
             "files": list(map(str, result.files)),
         }
         for result in results
@@ -68,10 +71,5 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
 
 def _summary(result: ModelResult) -> str:
     """Returns TLC's verdict in a few words."""
-    if result.tlc is None:
-        return "failed"
-    if result.tlc.violated:
-        return f"violates {escape(result.tlc.violated)}"
-    if result.model.random and result.tlc.verdict is Verdict.HOLDS:
-        return f"holds in {result.model.random.runs} random runs"
-    return result.tlc.verdict.value + ("" if result.pinned else ", not pinned")
+    is_unpinned = result.as_expected and not result.pinned
+    return escape(verdict_of(result)) + (", not pinned" if is_unpinned else "")

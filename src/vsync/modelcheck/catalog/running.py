@@ -18,6 +18,7 @@ import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
+from vsync.modelcheck.catalog.basic_events import basic_events, never_reached
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import HEAP_MB, LENGTHS, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.tla.tla_source import Module, read_module
@@ -36,7 +37,8 @@ class ModelResult:
 
     `reasons` lists the differences from what is expected. `tlc` is None if TLC failed. `distributed` says whether TLC's
     distributed mode checked it. `missed` has the premises that the model claims, and that the run did not reach. If it
-    is known to reach all, by this run or by the record, `witnessed` is their digest.
+    is known to reach all, by this run or by the record, `witnessed` is their digest. `never_reached` has the words for
+    the basic events, such as "a view change", that did not occur; it is None if none was watched.
     """
 
     model: Model
@@ -45,6 +47,7 @@ class ModelResult:
     distributed: bool = False
     missed: tuple[Premise, ...] = ()
     witnessed: str | None = None
+    never_reached: tuple[str, ...] | None = None
 
     @property
     def as_expected(self) -> bool:
@@ -97,20 +100,21 @@ def run_models(
     on_event: Callable[[ModelEvent], None] | None = None,
     library: Sequence[Path] = (),
     distributed: bool = False,
+    watches: bool = False,
 ) -> list[ModelResult]:
     """Checks the models with TLC, several at a time, and returns the results in the order of the models.
 
     The longest models start first. `cores` is the number of cores to use, all if None. `on_event` is called with each
     event, from any thread but never from two at once. `library` names folders to search after a model's own. With
-    `distributed`, models that TLC's distributed mode can check run in it, one after the other. If TLC fails on a model,
-    its result has the reason. On Ctrl-C and SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC
-    is missing.
+    `distributed`, models that TLC's distributed mode can check run in it, one after the other. With `watches`, the
+    results of the others say which basic events they never reach. If TLC fails on a model, its result has the reason.
+    On Ctrl-C and SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC is missing.
     """
     find_java()
     find_jar()
     cores = max(1, cores or os.cpu_count() or 1)
     shares = can_share() and sum(map(_can_be_confirmed, models)) >= SHARING_MIN
-    runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library), shares=shares)
+    runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library), shares=shares, watches=watches)
     remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}
     longest_first = sorted(models, key=lambda model: (-LENGTHS.index(model.length), -(model.states or 0)))
     results: dict[str, ModelResult] = {}
@@ -225,6 +229,7 @@ class _Runner:
     on_event: Callable[[ModelEvent], None]
     library: tuple[Path, ...]
     shares: bool
+    watches: bool = False
     jvms: dict[int, SharedJvm] = attrs.field(factory=dict)
     stop: threading.Event = attrs.field(factory=threading.Event)
     lock: threading.Lock = attrs.field(factory=threading.Lock)
@@ -257,9 +262,11 @@ class _Runner:
         due = () if digest == model.witnessed else model.claimed
         # what a distributed run prints stays with its workers, so it cannot show what is reached
         distributed = distributed and not due and _has_reached(model, library)
+        is_watched = self.watches and model.verdict == "holds" and not distributed
+        events = basic_events(model, library) if is_watched else ()
         is_live = model.kind == "liveness"
-        alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=due, random=model.random)
-        confirmed = None if distributed else self._confirm(model, library, due)
+        alone = partial(run_tlc, liveness=is_live, reaches=model.reaches, premises=(*due, *events), random=model.random)
+        confirmed = None if distributed else self._confirm(model, library, due, events)
         tlc = confirmed or (run_distributed if distributed else alone)(
             model.module,
             model.config,
@@ -282,16 +289,19 @@ class _Runner:
             distributed=distributed,
             missed=missed,
             witnessed=digest if tlc.verdict is Verdict.HOLDS and not missed else None,
+            never_reached=never_reached(events, tlc),
         )
 
-    def _confirm(self, model: Model, library: Sequence[Path], premises: Sequence[Premise]) -> TlcResult | None:
+    def _confirm(
+        self, model: Model, library: Sequence[Path], premises: Sequence[Premise], events: Sequence[Premise]
+    ) -> TlcResult | None:
         """Returns the result of a run in this thread's shared JVM, if it is the expected one."""
         if not (self.shares and _can_be_confirmed(model)):
             return None
         jvm = self.jvms.setdefault(threading.get_ident(), SharedJvm())
         check = partial(run_tlc, deadlock=model.deadlock, library=library, reaches=model.reaches, stop=self.stop)
         try:
-            tlc = check(model.module, model.config, heap_mb=HEAP_MB, brief=True, premises=premises, jvm=jvm)
+            tlc = check(model.module, model.config, heap_mb=HEAP_MB, brief=True, premises=(*premises, *events), jvm=jvm)
         except EngineError:
             if self.stop.is_set():
                 raise

@@ -14,6 +14,7 @@ For the output:
 
 - `values` turns the values that TLC prints into Python values, and builds values to compare them with.
 - `actions` decides which definition gives a step its name: `Propose`, and not the `Next` that offers it.
+- `comments` reads the comments on actions, formulas and variables, from which a counterexample takes its words.
 - `changes` describes in words what a step has changed.
 - `behaviours` converts a counterexample into a trace, which `vsync show` can draw.
 

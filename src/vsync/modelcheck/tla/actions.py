@@ -141,6 +141,14 @@ class Actions:
             return False
         return bool(assigned) or not all(map(self.is_of_protocols, below))
 
+    def is_combinator(self, definition: Definition) -> bool:
+        """Whether a definition is given an action as an argument, in the formula last passed to `reached`."""
+        return definition in self._combinators
+
+    def delegates(self, definition: Definition) -> bool:
+        """Whether a definition changes no variable of the protocols itself, but leaves that to another action."""
+        return not self._protocol_variables.intersection(_ASSIGNED.findall(definition.body))
+
     def is_choice(self, definition: Definition) -> bool:
         """Whether a definition changes nothing itself, and offers several actions, or passes on such an offer."""
         definition = self.original(definition)
@@ -148,6 +156,10 @@ class Actions:
         if _ASSIGNED.search(definition.body):
             return False
         return (len(below) > 1 and bool(_CHOICE.search(definition.body))) or any(map(self.is_choice, below))
+
+    def stands_in_protocols(self, module: str) -> bool:
+        """Whether a module is one of the protocols, and not of a model."""
+        return module in self._of_protocols
 
     def is_of_protocols(self, definition: Definition) -> bool:
         """Whether a definition is one of the protocols, or of a model and leads to one."""

@@ -90,6 +90,12 @@ def service_events(behaviour: Behaviour, *, name: str) -> Iterator[dict[str, Any
 
     Raises InputError if the run has no variable `history` or `log`.
     """
+    for events in events_by_state(behaviour, name=name):
+        yield from events
+
+
+def events_by_state(behaviour: Behaviour, *, name: str) -> Iterator[list[dict[str, Any]]]:
+    """Like `service_events`, but yields a list for each state: the events that are new in it."""
     if not behaviour.has_histories:
         raise InputError(
             f"{name}: cannot be converted to a trace, because it has no variable history or log "
@@ -99,14 +105,16 @@ def service_events(behaviour: Behaviour, *, name: str) -> Iterator[dict[str, Any
     to = _destinations(behaviour)
     for state in behaviour.states:
         seen = _histories(state) or {}
+        new = []
         for process in sorted(seen, key=named):
             events = seen[process]
             if not isinstance(events, tuple):
                 _refuse(f"{name}: history of {named(process)}", "a sequence", events)
             for place in range(written[process], len(events)):
                 where = f"{name}: history of {named(process)}, event {place + 1}"
-                yield _service_event(where, process, events[place], to)
+                new.append(_service_event(where, process, events[place], to))
             written[process] = len(events)
+        yield new
 
 
 def named(value: Any) -> str:

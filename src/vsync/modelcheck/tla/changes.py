@@ -14,8 +14,9 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from vsync.errors import InputError
 from vsync.modelcheck.tla.behaviours import named
-from vsync.modelcheck.tla.values import Function
+from vsync.modelcheck.tla.values import Function, read_value
 
 EMPTY: Final[tuple[Any, ...]] = (0, "", (), frozenset(), False)
 """The values that count as empty."""
@@ -42,7 +43,7 @@ def describe_initial(state: Mapping[str, Any]) -> list[str]:
             continue
         if name in ("history", "log") and isinstance(value, Function):
             phrases += [phrase for process in value for phrase in _new_events(process, (), value[process])]
-        elif not _is_empty(value):
+        elif not is_empty(value):
             phrases.append(f"{name} = {_of_all(value)}")
     return phrases
 
@@ -136,6 +137,14 @@ def describe(value: Any) -> str:
     return named(value)
 
 
+def describe_text(text: str) -> str:
+    """Returns a short description of a value in TLC's notation. A set that TLC has not enumerated stays as it is."""
+    try:
+        return describe(read_value(text))
+    except InputError:
+        return " ".join(text.split())
+
+
 def _record(value: Function) -> str:
     """Returns a description of a record or function: as a view, message or packet if it is one, else by its fields."""
     people = value.get("sites") or value.get("members")
@@ -143,7 +152,7 @@ def _record(value: Function) -> str:
         return f"view {value['id']} ({' '.join(map(describe, people or ()))})" if value["id"] else "no view"
     if isinstance(value.get("id"), tuple) and len(value["id"]) == 2:
         return _message(value["id"])
-    fields = {key: describe(part) for key, part in value.items() if not _is_empty(part)}
+    fields = {key: describe(part) for key, part in value.items() if not is_empty(part)}
     kind = fields.pop("type", "")
     inside = ", ".join(
         part if part.startswith(f"{key} ") else f"{describe(key)} {part}" for key, part in fields.items()
@@ -171,8 +180,8 @@ def _of_all(value: Any) -> str:
     return describe(value)
 
 
-def _is_empty(value: Any) -> bool:
+def is_empty(value: Any) -> bool:
     """Whether a value is empty, or has only empty parts."""
     if isinstance(value, Function):
-        return value.get("id") == 0 or all(map(_is_empty, value.values()))
+        return value.get("id") == 0 or all(map(is_empty, value.values()))
     return value in EMPTY

@@ -62,6 +62,18 @@ class Module:
         """The variables that it declares itself."""
         return tuple(re.findall(r"\w+", " ".join(re.findall(rf"\bVARIABLES?{_NAMES}", self.plain))))
 
+    def offset(self, line: int, column: int) -> int:
+        """Returns the offset of a place that TLC names. It counts from 1, with a tab stop at every eighth column."""
+        start = self._line_starts[line - 1]
+        width = 0
+        while len(self.text[start : start + width].expandtabs(8)) < column and start + width < len(self.text):
+            width += 1
+        return start + width - 1
+
+    @cached_property
+    def _line_starts(self) -> list[int]:
+        return [0, *(found.end() for found in re.finditer("\n", self.text))]
+
 
 def without_comments(text: str) -> str:
     """Returns the text with spaces in place of comments, so that everything else keeps its line and column."""

@@ -96,11 +96,15 @@ class SharedJvm:
             return answer.result()
 
 
+def jvm_library(java: Path) -> str:
+    """Returns the library that JPype loads in place of this Java executable; empty if there is none."""
+    found = java.resolve().parent.parent.glob("*/server/*jvm.*")
+    return next((str(path) for path in found if path.suffix in (".so", ".dylib", ".dll")), "")
+
+
 def _start(java: str, jar: str, *options: str, directory: str) -> "subprocess.Popen[str]":
-    found = Path(java).parent.parent.glob("*/server/*jvm.*")
-    library = next((str(path) for path in found if path.suffix in (".so", ".dylib", ".dll")), "")
     return subprocess.Popen(
-        [sys.executable, "-P", shared_jvm_process.__file__, library, jar, *options],
+        [sys.executable, "-P", shared_jvm_process.__file__, jvm_library(Path(java)), jar, *options],
         cwd=directory,
         env=engine_environment(),
         stdin=subprocess.PIPE,

@@ -1,175 +1,220 @@
-"""Finds the action of each step of a counterexample, with its arguments.
+"""Finds the action of each step of a counterexample, and the reason why its formula is violated.
 
-TLC names only the formula in which it found a step, often just `Next`. So it is run again, on copies of the modules in
-which each action prints when it is evaluated, and whether it is true. A generated module evaluates the next-state
-relation once for each pair of consecutive states. `vsync.modelcheck.tla.actions` says which of the nested definitions
-that are true of a step gives it its name.
+TLC names only the formula in which it found a step, often just `Next`, and of a violation only the invariant. So a
+generated module gives the states back to TLC's evaluator, which `vsync.modelcheck.tlc.evaluator_process` asks about the
+parts of these formulas. `vsync.modelcheck.tla.actions` says which of the nested definitions that are true of a step
+gives it its name.
 
 The result is only used in descriptions. If an action cannot be found, for example in a module with unusual syntax, its
-step keeps TLC's name.
+step keeps TLC's name; and if the reason cannot be found, there are no facts.
 """
 
+import os
 import re
-from collections.abc import Iterable, Iterator, Sequence
+import sys
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import attrs
+import msgspec
 
 from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.modelcheck.tla.actions import Actions
-from vsync.modelcheck.tla.changes import describe
+from vsync.modelcheck.tla.changes import describe_text
 from vsync.modelcheck.tla.configurations import Configuration, constants_of, specified_by
 from vsync.modelcheck.tla.tla_source import Definition, Module, modules_used
-from vsync.modelcheck.tla.values import read_value, texts_of_state
-from vsync.modelcheck.tlc.engine_process import scratch_directory
-from vsync.modelcheck.tlc.tlc import run_tlc
-from vsync.modelcheck.tlc.tlc_output import State
+from vsync.modelcheck.tla.values import texts_of_state
+from vsync.modelcheck.tlc.engine_process import EngineRun, execute, scratch_directory
+from vsync.modelcheck.tlc.facts import ANSWER, MODULE, QUESTION, Answer, Call, Fact, Question
+from vsync.modelcheck.tlc.tlc import TlcRun, embedding
+from vsync.modelcheck.tlc.tlc_output import State, TlcResult, Verdict
 
-MODULE: Final = "StepsTaken"
-"""The name of the generated module, and the prefix of all generated names."""
 ARGUMENTS_MAX: Final = 48
 """The largest length of the arguments of an action; further arguments are left out."""
+SECONDS_MAX: Final = 120
+"""How long the evaluation may take. The verdict is known by then, and should not wait for its description."""
 
 _MODEL_VALUE: Final = re.compile(r'"(?:[^"\\]|\\.)*"|\w+ \|->|\b(?:TRUE|FALSE)\b|\b([^\W\d]\w*)')
 
 
-@attrs.define
-class _Call:
-    """An evaluation of a definition; it has arguments only if it was true."""
+@attrs.frozen(kw_only=True)
+class Taken:
+    """The action of a step.
 
-    number: int
-    arguments: tuple[Any, ...] | None = None
-    within: list["_Call"] = attrs.field(factory=list)
-
-
-def steps_taken(
-    module: Path, config: Path, counterexample: Sequence[State], *, library: Sequence[Path] = ()
-) -> list[str]:
-    """Returns the action that led to each state after the first one, such as `Forward(p1)`.
-
-    The arguments are those of the `run_tlc` that found the counterexample.
+    Attributes:
+        label: Its name with its arguments, such as `Forward(p1)`.
+        calls: Its definition, and then the action to which that one leaves the work, and so on. Those of the
+            protocols come first, because one of a model mostly says when the step is allowed.
+        replaced_by: The name of the definition that the configuration has put in place of the action, if any.
     """
-    if len(counterexample) < 2:
-        return []
-    plain = [state.action for state in counterexample[1:]]
+
+    label: str
+    calls: tuple[Call, ...] = ()
+    replaced_by: str | None = None
+
+
+@attrs.frozen(kw_only=True)
+class Evaluation:
+    """What the formulas of a model say about its counterexample.
+
+    Attributes:
+        steps: The action that led to each state after the first.
+        back: The action that leads from the last state back to an earlier one, if the run has such a loop.
+        facts: Why the violated formula is false.
+        modules: The modules of the model.
+    """
+
+    steps: tuple[Taken, ...]
+    back: Taken | None = None
+    facts: tuple[Fact, ...] = ()
+    modules: Mapping[str, Module]
+
+
+def evaluated(module: Path, config: Path, tlc: TlcResult, *, library: Sequence[Path] = ()) -> Evaluation:
+    """Evaluates the formulas of a model on its counterexample, which `run_tlc` has found with these arguments."""
+    modules = modules_used(module, library)
+    plain = [Taken(label=state.action) for state in tlc.counterexample[1:]]
     try:
-        taken = _ActionFinder(module, config, counterexample, library).steps()
+        actions = Actions(modules, module.stem, Configuration.read(config).replacements)
+        next_state = actions.next_of(specified_by(config))
+        answer = _ask(module, config, tlc, next_state, library)
+        actions.reached(next_state)
+        taken = [_Chooser(actions, modules).taken(calls, actions.outermost(next_state)) for calls in answer.steps]
     except EngineStopped:
         raise
     except (EngineError, InputError, OSError, RecursionError):
-        return plain
-    return [taken.get(number) or name for number, name in enumerate(plain, 1)]
+        return Evaluation(steps=tuple(plain), modules=modules)
+    return Evaluation(
+        steps=tuple(found or named for named, found in zip(plain, taken, strict=False)),
+        back=None if tlc.loops_to in (None, len(tlc.counterexample)) else taken[-1],
+        facts=tuple(answer.facts),
+        modules=modules,
+    )
 
 
-class _ActionFinder:
-    """Runs TLC over the states of one counterexample again, to find its actions."""
+# ------------------------------------------------------------------------------------------------ what TLC is given
 
-    def __init__(self, module: Path, config: Path, states: Sequence[State], library: Sequence[Path]) -> None:
-        self._root = module.stem
-        self._config = config
-        self._states = [texts_of_state(state.text) for state in states]
-        self._modules = modules_used(module, library)
-        self._actions = Actions(self._modules, self._root, Configuration.read(config).replacements)
-        self._next = self._actions.next_of(specified_by(config))
-        self._watched = self._actions.reached(self._next)
-        texts = (text for state in self._states for text in state.values())
-        self._model_values = sorted({name for text in texts for name in _MODEL_VALUE.findall(text) if name})
 
-    def steps(self) -> dict[int, str]:
-        """Returns the action of each step by its number; an empty one if it was not found."""
-        with scratch_directory("vsync-steps-") as scratch:
-            for name, module in self._modules.items():
-                (scratch / f"{name}.tla").write_text(self._printing(name, module), encoding="utf-8")
-            path = scratch / f"{MODULE}.tla"
-            path.write_text("\n".join(self._driver()), encoding="utf-8")
-            path.with_suffix(".cfg").write_text(self._configuration(), encoding="utf-8")
-            result = run_tlc(path, path.with_suffix(".cfg"), brief=True)
-        outermost = self._actions.outermost(self._next)
-        printed = (read_value(line) for line in result.printed if re.match(rf'<<\s*"{MODULE}"', line))
-        return {step: self._name(self._chosen(calls, outermost)) for step, calls in _calls(printed).items()}
+def _ask(module: Path, config: Path, tlc: TlcResult, next_state: str, library: Sequence[Path]) -> Answer:
+    """Runs the process that evaluates the formulas. Raises EngineError or OSError if it gives no answer."""
+    formula = None if tlc.verdict is Verdict.DEADLOCK else tlc.violated
+    deadline = time.monotonic() + SECONDS_MAX
+    run = TlcRun(
+        module=module, config=config, options=(), heap_mb=1024, deadline=deadline, library=(), stop=None, brief=True
+    )
+    with scratch_directory("vsync-steps-") as scratch:
+        for name, text in _files(module.stem, config, tlc.counterexample, next_state, formula):
+            (scratch / name).write_text(text, encoding="utf-8")
+        question = Question(
+            folders=[str(folder.resolve()) for folder in (scratch, module.parent, *library)],
+            loops_to=tlc.loops_to or len(tlc.counterexample),
+            is_invariant=tlc.verdict is Verdict.INVARIANT,
+        )
+        (scratch / QUESTION).write_bytes(msgspec.json.encode(question))
+        process = (sys.executable, "-P", "-m", "vsync.modelcheck.tlc.evaluator_process")
+        engine = EngineRun(engine="TLC", subject=module.stem, program="Python", deadline=deadline)
+        # The process runs in another directory, and must find this copy of vsync even if it is not installed.
+        imports = {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
+        command = (*process, *embedding(run), f"-Djava.io.tmpdir={scratch}")
+        exit_code, out, err = execute(engine, command, scratch, environment=imports)
+        if exit_code:
+            raise EngineError(f"TLC cannot evaluate the counterexample of {module.stem}: {out}{err}")
+        return msgspec.json.decode((scratch / ANSWER).read_bytes(), type=Answer)
 
-    # -- what TLC is given
 
-    def _printing(self, name: str, module: Module) -> str:
-        """Returns the text of a module whose actions print. Their bodies keep their columns, as bullet lists need."""
-        tlc, text = f"{MODULE}In{name}", module.plain
-        own = [(number, each) for number, each in enumerate(self._watched) if each.module == name]
-        for number, each in sorted(own, key=lambda pair: -pair[1].start):
-            column = each.start - text.rfind("\n", 0, each.start) - 1
-            printed = f'{tlc}!PrintT(<<"{MODULE}", {number}'
-            arguments = ", ".join(filter(str.isidentifier, each.parameters))
-            text = (
-                f'{text[: each.start]} ({printed}, "begins">>) /\\ (\n{" " * column}{each.body}\n'
-                f') /\\ {printed}, "true", <<{arguments}>> >>)) \\/ ~ {printed}, "false">>)'
-                f"{text[each.start + len(each.body) :]}"
-            )
-        return f"{text[: module.header_end]}\nLOCAL {tlc} == INSTANCE TLC\n{text[module.header_end :]}"
+def _files(
+    root: str, config: Path, counterexample: Sequence[State], next_state: str, formula: str | None
+) -> Iterator[tuple[str, str]]:
+    """Yields the names and texts of the files of a model whose initial states are those of the counterexample.
 
-    def _driver(self) -> Iterator[str]:
-        """Yields the lines of the module that steps through the counterexample."""
-        names, states, step = list(self._states[0]), f"{MODULE}States", f"{MODULE}Step"
-        yield f"---- MODULE {MODULE} ----\nEXTENDS {self._root}, Integers, TLC\nVARIABLE {step}"
-        yield from (f"CONSTANT {MODULE}_{name}" for name in self._model_values)
-        values = ",\n".join(f"<<{', '.join(state[name] for name in names)}>>" for state in self._states)
-        named = _MODEL_VALUE.sub(lambda found: f"{MODULE}_{found[1]}" if found[1] else found[0], values)
-        yield f"{MODULE}Taken ==\n{self._next}"
-        yield f"{states} == <<{named}>>\n{MODULE}Init ==\n  /\\ {step} = 1"
-        yield from (f"  /\\ {name} = {states}[1][{place}]" for place, name in enumerate(names, 1))
-        yield f"{MODULE}Next ==\n  /\\ {step} < {len(self._states)}\n  /\\ {step}' = {step} + 1"
-        yield from (f"  /\\ {name}' = {states}[{step} + 1][{place}]" for place, name in enumerate(names, 1))
-        yield f'  /\\ PrintT(<<"{MODULE}", {step}, "step">>)'
-        yield f"  /\\ IF {MODULE}Taken THEN TRUE ELSE TRUE\n===="  # as a condition, it is evaluated only once
+    TLC orders strings by their first mention, and that order decides each CHOOSE. So the states stand in a module that
+    is parsed after all others, as an instance in the last one that the root extends.
+    """
+    states = [texts_of_state(state.text) for state in counterexample]
+    variables = list(states[0])
+    values = ",\n".join(f"<<{', '.join(state[name] for name in variables)}>>" for state in states)
+    # A model value may have the name of a bound variable, so each gets a constant with a new name.
+    model_values = sorted(set(filter(None, _MODEL_VALUE.findall(values))))
+    values = _MODEL_VALUE.sub(lambda found: f"{MODULE}_{found[1]}" if found[1] else found[0], values)
+    constants = [f"CONSTANT {MODULE}_{name}" for name in model_values]
+    all_states, index = f"{MODULE}States!All", f"{MODULE}Index"
+    modules = {
+        f"{MODULE}States": ["EXTENDS Integers, TLC", *constants, f"All == <<{values}>>"],
+        f"{MODULE}Last": [*constants, f"{MODULE}States == INSTANCE {MODULE}States"],
+        MODULE: [
+            f"EXTENDS {root}, {MODULE}Last",
+            f"{MODULE}All == {all_states}",
+            f"{MODULE}Taken ==\n{next_state}",
+            f"{MODULE}Violated == {formula or 'TRUE'}",
+            f"{MODULE}Next == UNCHANGED {variables[0]}",
+            f"{MODULE}Init == \\E {index} \\in DOMAIN {MODULE}All :",
+            *(f"  /\\ {name} = {MODULE}All[{index}][{place}]" for place, name in enumerate(variables, 1)),
+        ],
+    }
+    for name, lines in modules.items():
+        yield f"{name}.tla", "\n".join([f"---- MODULE {name} ----", *lines, "====", ""])
+    given = "".join(f"CONSTANT {MODULE}_{name} = {name}\n" for name in model_values)
+    yield f"{MODULE}.cfg", f"{constants_of(config)}\n{given}INIT {MODULE}Init\nNEXT {MODULE}Next\n"
 
-    def _configuration(self) -> str:
-        values = "".join(f"CONSTANT {MODULE}_{name} = {name}\n" for name in self._model_values)
-        return f"{constants_of(self._config)}\n{values}INIT {MODULE}Init\nNEXT {MODULE}Next\n"
 
-    # -- choosing the action to show
+# ------------------------------------------------------------------------------------- choosing the action to show
 
-    def _chosen(self, calls: Sequence[_Call], named: Sequence[Definition]) -> _Call | None:
-        """Returns the first true call of a definition in `named`, or the action within it if it only dispatches."""
-        true = {call.number: call for call in calls if call.arguments is not None}
-        candidates = [call for number, call in true.items() if self._watched[number] in named]
-        of_protocols = [call for call in candidates if self._actions.is_of_protocols(self._watched[call.number])]
+
+@attrs.frozen
+class _Chooser:
+    """Chooses one of the nested definitions that are true of a step."""
+
+    actions: Actions
+    modules: Mapping[str, Module]
+
+    def taken(self, calls: Sequence[Call], named: Sequence[Definition]) -> Taken | None:
+        """Returns the first action in `named` that is true, or the action within it if it only dispatches."""
+        candidates = self._among(calls, named)
+        of_protocols = [call for call in candidates if self.actions.is_of_protocols(self._definition(call))]
         for call in of_protocols or candidates:
-            definition = self._watched[call.number]
-            below = self._actions.used_by(definition)
-            inner = (each for each in call.within if each.arguments is not None)
-            used = (self._watched[each.number] for each in inner if self._watched[each.number] in below)
-            if any(self._actions.dispatches(definition, each) for each in used):
-                return self._chosen(call.within, below)
-            return call
+            definition = self._definition(call)
+            below = self.actions.used_by(definition)
+            used = map(self._definition, self._among(call.within, below))
+            if any(self.actions.dispatches(definition, each) for each in used):
+                return self.taken(call.within, below)
+            original = self.actions.original(definition)
+            chain = sorted(self._chain(call), key=lambda each: not self.actions.stands_in_protocols(each.module))
+            replaced_by = None if original == definition else definition.name
+            return Taken(label=original.name + _given(call.arguments), calls=tuple(chain), replaced_by=replaced_by)
         return None
 
-    def _name(self, call: _Call | None) -> str:
-        if call is None:
-            return ""
-        return self._actions.original(self._watched[call.number]).name + _given(call.arguments or ())
+    def _among(self, calls: Sequence[Call], named: Sequence[Definition]) -> list[Call]:
+        """Returns the calls of the actions in `named`, also from within combinators."""
+        found = []
+        for call in calls:
+            definition = self._definition(call)
+            if self.actions.is_combinator(definition):
+                found += self._among(call.within, named)
+            elif definition in named and self.actions.changes(definition):
+                found.append(call)
+        return found
+
+    def _chain(self, call: Call) -> Iterator[Call]:
+        definition = self._definition(call)
+        original = self.actions.original(definition)
+        # The comment on a replacement is about the bug. That on the original says which step this is.
+        renamed = zip(original.parameters, definition.parameters, strict=True)
+        names = call.names | {old: call.names[new] for old, new in renamed if new in call.names}
+        yield msgspec.structs.replace(call, module=original.module, name=original.name, names=names)
+        inner = self._among(call.within, self.actions.used_by(definition))
+        if len(inner) == 1 and self.actions.delegates(definition):
+            yield from self._chain(inner[0])
+
+    def _definition(self, call: Call) -> Definition:
+        return self.modules[call.module].definitions[call.name]
 
 
-def _calls(printed: Iterable[Any]) -> dict[int, list[_Call]]:
-    """Returns for each step the evaluated definitions, nested as in the specification."""
-    steps: dict[int, list[_Call]] = {}
-    open_calls: list[_Call] = []
-    for _, number, event, *arguments in printed:
-        if event == "step":
-            open_calls = [_Call(-1)]
-            steps[number] = open_calls[0].within
-        elif event == "begins" and open_calls:
-            open_calls[-1].within.append(call := _Call(number))
-            open_calls.append(call)
-        elif places := [place for place, call in enumerate(open_calls) if call.number == number]:
-            # under ENABLED, a definition may end several times, and leave others open
-            open_calls[places[-1]].arguments = arguments[0] if arguments else None
-            del open_calls[places[-1] :]
-    return steps
-
-
-def _given(arguments: Sequence[Any]) -> str:
+def _given(arguments: Sequence[str]) -> str:
     """Returns arguments in parentheses, up to the length limit."""
     words: list[str] = []
-    for argument in map(describe, arguments):
+    for argument in map(describe_text, arguments):
         if len(", ".join([*words, argument])) > ARGUMENTS_MAX:
             words.append("...")
             break

@@ -1,0 +1,56 @@
+"""The answer to the question that a model asks, in words: whether its formulas hold, and on what.
+
+It is the same for a stored model, an edited one and a user's own. Whether the result is the expected one is a separate
+remark, which comes after it.
+"""
+
+from vsync.modelcheck.catalog.models import Model
+from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.tlc.tlc import Verdict
+
+
+def verdict_of(result: ModelResult) -> str:
+    """Returns what TLC has found, as it follows the name of the model: "holds in all 82 states"."""
+    model, tlc = result.model, result.tlc
+    if tlc is None or not (tlc.verdict is Verdict.HOLDS or tlc.verdict.violated):
+        return "was not checked"
+    if tlc.verdict is Verdict.DEADLOCK:
+        return "reaches a deadlock"
+    if tlc.verdict.violated:
+        return f"violates {tlc.violated or ' or '.join(tlc.candidates) or 'an unnamed property'}"
+    if not formulas_of(model):
+        return f"has {tlc.distinct} states, but lists no invariant or property to check"
+    if model.random:
+        extent = f"{model.random.runs} random runs, with {tlc.generated} states"
+    elif tlc.distinct == 1:
+        extent = "its only state: no step changes it"
+    else:
+        extent = f"all {tlc.distinct} states"
+    if not result.never_reached:
+        return f"holds in {extent}"
+    *others, last = result.never_reached
+    return f"holds in {extent}, but never reaches {', '.join(others) + ' or ' if others else ''}{last}"
+
+
+def remark_on(result: ModelResult) -> str:
+    """Returns how a result differs from the expected one, without repeating the verdict; empty if it does not."""
+    if result.tlc is not None and result.tlc.verdict.violated and result.reasons:
+        expected = result.model.by
+        return f"it should violate {expected} instead" if expected else "it should hold"
+    return "; ".join(result.reasons)
+
+
+def formulas_of(model: Model) -> tuple[str, ...]:
+    """Returns what a model checks."""
+    listed = model.configuration.listed
+    return (*listed.invariants, *listed.properties, *(["no deadlock"] if model.deadlock else []))
+
+
+def bounds_of(model: Model) -> tuple[str, ...]:
+    """Returns what limits the runs of a model, as its configuration states it. A note might be out of date."""
+    configuration = model.configuration
+    constants = (f"{name} {given}" for name, given in configuration.constants.items() if given != f"= {name}")
+    sections = ("CONSTRAINTS", "ACTION_CONSTRAINTS")
+    constraints = (name for section in sections for name in configuration.sections.get(section, ()))
+    steps = [f"at most {model.random.steps} steps in a run"] if model.random else []
+    return (*constants, *(f"the constraint {name}" for name in constraints), *steps)

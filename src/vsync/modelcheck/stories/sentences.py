@@ -1,0 +1,119 @@
+"""Tells one step of a counterexample in sentences.
+
+A step has up to four parts, in this order: the packet that arrives, what the action's comment says, the events that
+processes see, and the packets that are sent. The comment is left out where the other parts say the same, as for
+`Deliver` and `ReceiveFlush`. A step that has none of these parts is told by its action and the variables that it
+changes.
+
+Spec: any; packets are those in a variable of the shape that Network describes.
+"""
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.narration import listed, merged, sentence_of
+from vsync.modelcheck.stories.value_words import ValueWords
+from vsync.modelcheck.tla.behaviours import named
+from vsync.modelcheck.tla.comments import filled, sentences_on
+from vsync.modelcheck.tla.tla_source import Module
+from vsync.modelcheck.tla.values import Function
+from vsync.modelcheck.tlc.steps import Taken
+
+State = Mapping[str, Any]
+Event = Mapping[str, Any]
+InFlight = Counter[tuple[str, str, Function]]
+"""The packets of a state, each with its sender and its receiver."""
+
+IN_FLIGHT_MAX: Final = 4
+"""More packets that are in flight at the end of a run are only counted."""
+_RECEIVES: Final = "Receive"
+
+
+@attrs.frozen
+class StepTeller:
+    """Tells the steps of one counterexample."""
+
+    modules: Mapping[str, Module]
+    words: ValueWords
+
+    def events(self, events: Sequence[Event]) -> list[str]:
+        """Returns the sentences for some service events."""
+        return [f"{each}." for each in merged(sentence_of(event, self.words.names) for event in events)]
+
+    def step(self, taken: Taken, before: State, after: State, events: Sequence[Event]) -> list[str]:
+        """Returns the sentences for a step; none if only its variables can tell it."""
+        action, _, arguments = taken.label.partition("(")
+        actor = arguments.replace(")", ",").partition(",")[0]
+        earlier, later = _in_flight(before), _in_flight(after)
+        crashed = {event["process"] for event in events if event["event"] == "crash"}
+        # A crash drops all packets to the process. They are not worth a sentence.
+        gone = [each for each in (earlier - later).elements() if each[1] not in crashed]
+        arrivals = [f"{to} receives {self._packet(what)} from {by}." for by, to, what in gone if to == actor]
+        losses = [f"{self._packet(what)} from {by} to {to} is lost." for by, to, what in gone if to != actor]
+        is_event = any(action.lower().startswith(each["event"]) and actor in ("", each["process"]) for each in events)
+        is_told = is_event or (action.startswith(_RECEIVES) and arrivals)
+        comment = [] if is_told else self._comment(taken)
+        copies = Counter({each: 1 for each in later - earlier if each in earlier and each[0] != actor})
+        doubled = [f"{self._packet(what)} from {by} to {to} is duplicated." for by, to, what in copies]
+        sent = self._sent(later - earlier - copies)
+        return _with_pronouns([*arrivals, *comment, *self.events(events), *losses, *doubled, *sent], actor)
+
+    def in_flight(self, state: State) -> str:
+        """Returns a sentence on the packets that have not arrived in a state; empty if there are none."""
+        packets = sorted(f"{self._packet(what)} from {by} to {to}" for by, to, what in _in_flight(state).elements())
+        if len(packets) > IN_FLIGHT_MAX:
+            return f"{len(packets)} packets are still in flight."
+        return f"Still in flight: {'; '.join(packets)}." if packets else ""
+
+    def _comment(self, taken: Taken) -> list[str]:
+        """Returns the first sentence on the action, with its values filled in."""
+        for call in taken.calls:
+            module = self.modules[call.module]
+            if sentences := sentences_on(module.definitions[call.name], module):
+                values = {name: self.words.in_sentence(value) for name, value in call.names.items()}
+                sentence = filled(sentences[0], values)
+                # Where processes are numbers, "2 joins" would run into the number of the step.
+                return [f"Process {sentence}" if sentence[0].isdecimal() and sentences[0][:2] == "p " else sentence]
+        return []
+
+    def _sent(self, packets: InFlight) -> Iterator[str]:
+        receivers: dict[tuple[str, str], list[str]] = defaultdict(list)
+        for sender, receiver, packet in packets:
+            receivers[sender, self._packet(packet)].append("itself" if receiver == sender else receiver)
+        for (sender, words), names in receivers.items():
+            yield f"{sender} sends {words} to {listed(sorted(names))}."
+
+    def _packet(self, packet: Function) -> str:
+        return self.words.of(packet)
+
+
+def _with_pronouns(sentences: Sequence[str], actor: str) -> list[str]:
+    """Returns the sentences, with "It" for the actor where the sentence before is about the actor alone."""
+    subject = re.compile(rf"{re.escape(actor)} (?!and )")
+    result = list(sentences[:1])
+    for previous, sentence in pairwise(sentences):
+        is_repeated = subject.match(previous) and subject.match(sentence)
+        result.append(f"It{sentence.removeprefix(actor)}" if is_repeated else sentence)
+    return result
+
+
+def _in_flight(state: State) -> InFlight:
+    """Returns the packets in all variables that have a sequence of packets for each sender and receiver."""
+    return Counter(
+        (named(sender), named(receiver), packet)
+        for network in state.values()
+        for sender, channels in _pairs(network)
+        for receiver, channel in _pairs(channels)
+        if isinstance(channel, tuple)
+        for packet in channel
+        if isinstance(packet, Function) and isinstance(packet.get("type"), str) and packet["type"]
+    )
+
+
+def _pairs(value: Any) -> list[tuple[Any, Any]]:
+    return list(value.items()) if isinstance(value, Function) else []

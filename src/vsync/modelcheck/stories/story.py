@@ -1,0 +1,143 @@
+"""The story of a counterexample, and its trace.
+
+Messages are called m1, m2, ... in the order in which they are multicast, in the story and in the trace alike.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from vsync.check.narration import Names
+from vsync.errors import InputError
+from vsync.modelcheck.stories.conclusion import DEADLOCK, Conclusion, FormulaArgument, from_trace
+from vsync.modelcheck.stories.sentences import StepTeller
+from vsync.modelcheck.stories.value_words import ValueWords
+from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_header
+from vsync.modelcheck.tla.changes import describe_changes, describe_initial
+from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.engine_process import scratch_directory
+from vsync.modelcheck.tlc.steps import Evaluation, Taken
+from vsync.modelcheck.tlc.tlc_output import TlcResult, Verdict
+from vsync.traces.writer import TraceWriter
+
+FIRST = "at first"
+"""Stands in place of an action for the first state."""
+FOREVER = "for ever"
+"""Stands in place of an action for the way in which an infinite run continues."""
+FIRST_VARIABLES_MAX = 80
+"""If a run begins without events, its first variables are part of the story, unless they take more characters."""
+
+
+@attrs.frozen(kw_only=True)
+class Step:
+    """One state of a counterexample.
+
+    Attributes:
+        state: Its number.
+        action: The action that led to it, with its arguments.
+        changes: A phrase for each change of a variable.
+        told: The step in sentences.
+        variables: The action and its changes in one line, with the names that messages have in the story.
+    """
+
+    state: int
+    action: str
+    changes: tuple[str, ...]
+    told: str
+    variables: str
+
+
+@attrs.frozen(kw_only=True)
+class Story:
+    """A counterexample in words. `in_flight` is a sentence on the packets that have not arrived at its end, if any."""
+
+    steps: tuple[Step, ...]
+    in_flight: str
+    conclusion: Conclusion
+
+
+class Counterexample:
+    """The states of the counterexample in a result of TLC, and the service events of each.
+
+    Raises InputError for a state that cannot be read.
+    """
+
+    def __init__(self, tlc: TlcResult) -> None:
+        self.tlc = tlc
+        self.states = tuple(read_state(state.text) for state in tlc.counterexample)
+        self._behaviour = Behaviour(variables=tuple(self.states[0]), states=self.states)
+        try:
+            self.events = list(events_by_state(self._behaviour, name="the counterexample"))
+        except InputError:  # it has no variable history or log, or one that means something else
+            self.events = [[] for _ in self.states]
+        messages = dict.fromkeys(event["message"] for each in self.events for event in each if "message" in event)
+        has_such_names = re.search(r"\bm\d+\b", tlc.counterexample[-1].text)
+        self.names = Names({} if has_such_names else {each: f"m{number}" for number, each in enumerate(messages, 1)})
+
+    def write_trace(self, path: Path, *, source: str) -> dict[int, int]:
+        """Writes the service events as a trace, if there are any, and returns the step of each line."""
+        numbered = [(step, event) for step, events in enumerate(self.events, 1) for event in events]
+        if numbered:
+            with TraceWriter(path, trace_header(self._behaviour, source=source)) as writer:
+                for _, event in numbered:
+                    writer.write(event | ({"message": self.names.of(event["message"])} if "message" in event else {}))
+        return {line: step for line, (step, _) in enumerate(numbered, 2)}  # line 1 is the header
+
+    def story(self, evaluation: Evaluation, *, is_wanted: bool = False) -> Story:
+        """Returns the story. With `is_wanted`, the violated formula only claims that some case never occurs."""
+        in_flight = StepTeller(evaluation.modules, ValueWords(self.names)).in_flight(self.states[-1])
+        conclusion = self._conclusion(evaluation, is_wanted)
+        return Story(steps=self.steps(evaluation), in_flight=in_flight, conclusion=conclusion)
+
+    def steps(self, evaluation: Evaluation) -> tuple[Step, ...]:
+        """Returns the steps. For an infinite run, a last one says how it continues."""
+        teller = StepTeller(evaluation.modules, ValueWords(self.names))
+        variables = describe_initial(self.states[0])
+        beginning = " ".join(teller.events(self.events[0])) or f"{'; '.join(variables)}."
+        if not self.events[0] and not 0 < len("".join(variables)) <= FIRST_VARIABLES_MAX:
+            beginning = "the model is in its initial state."
+        steps = [self._step(1, FIRST, variables, f"At first, {beginning}")]
+        for index, taken in enumerate(evaluation.steps, 1):
+            steps.append(self._taken(teller, taken, index - 1, index, self.events[index]))
+        return (*steps, *self._loop(teller, evaluation.back))
+
+    def _taken(
+        self, teller: StepTeller, taken: Taken, before: int, after: int, events: Sequence[Mapping[str, Any]]
+    ) -> Step:
+        changes = describe_changes(self.states[before], self.states[after]) or ["nothing changes"]
+        sentences = teller.step(taken, self.states[before], self.states[after], events)
+        step = self._step(before + 2, taken.label, changes, " ".join(sentences))
+        told = step.told or f"{step.variables}."
+        if taken.replaced_by:
+            told += f" (The model replaces this action by {taken.replaced_by}.)"
+        return attrs.evolve(step, told=told)
+
+    def _loop(self, teller: StepTeller, back: Taken | None) -> Iterator[Step]:
+        loops_to, last = self.tlc.loops_to, len(self.states)
+        if loops_to == last:
+            yield self._step(last + 1, FOREVER, ["nothing happens any more"], "Nothing happens any more.")
+        elif loops_to is not None:
+            step = self._taken(teller, back or Taken(label="Next"), last - 1, loops_to - 1, ())
+            told = f"{step.told} Now all is as after step {loops_to}, and the steps since then repeat forever."
+            yield self._step(last + 1, FOREVER, [f"the same again from state {loops_to} on"], told)
+
+    def _step(self, state: int, action: str, changes: Sequence[str], told: str) -> Step:
+        variables = re.sub(r"\b\w+-\d+\b", lambda found: self.names.of(found[0]), f"{action}: {'; '.join(changes)}")
+        return Step(state=state, action=action, changes=tuple(changes), told=told, variables=variables)
+
+    def _conclusion(self, evaluation: Evaluation, is_wanted: bool) -> Conclusion:
+        if self.tlc.verdict is Verdict.DEADLOCK:
+            return DEADLOCK
+        violated = self.tlc.violated or " or ".join(self.tlc.candidates)
+        with scratch_directory("vsync-story-") as scratch:
+            trace = scratch / "counterexample.jsonl"
+            steps = self.write_trace(trace, source="TLC")
+            if steps and not is_wanted and (found := from_trace(trace, steps, violated, evaluation.facts)):
+                return found
+        argument = FormulaArgument(
+            evaluation.modules, ValueWords(self.names), len(self.states), self.tlc.loops_to, is_wanted
+        )
+        return argument.conclusion(violated, evaluation.facts)

@@ -1,0 +1,129 @@
+"""The words for the values of a counterexample: views, messages, packets, and sets and records of them.
+
+Spec: any; the shapes of views, messages and packets are those of VSTypes, Flush, SiteViews and StateTransfer.
+"""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.narration import Names, PacketWords, listed, view_text
+from vsync.errors import InputError
+from vsync.modelcheck.tla.behaviours import named
+from vsync.modelcheck.tla.changes import is_empty
+from vsync.modelcheck.tla.values import Function, read_value
+
+_CARRIERS: Final = ("flush", "close", "handover")
+"""The packets whose purpose is to carry messages. Of these it is worth saying that they have none."""
+_OF_EPOCHS: Final = ("close", "handover", "settle", "taken", "all settled")
+"""The packets whose field `time` has the number of an epoch."""
+
+
+@attrs.frozen
+class ValueWords:
+    """Puts values into words. `names` has the short names of the messages, such as m1 for "p1-1"."""
+
+    names: Names
+
+    def of_text(self, text: str) -> str:
+        """Returns the words for a value in TLC's notation. A set that TLC has not enumerated stays as it is."""
+        try:
+            return self.of(read_value(text))
+        except InputError:
+            return " ".join(text.split())
+
+    def in_sentence(self, text: str) -> str:
+        """Like `of_text`, but a set or a sequence is a list such as "p1 and p2", and a record has no empty fields."""
+        try:
+            value = read_value(text)
+        except InputError:
+            return self.of_text(text)
+        if isinstance(value, Function) and self.of(value).startswith("["):
+            return self.of(Function({key: part for key, part in value.items() if not is_empty(part)}))
+        if not isinstance(value, frozenset | tuple):
+            return self.of(value)
+        parts = list(map(self.of, value))
+        return listed(sorted(parts) if isinstance(value, frozenset) else parts) or "none"
+
+    def of(self, value: Any) -> str:
+        """Returns the words for a value."""
+        if isinstance(value, bool):
+            return str(value).upper()
+        if isinstance(value, frozenset):
+            return f"{{{', '.join(sorted(map(self.of, value)))}}}"
+        if isinstance(value, tuple):
+            return f"<<{', '.join(map(self.of, value))}>>"
+        if isinstance(value, Function):
+            return self._record(value)
+        return '""' if value == "" else named(value)
+
+    def packet(self, packet: Function) -> PacketWords:
+        """Returns the words for a record with the field `type`."""
+        kind = "".join(word.capitalize() for word in str(packet["type"]).split())
+        return PacketWords(kind, ", ".join(self._details(packet)))
+
+    def message(self, identifier: Any) -> str:
+        """Returns the short name of the message <<sender, number>>."""
+        return self.names.of("-".join(map(self.of, identifier)))
+
+    def _record(self, record: Function) -> str:
+        if isinstance(record.get("id"), int) and isinstance(record.get("members"), tuple):
+            return self._view(record)
+        if _is_identifier(record.get("id")) and "view" in record:
+            return self.message(record["id"])
+        if isinstance(record.get("type"), str):
+            packet = self.packet(record)
+            return f"{packet.kind} ({packet.detail})" if packet.detail else packet.kind
+        if isinstance(record.get("change"), str):
+            return self._change(record)
+        fields = sorted(f"{self.of(key)}: {self.of(part)}" for key, part in record.items())
+        return f"[{', '.join(fields)}]"
+
+    def _change(self, change: Function) -> str:
+        """Returns the words for a change of a view, such as "add c (group g)"."""
+        who, group = change.get("who") or change.get("process"), change.get("group")
+        words = [change["change"], *([self.of(who)] if who else []), *([f"(group {self.of(group)})"] if group else [])]
+        return f'"{" ".join(words)}"'
+
+    def _view(self, view: Function) -> str:
+        if not view["id"]:
+            return "no view"
+        members = view.get("sites") or view["members"]
+        return view_text({"id": view["id"], "members": [self.of(each) for each in members]}, self.names)
+
+    def _details(self, packet: Function) -> Iterator[str]:
+        """Yields what a packet says. Empty fields, and timestamps that only a protocol can read, are left out."""
+        kind, rest = packet["type"], {key: part for key, part in packet.items() if not is_empty(part)}
+        del rest["type"]
+        view, messages = rest.pop("view", None), rest.pop("messages", frozenset())
+        time = rest.pop("time", None) if "messages" in packet else None
+        if kind in _OF_EPOCHS and isinstance(time, tuple):
+            yield f"for epoch {time[0]}"
+        elif isinstance(time, tuple) and _is_identifier(time[0]):
+            yield f"{self.of(time[1])} for {self.message(time[0])}" if time[1] else f"for {self.message(time[0])}"
+        elif view is not None and kind != "data":
+            yield f"for view {view}" if isinstance(view, int) else f"for {self.of(view)}"
+        if messages and isinstance(messages, frozenset):
+            yield f"with {listed(sorted(map(self.of, messages)))}"
+        elif kind in _CARRIERS:
+            yield "with no messages"
+        yield from self._of_site_views(rest) if "ballot" in packet and "views" in packet else self._fields(rest)
+
+    def _of_site_views(self, fields: dict[Any, Any]) -> Iterator[str]:
+        """Yields what a packet of SiteViews says. It has all views that its sender knows, of which the last matters."""
+        views, proposal, ballot = fields.pop("views", ()), fields.pop("proposal", None), fields.pop("ballot", None)
+        if proposal and not is_empty(proposal["view"]):
+            yield f"{self.of(proposal['view'])}, proposed under ballot {proposal['ballot']}"
+        elif ballot:
+            yield f"ballot {ballot}"
+        elif views and not fields:
+            yield f"with {self.of(views[-1])}"
+        yield from self._fields(fields)
+
+    def _fields(self, fields: dict[Any, Any]) -> Iterator[str]:
+        return (f"{key} {self.of(part)}" for key, part in sorted(fields.items()))
+
+
+def _is_identifier(value: Any) -> bool:
+    return isinstance(value, tuple) and len(value) == 2 and isinstance(value[0], str) and isinstance(value[1], int)

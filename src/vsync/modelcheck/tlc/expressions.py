@@ -1,0 +1,242 @@
+"""An expression of a specification in one state of a run: its value, its parts, and its text.
+
+TLC computes all values. This module only takes formulas apart along their logical operators, and evaluates the temporal
+ones, which TLC cannot do for a given run. It works on the syntax trees of the bundled TLC 2.15, through JPype, so only
+`vsync.modelcheck.tlc.evaluator_process` imports it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
+from typing import Any, Final
+
+import attrs
+from jpype import JClass
+
+from vsync.modelcheck.tla.tla_source import Module
+
+ALL: Final = ("$ConjList", "\\land", "$BoundedForall", "[]")
+"""The operators that are true if all their parts are."""
+ANY: Final = ("$DisjList", "\\lor", "$BoundedExists", "<>")
+"""The operators that are true if one of their parts is."""
+QUANTIFIERS: Final = ("$BoundedForall", "$BoundedExists")
+CONSTANT_LEVEL: Final = 0
+STEP_LEVEL: Final = 2
+TEMPORAL_LEVEL: Final = 3
+_BULLETS: Final = {"$ConjList": " /\\ ", "$DisjList": " \\/ "}
+_SIMPLE_VALUES: Final = ("ModelValue", "IntValue", "StringValue")
+
+
+def is_a(thing: Any, *classes: str) -> bool:
+    """Whether an object of TLC has one of these classes."""
+    return type(thing).__name__.rpartition(".")[2] in classes
+
+
+@attrs.frozen(kw_only=True)
+class Run:
+    """The states of a counterexample, as TLC's objects. The last one is followed by the one at the index `loop`."""
+
+    tool: Any
+    modules: Mapping[str, Module]
+    states: Sequence[Any]
+    loop: int
+
+    def after(self, index: int) -> int:
+        """Returns the index of the next state."""
+        return index + 1 if index + 1 < len(self.states) else self.loop
+
+    def future(self, index: int) -> list[int]:
+        """Returns the indexes of this state and all that follow it, in the order in which they first occur."""
+        return [*range(index, len(self.states)), *range(self.loop, index)]
+
+
+@attrs.frozen(eq=False)
+class Expression:
+    """A node of the syntax tree, with the `context` that binds its free names, in the state at `index`."""
+
+    run: Run
+    node: Any
+    context: Any
+    index: int
+
+    # -- values
+
+    @cached_property
+    def value(self) -> Any:
+        """Its value. Raises JException if TLC cannot compute it."""
+        return self.run.tool.eval(self.node, self.context, *self._states, 0)
+
+    @cached_property
+    def truth(self) -> bool:
+        """Whether it is true; a temporal formula, of the run from this state on."""
+        if self.level < TEMPORAL_LEVEL:
+            return bool(self.value.getVal())
+        if self.operator in ALL:
+            return all(part.truth for part in self.parts())
+        if self.operator in ANY:
+            return any(part.truth for part in self.parts())
+        if self.operator == "\\lnot":
+            return not self.operands[0].truth
+        if self.operator == "=>":
+            return not self.operands[0].truth or self.operands[1].truth
+        if self.operator == "~>":
+            return self.unanswered() is None
+        return self.meaning.truth if self.meaning else bool(self.value.getVal())
+
+    def unanswered(self) -> int | None:
+        """For `A ~> B`, returns the index of the first state in which A is true, and from which on B never is."""
+        cause, effect = self.operands
+        for index in self.run.future(self.index):
+            if cause.at(index).truth and not any(effect.at(later).truth for later in self.run.future(index)):
+                return index
+        return None
+
+    @property
+    def level(self) -> int:
+        """Whether it is constant (0), or about a state (1), a step (2) or a whole run (3)."""
+        return int(self.node.getLevel())
+
+    @property
+    def _states(self) -> tuple[Any, Any]:
+        return self.run.states[self.index], self.run.states[self.run.after(self.index)]
+
+    def at(self, index: int) -> Expression:
+        """Returns the same expression in another state."""
+        return attrs.evolve(self, index=index)
+
+    # -- parts
+
+    @cached_property
+    def operator(self) -> str:
+        """The name of its outermost operator, as the parser calls it; empty for a literal or a LET."""
+        return str(self.node.getOperator().getName()) if is_a(self.node, "OpApplNode") else ""
+
+    @cached_property
+    def operands(self) -> list[Expression]:
+        """The arguments of that operator."""
+        return [self._other(node) for node in self.node.getArgs()] if self.operator else []
+
+    def parts(self) -> Iterator[Expression]:
+        """Yields the parts of an operator in `ALL` or `ANY`; for a quantifier, its body for each choice of elements."""
+        if self.operator in QUANTIFIERS:
+            contexts = self.run.tool.contexts(self.node, self.context, *self._states, 0)
+            while (context := contexts.nextElement()) is not None:
+                yield attrs.evolve(self.operands[0], context=context)
+        elif self.operator in ("[]", "<>"):
+            yield from map(self.operands[0].at, self.run.future(self.index))
+        else:
+            yield from self.operands
+
+    def bound(self, part: Expression) -> Iterator[tuple[Expression, dict[str, Any]]]:
+        """Yields each set of a quantifier, with the values that its variables have in one of the quantifier's parts."""
+        if self.operator in QUANTIFIERS:
+            for symbols, node in zip(self.node.getBdedQuantSymbolLists(), self.node.getBdedQuantBounds(), strict=True):
+                yield self._other(node), {str(each.getName()): part.context.lookup(each) for each in symbols}
+
+    @cached_property
+    def definition(self) -> Any | None:
+        """The definition that it applies, after the configuration's replacements; None for a built-in operator."""
+        return self._target if is_a(self._target, "OpDefNode") and self._target.getBody() is not None else None
+
+    @cached_property
+    def meaning(self) -> Expression | None:
+        """What it stands for: the body of a definition or LET, an argument, or the branch of an IF that applies."""
+        tool, node = self.run.tool, self.node
+        if is_a(node, "LetInNode", "LabelNode"):
+            return self._other(node.getBody())
+        if is_a(node, "SubstInNode"):
+            context = self.context
+            for each in node.getSubsts():
+                context = context.cons(each.getOp(), tool.getVal(each.getExpr(), self.context, False))
+            return attrs.evolve(self, node=node.getBody(), context=context)
+        if self.definition is not None:
+            context = tool.getOpContext(self.definition, node.getArgs(), self.context, False)
+            return attrs.evolve(self, node=self.definition.getBody(), context=context)
+        if is_a(self._target, "LazyValue"):
+            return attrs.evolve(self, node=self._target.expr, context=self._target.con)
+        if self.operator == "$IfThenElse":
+            return self.operands[1 if self.operands[0].truth else 2]
+        if self.operator == "$Case":
+            # The condition of OTHER is missing.
+            cases = (each.operands for each in self.operands)
+            return next(result for condition, result in cases if condition.node is None or condition.truth)
+        return None
+
+    @cached_property
+    def _target(self) -> Any:
+        return self.run.tool.lookup(self.node.getOperator(), self.context, False) if self.operator else None
+
+    def _other(self, node: Any) -> Expression:
+        return attrs.evolve(self, node=node)
+
+    # -- text
+
+    @property
+    def module(self) -> str:
+        """The module in which it stands."""
+        return str(self.node.getLocation().source())
+
+    @cached_property
+    def text(self) -> str:
+        """Its text on one line. Variables that stand for a name or a number are replaced by that."""
+        if self.is_variable and is_a(self.value, *_SIMPLE_VALUES):
+            # Under a prime, an argument such as `count[p]` stands for its next value, so neither value may replace it.
+            is_steady = self.value.equals(self.at(self.run.after(self.index)).value)
+            return str(self.value) if is_steady else self.operator
+        if self.operator in _BULLETS:
+            # The bullets of a list are grouped by their columns, which one line does not have.
+            items = (f"({each.text})" if each._is_loose else each.text for each in self.operands)
+            return _BULLETS[self.operator].join(items)
+        source, (position, end) = self.run.modules[self.module].plain, self._span
+        pieces = []
+        for inner in sorted(self._inner(), key=lambda each: each._span):
+            if position <= inner._span[0] and inner._span[1] <= end:
+                pieces += [source[position : inner._span[0]], inner.text]
+                position = inner._span[1]
+        return " ".join("".join([*pieces, source[position:end]]).split())
+
+    @property
+    def is_variable(self) -> bool:
+        """Whether it is a parameter or a quantified variable that has a value here."""
+        if not self.operator or self.operands or not is_a(self.node.getOperator(), "FormalParamNode"):
+            return False
+        return self.context.lookup(self.node.getOperator()) is not None
+
+    def variables(self) -> Iterator[Expression]:
+        """Yields the parameters and quantified variables that occur in it."""
+        if self.is_variable:
+            yield self
+        for inner in self._inner():
+            yield from inner.variables()
+
+    @property
+    def _is_loose(self) -> bool:
+        return self.operator in (*_BULLETS, *QUANTIFIERS, "\\land", "\\lor", "=>", "\\equiv", "$IfThenElse")
+
+    def _inner(self) -> list[Expression]:
+        children = (
+            each for each in self.node.getChildren() or () if is_a(each, "OpApplNode", "LetInNode", "OpDefNode")
+        )
+        return [inner for inner in map(self._other, children) if inner.module == self.module]
+
+    @cached_property
+    def _span(self) -> tuple[int, int]:
+        """Where it begins and ends in the text of its module."""
+        place, module = self.node.getLocation(), self.run.modules[self.module]
+        return module.offset(place.beginLine(), place.beginColumn()), module.offset(
+            place.endLine(), place.endColumn()
+        ) + 1
+
+
+def load(root: str, folders: Sequence[str]) -> Any:
+    """Parses the module `root` with its configuration in the first folder, and returns TLC's evaluator for it."""
+    JClass("tlc2.util.FP64").Init(0)
+    resolver = JClass("util.SimpleFilenameToStream")(JClass("java.lang.String")[:](folders))
+    return JClass("tlc2.tool.impl.FastTool")(root, f"{folders[0]}/{root}", resolver)
+
+
+def defined(run: Run, name: str, index: int) -> Expression:
+    """Returns the body of a definition of the root module, in the state at `index`."""
+    body = run.tool.getSpecProcessor().getRootModule().getOpDef(name).getBody()
+    return Expression(run, body, JClass("tlc2.util.Context").Empty, index)

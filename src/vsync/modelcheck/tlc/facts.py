@@ -1,0 +1,85 @@
+"""What `vsync.modelcheck.tlc.evaluator_process` finds out about a counterexample, and sends back as JSON.
+
+Values are in TLC's notation. States are numbered from 1, and step n is the one that leads to state n.
+"""
+
+from typing import Final, Literal
+
+import msgspec
+
+MODULE: Final = "VsyncRun"
+"""The name of the generated root module, and the prefix of all generated names."""
+QUESTION: Final = "question.json"
+ANSWER: Final = "answer.json"
+
+
+class Question(msgspec.Struct, frozen=True, kw_only=True):
+    """What the process is asked.
+
+    Attributes:
+        folders: Where the modules are. The first has the generated ones.
+        loops_to: The state that follows the last one. For a finite run that is the last one itself.
+        is_invariant: Whether the violated formula is about the last state, and not about the whole run.
+    """
+
+    folders: list[str]
+    loops_to: int
+    is_invariant: bool
+
+
+class Call(msgspec.Struct, kw_only=True):
+    """A definition that is true of a step, with the true definitions that it uses.
+
+    `names` has the values of its parameters, and of the variables that its own quantifiers bind.
+    """
+
+    module: str
+    name: str
+    arguments: list[str]
+    names: dict[str, str]
+    within: list["Call"]
+
+
+class Term(msgspec.Struct, frozen=True, kw_only=True):
+    """An expression and its value. If it had another value earlier in the run, `since` is the step that changed it."""
+
+    text: str
+    value: str
+    since: int | None = None
+
+
+class Fact(msgspec.Struct, frozen=True, kw_only=True):
+    """One part of the reason why a formula is false.
+
+    Attributes:
+        role: What the part contributes.
+
+            - "definition": the formula fails within the definition `text`;
+            - "element": it fails for `terms`, which are elements of the set `text`;
+            - "premise": `text` is a condition under which the formula demands something;
+            - "never": `text` should become true in `state` or later, and does not;
+            - "failure": `text` has the wrong truth value.
+        text: A part of the formula, with the values of simple variables filled in.
+        module: The module that has this text.
+        truth: Its truth value.
+        state: The state in which it is evaluated.
+        is_about_step: Whether it is about the step from that state to the next.
+        terms: The values of its operands.
+        call: The definition that `text` applies, if it applies one.
+    """
+
+    role: Literal["definition", "element", "premise", "never", "failure"]
+    text: str
+    module: str
+    truth: bool
+    state: int
+    is_about_step: bool = False
+    terms: list[Term] = []
+    call: Call | None = None
+
+
+class Answer(msgspec.Struct, frozen=True, kw_only=True):
+    """For each state, the outermost definitions that are true of the step from it; and why the formula is false."""
+
+    steps: list[list[Call]]
+    facts: list[Fact]
