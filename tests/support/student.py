@@ -1,6 +1,7 @@
 """A student in Chromium, who takes the lessons with the mouse on a wide screen, and also with keys on a narrow one."""
 
 import contextlib
+import json
 import os
 import shutil
 import threading
@@ -19,18 +20,13 @@ SCREENSHOTS = os.environ.get("VSYNC_SCREENSHOTS")
 expect.set_options(timeout=90_000)
 WITH_EVERY_CONTROL = (1, 4, 9)
 """These lessons have each kind of control. Tabbing is slow, so the others are taken with the mouse."""
-UNREADABLE = """() => [...document.querySelectorAll("main svg.diagram")].flatMap(svg => {
-  const scale = svg.getScreenCTM().a, texts = [...svg.querySelectorAll("text")];
-  const boxes = texts.map(text => text.getBBox());
-  const points = [...svg.querySelectorAll("path.arrow")].flatMap(path =>
-    Array.from({ length: path.getTotalLength() / 6 }, (_, step) => path.getPointAtLength(6 * step)));
-  const isIn = (box, { x, y }) => box.x < x && x < box.x + box.width && box.y + 2 < y && y < box.y + box.height - 1;
-  return texts.filter((text, k) => scale * parseFloat(getComputedStyle(text).fontSize) < 11.99
-    || points.some(point => isIn(boxes[k], point))).map(text => text.textContent);
-})"""
-"""The labels that are smaller than 12 pixels on the screen, or that an arrow crosses."""
-CUT_OFF = """() => [...document.querySelectorAll("html, html:not(.large) .picture")]
-  .filter(each => each.scrollWidth > each.clientWidth).map(each => each.className || each.tagName)"""
+UNREADABLE = """() => [...document.querySelectorAll(".viewer svg text")]
+  .filter(text => text.getScreenCTM().a * parseFloat(getComputedStyle(text).fontSize) < 9.5)
+  .filter(text => text.checkVisibility() && !text.closest(".side:not(:only-child), .large *"))
+  .map(text => text.textContent)"""
+"""The labels that a stage has been scaled down too far for. Two runs side by side have to be smaller."""
+CUT_OFF = """() => [...document.querySelectorAll("html, #reading, #stage, .viewer .stage")]
+  .filter(each => each.scrollWidth > each.clientWidth).map(each => each.id || each.className || each.tagName)"""
 
 
 class Student:
@@ -57,7 +53,12 @@ class Student:
 
     def makes(self, *moves):
         for move in moves:
-            self.press(f'button[value="{move}"], button[name="{move}"]')
+            button = f'button[value="{move}"], button[name="{move}"]'
+            if not self.page.locator(button).count():  # then a packet, or the menu of a process, offers it
+                self.press(f"[data-moves*={json.dumps(json.dumps(move))}] >> nth=0")
+                if not self.page.locator(".menu").count():  # it was the only move of that packet
+                    continue
+            self.press(button)
 
     def sees(self, text, where="main"):
         expect(self.page.locator(where)).to_contain_text(text)
@@ -86,7 +87,7 @@ class Student:
                     self.sees("TLC finds a run")
                 elif "action" in step.keys:
                     self.sees(step.text("action").partition("!")[2] + "(", ".action pre >> nth=0")
-                    self.sees("def", "pre .keyword >> nth=1")
+                    self.sees("def", "pre .keyword >> nth=0")
                 if "lab" in step.keys and labs:
                     self.takes_the_lab(lesson)
                 else:
@@ -110,7 +111,7 @@ class Student:
         self.makes("Reset", *solution_of(lesson))
         self.sees(f"violated: {lesson.lab.guarantee}. You win", "#spoken")
         expect(self.page.locator("#controls .good")).to_be_in_viewport()
-        self.sees("However,", "#stage")
+        self.sees("However,", "#more")
         self.looks(f"{lesson.folder.name}-lab")
         self.makes("Now try the right protocol")
         self.sees("nothing is violated")
@@ -122,11 +123,11 @@ class Student:
     def opens(self, saved_run):
         self.goes_to("", "Virtual synchrony")
         self.page.set_input_files("input[type=file]", saved_run)
-        self.page.wait_for_selector("button[name=settle]")
+        self.page.wait_for_selector("text=Your moves, as")
         self.waits()
 
     def pulls(self, pixels):
-        box = self.page.locator(".packet").first.bounding_box()
+        box = self.page.locator('.packet[data-link="A>B"]').bounding_box()
         self.page.mouse.move(box["x"] + 20, box["y"] + 10)
         self.page.mouse.down()
         self.page.mouse.move(box["x"] + 20 + pixels, box["y"] + 10)
@@ -136,7 +137,7 @@ class Student:
     def plays(self):
         self.goes_to("free", "Free play")
         self.makes("A multicasts m1")
-        expect(self.page.locator(":focus")).to_have_text("A multicasts m2")
+        expect(self.page.locator('[data-process="A"] button').first).to_have_text("multicast m2")
         self.makes("Fork")
         self.pulls(-60)
         self.sees("m1 from A to B (held)")
@@ -174,6 +175,7 @@ class Student:
         self.page.keyboard.press("ControlOrMeta+a")
         self.page.keyboard.insert_text(SOLUTIONS["fifo"])
         expect(self.page.locator(".editor .ace_keyword").first).to_have_text("def")
+        self.sees("You have changed the code since this verdict.")
         self.makes("Grade")
         self.sees("Solved.")
 

@@ -13,9 +13,8 @@ import msgspec
 from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.narration import sentence_of
-from vsync.check.show.layout import laid_out
+from vsync.check.show.model import Model
 from vsync.check.show.page import Sheet, as_page
-from vsync.check.show.selection import Part, rows_of
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect
 from vsync.conform.packets import mechanism_of
@@ -24,7 +23,7 @@ from vsync.conform.repeatability import output_line
 from vsync.conform.results import RunResult, trace_file
 from vsync.conform.run import Step
 from vsync.errors import InputError
-from vsync.traces.format import CONFORM, DEFAULT_GROUP, Header
+from vsync.traces.format import CONFORM, Header
 from vsync.traces.writer import whole_file
 
 TRACE: Final = "run.jsonl"
@@ -146,8 +145,6 @@ def _picture(result: RunResult, steps: list[bytes]) -> str:
         record = FileCheck(path).record(whole=True)
     found = explained(result)
     marked = [event.line for event in found[0].events] if found else []
-    rows, which = rows_of(record, record.events, Part(), marked)
-    mechanism = mechanism_of(steps, record)
-    diagram = laid_out(record, record.events, group=DEFAULT_GROUP, rows=rows, marked=marked, mechanism=mechanism)
+    model = Model(record, record.events, marked=marked, mechanism=mechanism_of(steps, record))
     verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
-    return as_page([Sheet(name="the group", note=which, diagram=diagram)], record, TRACE, verdict, found, None)
+    return as_page([Sheet(name="the group", model=model)], TRACE, verdict, found)

@@ -1,4 +1,4 @@
-"""Finds the packets of a run in its steps, and puts them between the events of its trace, for a diagram."""
+"""Finds the packets of a run in its steps, and puts them between the events of its trace, for a picture."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any, Final
 import attrs
 import msgspec
 
-from vsync.check.show.mechanism import Fate, Hold, Mechanism, Note, Packet
+from vsync.check.show.mechanism import Fate, Inside, Mechanism, Move, Note, Packet, Waiting
 from vsync.conform.network import LATENCY_MS
 from vsync.conform.protocol import HARNESS, View
 from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Multicasted, Stated, ToldSafe
@@ -76,27 +76,31 @@ class _Reader:
     def __init__(self, lines: list[_Line], record: Record) -> None:
         self._lines, self._record, self._events = lines, record, deque(record.events)
         self._found = Mechanism()
-        self._steps = self._found.steps
+        self._steps = self._found.entries
         self._last_line = {line.src if line.now_ms is None else line.dest: k for k, line in enumerate(lines)}
         self._last_ms = {line.dest: line.now_ms for line in lines if line.now_ms is not None}
         self._sent = defaultdict[tuple[str, str, bytes], deque[_Sent]](deque)
         self._timers = set[int]()  # the steps that are notes on timers
         self._origin = dict[str, int]()  # by node: the step from which its packets leave
         self._crashed = set[str]()
-        self._holds = dict[tuple[str, str], Hold]()
+        self._waiting = defaultdict[str, dict[str, None]](dict)  # by node: what it has got, but not delivered
+        self._changed = set[str]()  # the nodes at which that has changed in this move
         self._undelivered = dict[str, set[str]]()  # by message: who has not delivered it
         self._now_ms = 0
 
     def mechanism(self) -> Mechanism:
         for number, line in enumerate(self._lines):
             if line.now_ms is not None:
+                self._end_move()
                 self._now_ms = line.now_ms
                 self._events_of_the_harness(number)
+                self._end_move()
                 self._request(line) if line.src == HARNESS else self._arrive(line)
             elif line.dest == HARNESS:
                 self._tell(line)
             elif line.dest != line.src and line.dest in self._last_ms:
                 self._send(line)
+        self._end_move()
         while self._events:
             if not self._is_of_the_harness():
                 raise OtherRun(f"no step has the event at line {self._events[0].line}")
@@ -104,6 +108,15 @@ class _Reader:
         self._end_packets()
         self._thin_out()
         return self._found
+
+    def _end_move(self) -> None:
+        """End what one input has caused."""
+        insides = {
+            node: Inside(waiting=tuple(Waiting(message=message) for message in self._waiting[node]))
+            for node in sorted(self._changed)
+        }
+        self._found.moves.append(Move(end=len(self._steps), insides=insides))
+        self._changed.clear()
 
     # -- Events ---------------------------------------------------------------------------------
 
@@ -136,18 +149,18 @@ class _Reader:
                 self._steps[-1] = None
         elif isinstance(event, Delivered):
             self._undelivered.get(event.message, set()).discard(event.process)
-            if hold := self._holds.pop((event.process, event.message), None):
-                hold.last = here if here > hold.first + 1 else hold.first
+            self._waiting[event.process].pop(event.message, None)
+            self._changed.add(event.process)
         self._origin[event.process] = here
         self._steps.append(event.line)
         if isinstance(event, Crashed):
             self._crash(event.process)
 
     def _crash(self, node: str) -> None:
-        """End what a node holds back. What is in flight to it is lost from here on."""
+        """What is in flight to a node is lost from here on."""
         self._crashed.add(node)
-        for key in [key for key in self._holds if key[0] == node]:
-            self._holds.pop(key).last = self._origin[node]
+        self._waiting[node].clear()
+        self._changed.add(node)
         for sent in (each for (_, to, _), equal in self._sent.items() if to == node for each in equal if each.due_ms):
             sent.place = len(self._steps)
             self._steps.append(None)
@@ -157,7 +170,7 @@ class _Reader:
         words = {
             "multicast": _asked(body.message),
             "view": f"is given {body.view}",
-            "timer": f"timer {body.timer}",
+            "timer": f"gets the timer {body.timer}",
             "suspect": f"suspects {body.node}",
             "trust": f"trusts {body.node}",
         }
@@ -184,7 +197,8 @@ class _Reader:
                 label=_label(body),
                 content=body[:CONTENT_BYTES].decode(errors="replace"),
                 sent=self._origin.get(line.src, 0),
-                has_message=bool(_MESSAGE.search(body)),
+                messages=tuple(messages := _messages_in(body)),
+                has_message=bool(messages),
             )
             self._sent[line.src, line.dest, body].append(_Sent(packet, due_ms, len(self._steps)))
             self._steps.append(None)
@@ -192,16 +206,16 @@ class _Reader:
     def _arrive(self, line: _Line) -> None:
         body = bytes(line.body)
         if line.src == line.dest:
-            self._note(line.dest, f"from itself: {_label(body)}")
+            self._note(line.dest, f"gets from itself: {_label(body)}")
             return
         if not (equal := self._sent[line.src, line.dest, body]):
             raise OtherRun(f"{line.dest} gets a packet that {line.src} has not sent")
         equal.remove(sent := next((each for each in equal if each.due_ms == line.now_ms), equal[0]))
         sent.packet.fate, self._origin[line.dest] = "arrived", len(self._steps)
         for message in _messages_in(body):
-            if line.dest in self._undelivered.get(message, ()) and (line.dest, message) not in self._holds:
-                self._holds[line.dest, message] = hold = Hold(process=line.dest, first=len(self._steps))
-                self._found.holds.append(hold)
+            if line.dest in self._undelivered.get(message, ()):
+                self._waiting[line.dest][message] = None
+                self._changed.add(line.dest)
         self._steps.append(sent.packet)
 
     def _end_packets(self) -> None:
@@ -237,7 +251,10 @@ class _Reader:
             steps[k] = None
         for packet, count in more.items():
             packet.label += f" (+{count:,} more)"
-        steps += [Note(process=node, text=f"{count:,} more packets are not drawn") for node, count in (+beyond).items()]
+        steps += [
+            Note(process=node, text=f"sends {count:,} more packets that are not drawn")
+            for node, count in (+beyond).items()
+        ]
 
 
 def _asked(message: str) -> str:

@@ -11,8 +11,8 @@ remembers nothing in between. So going back is just a shorter list, and the same
 A lesson:
 
 - `lesson` parses the Markdown files in `lessons/`, and `facts` computes the answers to their questions from the run.
-- `pages` plays every step beforehand and builds the site, with the scripts and styles in `page/`. `cluster` precomputes
-  the demonstration on the front page.
+- `pages` plays every step beforehand and builds the site, with the scripts and styles in `page/`. `live_group` is the
+  run on the front page.
 - `checking` plays a lesson from end to end for its author (`vsync learn --check`).
 
 A run:
@@ -20,7 +20,7 @@ A run:
 - `world` has the group and the names of its members, and `disk` an external disk that checks fencing tokens.
 - `mistakes` selects the broken protocols that students are asked to defeat.
 - `schedules` plays, draws and shrinks lists of moves, and `saved_runs` repeats a run that a student has saved.
-- `frames` collects what the page shows after a move, and `pictures` draws the diagram, with its logical clocks.
+- `frames` collects what the page shows after a move, and `pictures` chooses what the viewer draws of a run.
 
 Exercises in code and on the specification:
 

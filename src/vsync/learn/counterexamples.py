@@ -16,10 +16,9 @@ import attrs
 
 from vsync.check.checker import check_file
 from vsync.check.explanations.explain import explanations
-from vsync.check.show.layout import laid_out
-from vsync.check.show.mechanism import Mechanism, Note, Packet
-from vsync.check.show.svg import drawn
-from vsync.learn.frames import NARROW, WIDE
+from vsync.check.show.mechanism import Mechanism, Move, Note, Packet
+from vsync.check.show.model import Model
+from vsync.check.show.playback import playback_of
 from vsync.learn.run import FIRST_LINE
 from vsync.modelcheck.tla.behaviours import Behaviour, service_events
 from vsync.modelcheck.tla.changes import describe
@@ -34,7 +33,7 @@ _LABELS: Final = {"interrogation": "Take-over", "response": "Promise", "settle":
 
 
 def pictured(states: Sequence[State], violated: str, folder: Path) -> dict[str, Any]:
-    """The pictures of a run and the checker's `violations`, if it has service events. It writes into the folder."""
+    """The `playback` of a run and the checker's `violations`, if it has service events. It writes into the folder."""
     if not (events := _events_in(states)):
         return {}
     uniform = [e | {"primitive": "uniform"} if e.get("primitive") == "abcast" else e for e in events]
@@ -42,10 +41,9 @@ def pictured(states: Sequence[State], violated: str, folder: Path) -> dict[str, 
     found = explanations(record_of(checked)[1], check_file(checked))[:1]
     record, marked = record_of(_written(folder / "run.jsonl", events))[1], [e.line for f in found for e in f.events]
     mechanism, told = _mechanism_of(states), json.dumps([*map(attrs.asdict, found)])
-    return {
-        key: drawn(laid_out(record, record.events, marked=marked, mechanism=mechanism, width=width), record, violated)
-        for key, width in (("picture", WIDE), ("narrow_picture", NARROW))
-    } | {"violations": json.loads(told.replace("uniform ", "") if violated == ONE_ORDER else told)}
+    model = Model(record, record.events, marked=marked, mechanism=mechanism)
+    violations = json.loads(told.replace("uniform ", "") if violated == ONE_ORDER else told)
+    return {"playback": playback_of(model), "violations": violations}
 
 
 def _events_in(states: Sequence[State]) -> list[dict[str, Any]]:
@@ -62,8 +60,8 @@ def _written(path: Path, events: Iterable[dict[str, Any]]) -> Path:
 
 def _mechanism_of(states: Sequence[State]) -> Mechanism:
     told = len(_events_in(states[:1]))
-    mechanism = Mechanism(steps=[*range(FIRST_LINE, FIRST_LINE + told)])
-    steps, in_flight = mechanism.steps, defaultdict[tuple[str, str, Any], list[Packet]](list)
+    mechanism = Mechanism(entries=[*range(FIRST_LINE, FIRST_LINE + told)], moves=[Move(end=told)])
+    steps, in_flight = mechanism.entries, defaultdict[tuple[str, str, Any], list[Packet]](list)
     for count, (before, after) in enumerate(pairwise(states), start=2):
         events, old, new, first = _events_in(states[:count])[told:], _packets_in(before), _packets_in(after), len(steps)
         ended = [in_flight[key].pop(0) for key in (old - new).elements() if in_flight[key]]
@@ -82,7 +80,9 @@ def _mechanism_of(states: Sequence[State]) -> Mechanism:
         for source, to, body in (new - old).elements():
             sent = first if events and not notes else len(steps) - 1
             packet = Packet(source=source, to=to, label=_label(body), sent=sent, has_message=bool(body.get("messages")))
+            packet.messages = tuple(sorted(_name(m["id"]) for m in body.get("messages", ())))
             in_flight[source, to, body].append(packet)
+        mechanism.moves.append(Move(end=len(steps)))
     steps += [packet for packets in in_flight.values() for packet in packets]
     return mechanism
 

@@ -6,7 +6,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.show.mechanism import Packet
+from vsync.check.show.mechanism import Inside, Packet
 from vsync.sim.replaying.narrator import Narrator
 
 DISK: Final = "disk"
@@ -26,9 +26,11 @@ class Disk:
             self.written.append(text)
         if narrator:
             narrator.note(who, f"writes {text}")
-            steps, label = narrator.mechanism.steps, f"{text}, token {token}"
-            steps.append(
-                Packet(source=who, to=DISK, label=label, sent=len(steps) - 1, fate="arrived", has_message=True)
+            entries, label = narrator.mechanism.entries, f"{text}, token {token}"
+            sent = len(entries) - 1
+            entries.append(Packet(source=who, to=DISK, label=label, sent=sent, fate="arrived", has_message=True))
+            narrator.others[DISK] = Inside(
+                facts=(("top token", str(self.highest)), ("accepted", ", ".join(self.written)))
             )
             verdict = ("accepts", f"highest {token}") if is_accepted else ("refuses", f"{token} < {self.highest}")
             narrator.note(DISK, f"{verdict[0]} {text}", verdict[1])

@@ -131,7 +131,7 @@ def _forward(passes_on: Function, plant: Planting) -> None:
 def _needless_copy(run: LessonRun) -> str:
     """In a run whose senders all stay, no `Flush` needs a message."""
     assert run.narrator is not None
-    for step in run.narrator.mechanism.steps:
+    for step in run.narrator.mechanism.entries:
         if isinstance(step, Packet) and step.topic == "flush" and step.has_message:
             return f"it passes on too much: {step.source} sends {step.to} a message that {step.to} gets in any case"
     return ""

@@ -33,7 +33,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
     """Check a model with this text in place of a definition.
 
     The result has a `verdict` ("holds", "violated" or "not judged") and a `sentence`. For a violation it also has the
-    `violated` property, the `steps` of the counterexample, and, if that has service events, a `picture` and the
+    `violated` property, the `steps` of the counterexample, and, if that has service events, a `playback` and the
     checker's `violations`. Raises ``EngineError`` if TLC cannot run, and ``InputError`` if the model is unknown, or
     has a planted bug that cannot be taken out.
     """

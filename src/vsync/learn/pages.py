@@ -15,28 +15,28 @@ from importlib import metadata
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, Final
-from xml.etree import ElementTree
 
 import attrs
 
 from vsync.actions import ACTIONS
 from vsync.check.show.markup import escape
-from vsync.check.show.page import PLAYER
-from vsync.check.show.svg import STYLE, as_file
+from vsync.check.show.page import ASSETS, legend, viewer_style
+from vsync.check.show.svg import as_file
 from vsync.errors import InputError
-from vsync.learn.cluster import cluster
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of
 from vsync.learn.lesson import CONTROLS, Lesson, Section, errors_at
+from vsync.learn.live_group import live_group
 from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol
-from vsync.learn.pictures import picture_of
+from vsync.learn.pictures import model_of, step_with
 from vsync.learn.rules import Rule, recorded_in
 from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_text
 from vsync.modelcheck.tla.pruned import definitions_in
 
 PAGE: Final = Path(__file__).parent / "page"
+VIEWER: Final = ASSETS / "viewer.js"
 EDITOR: Final = ("ace.js", "mode-python.js")
 _CODE: Final = re.compile(r"^```\w*(.*)\n((?:.*\n)*?)```.*$", re.MULTILINE)
 Located = list[tuple[str, str]]
@@ -49,20 +49,21 @@ def files_of(lessons: Sequence[Lesson], backend: dict[str, Any]) -> dict[str, Ca
             {"title": each.head.title, "minutes": each.head.number("minutes", 15, range(1, 600))} for each in lessons
         ],
         "backend": backend,
+        "legend": legend(),
         "editor": [name for name in _editor() if name.endswith(".js")],
     }
     data: dict[str, Callable[[], object]] = {
         "course": lambda: course,
         "actions": _actions,
         "free": _free_play,
-        "cluster": cluster,
+        "live": live_group,
     }
     data |= {f"lesson-{number}": partial(steps_of, each) for number, each in enumerate(lessons, start=1)}
-    files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in (*sorted(PAGE.iterdir()), PLAYER)}
+    files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in (*sorted(PAGE.iterdir()), VIEWER)}
     return (
         files
         | _editor()
-        | {"diagram.css": STYLE.encode}
+        | {"viewer.css": lambda: viewer_style().encode()}
         | {f"{name}.js": partial(_script, name, of) for name, of in data.items()}
     )
 
@@ -73,10 +74,8 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
     for section, setting, name, before, after in _walk(lesson):
         step: dict[str, Any] = {"title": section.title, "prose": _html(_CODE.sub("", section.prose)), "protocol": name}
         step["code"] = [{"title": title.strip(), "text": text} for title, text in _CODE.findall(section.prose)]
-        step |= {
-            "mistake": mistake_in(name),
-            "frame": written_run(setting, name, before)[1],
-        }
+        shown, step["frame"] = written_run(setting, name, before)
+        step["mistake"] = mistake_in(name)
         step["setting"] = attrs.asdict(setting)
         step["any_moves"] = attrs.asdict(setting_of_any_moves(lesson, section))
         if "ask" in section.keys:
@@ -91,7 +90,7 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
             step["is_one"] = len(answer) == 1 and section.text("fact").startswith("first")
         if "look" in section.keys:
             with section.at("look"):
-                step["look"] = _label_in(step["frame"]["picture"], section.text("look"))
+                step["look"] = step_with(section.text("look"), model_of(shown)[0])
         if "lab" in section.keys:
             step |= {"lab": section.text("lab"), "right": _html(section.text("right"))}
             step["goal"] = _html(section.text("goal") or f"Make the checker report that {step['lab']} is violated.")
@@ -121,11 +120,9 @@ def slides_of(lesson: Lesson) -> Iterator[tuple[str, str]]:
     for number, (section, setting, name, before, after) in enumerate(_walk(lesson), start=1):
         for part, moves in (("", before), ("-answer", after)):
             if moves != shown:
-                record, diagram, found = picture_of(written_run(setting, name, shown := moves)[0])
-                yield (
-                    f"{lesson.folder.name}-{number:02}{part}.svg",
-                    as_file(diagram, record, section.title, next(iter(found), None)),
-                )
+                model, found = model_of(written_run(setting, name, shown := moves)[0])
+                picture = as_file(model, section.title, next(iter(found), None), step=len(model.steps) - 1)
+                yield f"{lesson.folder.name}-{number:02}{part}.svg", picture
 
 
 def written_run(setting: Setting, name: str, moves: Located) -> tuple[LessonRun, dict[str, Any]]:
@@ -150,15 +147,6 @@ def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Located, Loca
         moves = before + section.located("then")
         setting = lesson.lab.setting if "lab" in section.keys else lesson.setting_of(section)
         yield section, lesson.pictured(setting, section), name, before, moves
-
-
-def _label_in(picture: str, label: str) -> str:
-    """Return the label, if an event of the picture has it."""
-    events = (each for each in ElementTree.fromstring(picture).iter() if re.match("event|note", each.get("class", "")))
-    labels = {" ".join(line.text or "" for line in each.iterfind("*[@class='label']")) for each in events}
-    if label not in labels:
-        raise InputError(f"the picture has no event {label!r}: choose from {'; '.join(sorted(labels))}")
-    return label
 
 
 def _free_play() -> dict[str, Any]:

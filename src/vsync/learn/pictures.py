@@ -6,21 +6,18 @@ import operator
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from itertools import groupby
 from string import digits
 from typing import Final, NamedTuple
 
 import attrs
 
 from vsync.check.explanations.explain import Explanation, explanations
-from vsync.check.show.diagram import Diagram
-from vsync.check.show.layout import laid_out
-from vsync.check.show.mechanism import Mechanism, Note, Packet, Step
-from vsync.learn.facts import causes_in, record_of, views_of
+from vsync.check.show.mechanism import Entry, Inside, Mechanism, Note, Packet
+from vsync.check.show.model import Model
+from vsync.errors import InputError
+from vsync.learn.facts import record_of, views_of
 from vsync.learn.run import FAST, FIRST_LINE, SLOW, LessonRun
-from vsync.sim.environment.network import Channel
-from vsync.traces.format import Multicasted
-from vsync.traces.record import Record
+from vsync.traces.format import CBCAST, Installed, Multicasted, ServiceEvent
 
 SHOWN: Final = ("messages", "packets", "flushes", "numbers", "counters", "vectors")
 """What a lesson can ask for: packets that bring a message, which are always drawn; all packets; the packets and steps
@@ -44,8 +41,8 @@ class Clocks(NamedTuple):
     after: dict[int, Clock]
 
 
-def picture_of(run: LessonRun, width: int | None = None) -> tuple[Record, Diagram, tuple[Explanation, ...]]:
-    """The run, its diagram, and why it is wrong, if it is. The run must have been recording."""
+def model_of(run: LessonRun) -> tuple[Model, tuple[Explanation, ...]]:
+    """The run as the viewer takes it, and why it is wrong, if it is. The run must have been recording."""
     record = record_of(run)
     found = explanations(record, run.checker.result()) if run.violations else ()
     marked = [event.line for event in found[0].events] if found else []
@@ -55,7 +52,7 @@ def picture_of(run: LessonRun, width: int | None = None) -> tuple[Record, Diagra
             attrs.evolve(e, primitive="abcast") if isinstance(e, Multicasted) and e.primitive == "uniform" else e
             for e in events
         ]
-    return record, laid_out(record, events, marked=marked, mechanism=mechanism_of(run), width=width), found
+    return Model(record, events, marked=marked, mechanism=mechanism_of(run)), found
 
 
 def clocks_of(run: LessonRun) -> Clocks:
@@ -73,55 +70,51 @@ def clocks_of(run: LessonRun) -> Clocks:
     return clocks
 
 
-def in_flight(run: LessonRun) -> Iterator[tuple[Channel, list[Packet], bool]]:
-    """Yield each link with its packets, and whether the first stands for all, as many follow that bring no message."""
-    assert run.narrator is not None, "only a run that records can be drawn"
-    for channel, own in groupby(run.narrator.in_flight(), lambda each: each[0]):
-        packets = [packet for _, packet in own]
-        yield channel, packets, len(packets) > 2 and not any(each.has_message for each in packets[1:])
-
-
 def mechanism_of(run: LessonRun) -> Mechanism:
-    """The packets and notes that the picture of a run shows, and the clocks and values beside its events."""
+    """The packets, notes and states that the picture of a run shows, with its clocks and values."""
     assert run.narrator is not None, "only a run that records can be drawn"
-    shows, clocks = run.setting.shows, clocks_of(run)
+    whole, shows, clocks = run.narrator.mechanism, run.setting.shows, clocks_of(run)
     senders = {event["message"]: event["process"] for event in run.events if event["event"] == "multicast"}
-
-    def reading(clock: Clock, who: str) -> str:
-        if "vectors" in shows:
-            return f"[{','.join(str(clock.vector[name]) for name in clocks.last)}]"
-        return f"[{clock.counter}]" if "counters" in shows else f"#{clock.vector[who]}" if "numbers" in shows else ""
+    stamps = {name: _reading(clocks.stamps[name], who, clocks, shows) for name, who in senders.items()}
 
     def stamped(packet: Packet) -> Packet:
-        stamp = reading(clocks.stamps[packet.label], senders[packet.label]) if packet.label in senders else ""
-        return attrs.evolve(packet, label=f"{packet.label} {stamp}".strip())
+        return attrs.evolve(packet, label=f"{packet.label} {stamps.get(packet.label, '')}".strip())
 
-    steps = _links_together(run.narrator.mechanism.steps)
-    steps = [step if step in run.delayed or _is_shown(step, shows) else None for step in steps]
-    steps = [stamped(step) if isinstance(step, Packet) else step for step in steps]
-    for index, note, missing in _missing_causes(run, steps) if {"vectors", "numbers"} & {*shows} else ():
-        stamp, sender = clocks.stamps[note.held_back], senders[note.held_back]
-        needed = reading(stamp._replace(vector=stamp.vector - Counter([sender])), sender)
-        steps[index] = attrs.evolve(note, details=(f"needs {needed}", f"waits for {', '.join(missing)}"))
-    for channel, packets, is_one in in_flight(run):
-        for packet in map(stamped, packets[: 1 if is_one else None]):
-            label = f"{packet.label} (+{len(packets) - 1} more)" if is_one else packet.label
-            steps.append(attrs.evolve(packet, label=label, fate="held" if channel in run.held else "in flight"))
-    details = _values(run)
-    for line, reasons in _reasons(run):
-        details[line] = (*reasons, *details[line])
+    entries = [
+        each if each in run.delayed or _is_shown(each, shows) else None for each in _links_together(whole.entries)
+    ]
+    # The student decides when each packet arrives, so none that is in flight may be hidden.
+    entries += [attrs.evolve(packet, is_acknowledgement=False) for _, packet in run.narrator.in_flight()]
+    moves = [
+        attrs.evolve(move, insides={name: _shown_of(inside, shows) for name, inside in move.insides.items()})
+        for move in whole.moves
+    ]
+    facts = _values(run)
     for line, event in enumerate(run.events, start=FIRST_LINE):
-        kind, who = event["event"], event["process"]
-        is_news = kind == "deliver" and senders[event["message"]] != who
-        if (text := reading(clocks.after[line], who)) and kind == "multicast":
-            details[line] += (text if "numbers" in shows else f"stamp {text}",)
-        elif text and "numbers" not in shows and (is_news or (kind == "install" and event["view"]["id"] == 1)):
-            details[line] += (f"clock {text}",)
-    return attrs.evolve(run.narrator.mechanism, steps=steps, details=details)
+        if {"vectors", "counters"}.intersection(shows):
+            clock = clocks.after[line]
+            by_sender = ", ".join(f"{name} {clock.vector[name]}" for name in clocks.last)
+            facts[line]["clock"] = by_sender if "vectors" in shows else _reading(clock, event["process"], clocks, shows)
+    return Mechanism(
+        entries=[stamped(each) if isinstance(each, Packet) else each for each in entries],
+        moves=moves,
+        details=dict(_reasons(run)),
+        facts=facts,
+        stamps=stamps,
+    )
 
 
-def _is_shown(step: Step, shows: tuple[str, ...]) -> bool:
-    match step:
+def _reading(clock: Clock, who: str, clocks: Clocks, shows: tuple[str, ...]) -> str:
+    """Return a clock of this process in the form that the lesson is about, if any."""
+    if "vectors" in shows:
+        return f"[{','.join(str(clock.vector[name]) for name in clocks.last)}]"
+    if "counters" in shows:
+        return f"[{clock.counter}]"
+    return f"#{clock.vector[who]}" if "numbers" in shows else ""
+
+
+def _is_shown(entry: Entry, shows: tuple[str, ...]) -> bool:
+    match entry:
         case Note(topic="flush"):
             return "flushes" in shows
         case Note(topic="agreement"):
@@ -129,35 +122,38 @@ def _is_shown(step: Step, shows: tuple[str, ...]) -> bool:
         case Packet(topic="flush") if "flushes" in shows:
             return True
         case Packet():
-            return "packets" in shows or (step.has_message and not step.is_redundant)
+            return "packets" in shows or (entry.has_message and not entry.is_redundant)
     return True
 
 
-def _links_together(steps: list[Step]) -> list[Step]:
-    """Return the steps with one note for the links of a process that are held, or released, in a row."""
-    merged, firsts = [*steps], dict[tuple[str, str], int]()
-    for index, step in enumerate(steps):
-        if not (isinstance(step, Note) and step.text.startswith((SLOW, FAST))):
+def _shown_of(inside: Inside, shows: tuple[str, ...]) -> Inside:
+    """Return a state without the parts whose packets the lesson does not show."""
+    has_flushes = "flushes" in shows or "packets" in shows
+    return attrs.evolve(
+        inside,
+        rounds=tuple(each for each in inside.rounds if "packets" in shows or (has_flushes and each.topic == "flush")),
+        flushes_for=inside.flushes_for if has_flushes else 0,
+        unstable=inside.unstable if "flushes" in shows else (),
+    )
+
+
+def _links_together(entries: list[Entry]) -> list[Entry]:
+    """Return the entries with one note for the links of a process that are held, or released, in a row."""
+    merged, firsts = [*entries], dict[tuple[str, str], int]()
+    receivers = defaultdict[int, list[str]](list)
+    for index, entry in enumerate(entries):
+        if not (isinstance(entry, Note) and entry.text.startswith((SLOW, FAST))):
             firsts.clear()
             continue
-        words, _, to = step.text.rpartition(" ")
-        firsts.pop((step.process, FAST if words == SLOW else SLOW), None)
-        if (first := firsts.setdefault((step.process, words), index)) != index:
-            note = merged[first]
-            assert isinstance(note, Note)
-            merged[first], merged[index] = attrs.evolve(note, text=f"{note.text}, {to}"), None
+        words, _, to = entry.text.rpartition(" ")
+        firsts.pop((entry.process, FAST if words == SLOW else SLOW), None)
+        first = firsts.setdefault((entry.process, words), index)
+        receivers[first].append(to)
+        names = ", ".join(receivers[first])
+        predicate = f"has a {SLOW} {names}" if words == SLOW else f"reaches {names} again"
+        merged[index] = None
+        merged[first] = Note(process=entry.process, text=f"{words} {names}", predicate=predicate)
     return merged
-
-
-def _missing_causes(run: LessonRun, steps: list[Step]) -> Iterator[tuple[int, Note, list[str]]]:
-    """Yield each note on a message that waits for its causes: with its index, and those that are not delivered yet."""
-    causes, delivered = causes_in(run), {who: set[str]() for who, views in views_of(run).items() if views[0][0] == 1}
-    for index, step in enumerate(steps):
-        if isinstance(step, int) and (event := run.events[step - FIRST_LINE])["event"] == "deliver":
-            delivered.get(event["process"], set()).add(event["message"])
-        elif isinstance(step, Note) and step.held_back in causes and step.process in delivered and not step.details:
-            missing = sorted(causes[step.held_back] - delivered[step.process])
-            yield from [(index, step, missing)] if missing else []
 
 
 def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
@@ -165,7 +161,7 @@ def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
     assert run.narrator is not None
     numbers, shows, arrived = run.narrator.numbers, run.setting.shows, set[tuple[str, str, str]]()
     senders = {event["message"]: event["process"] for event in run.events if event["event"] == "multicast"}
-    for step in run.narrator.mechanism.steps:
+    for step in run.narrator.mechanism.entries:
         if isinstance(step, Packet) and step.fate == "arrived":
             arrived.add((step.source, step.to, step.label))
         if not isinstance(step, int):
@@ -180,14 +176,14 @@ def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
                 if others and all((other, who, f"Ready {view['id']}") in arrived for other in others):
                     yield step, ("has every Ready",)
             case {"event": "crash", "process": who} if not {f"crash {who.rstrip(digits)}", f"kill {who}"} & {*run.made}:
-                yield step, ("is excluded, so it stops",)
+                yield step, ("it is excluded, so it stops",)
 
 
-def _values(run: LessonRun) -> defaultdict[int, tuple[str, ...]]:
+def _values(run: LessonRun) -> defaultdict[int, dict[str, str]]:
     """The value of each first member's copy, after each event that installs a view or changes it."""
-    details = defaultdict[int, tuple[str, ...]](tuple)
+    facts = defaultdict[int, dict[str, str]](dict)
     if not run.setting.value:
-        return details
+        return facts
     name, first = run.setting.value[0].split()
     changes = {found[1]: found for each in run.setting.value[1:] if (found := CHANGE.fullmatch(each))}
     values = {who: int(first) for who, views in views_of(run).items() if views[0][0] == 1}
@@ -196,5 +192,27 @@ def _values(run: LessonRun) -> defaultdict[int, tuple[str, ...]]:
         if who in values and change:
             values[who] = _OPERATORS[change[2]](values[who], int(change[3]))
         if who in values and (change or event["event"] == "install"):
-            details[line] = (f"{name} {values[who]}",)
-    return details
+            facts[line][name] = str(values[who])
+    return facts
+
+
+def step_with(label: str, model: Model) -> int:
+    """The last step with the event or note that the key `look` names. Raises ``InputError`` if there is none."""
+    steps: dict[str, int] = {}
+    members: set[str] = set()
+    for index, step in enumerate(model.steps):
+        for item in step.items:
+            match item:
+                case Note():
+                    steps[item.text] = index
+                case Installed():
+                    joins = item.view.id > 1 and item.process not in members
+                    steps[f"view {item.view.id}{', joins' * joins}"] = index
+                    members.add(item.process)
+                case Multicasted() if item.primitive != CBCAST:
+                    steps[f"{item.primitive} {item.message}"] = index
+                case _ if isinstance(item, ServiceEvent):
+                    steps[f"{item.kind} {getattr(item, 'message', getattr(item, 'state', ''))}".strip()] = index
+    if label not in steps:
+        raise InputError(f"the picture has no event {label!r}: choose from {'; '.join(sorted(steps))}")
+    return steps[label]

@@ -149,7 +149,9 @@ class LessonRun:
                     moves.Multicast(process=self.members()[who], to=self._group_of(who), payload=text, kind=SENDS[verb])
                 )
                 if self.narrator and text not in self._texts.values():
-                    self.narrator.note(who, f"{text} must wait", "no sending in a flush")
+                    self.narrator.note(
+                        who, f"{text} must wait", "no sending in a flush", predicate=f"must wait with {text}"
+                    )
             case [who, "writes", text]:
                 token = max(e["view"]["id"] for e in self.events if e["event"] == "install" and e["process"] == who)
                 self.disk.write(who, text, token, self.narrator)
@@ -195,9 +197,12 @@ class LessonRun:
                 self.world.make(moves.Arrive(source=channel[0], destination=channel[1]))
         elif verb == "lose":
             self.world.network.shorten(*channel, 1)
+            if self.narrator:
+                self.narrator.move_ended()
         else:
             self.held ^= {channel}
             if self.narrator:
+                self.narrator.held = frozenset((name_of(source), name_of(to)) for source, to in self.held)
                 self.narrator.note(
                     name_of(channel[0]), f"{SLOW if channel in self.held else FAST} {name_of(channel[1])}"
                 )

@@ -14,4 +14,6 @@ its table of settings.
 - `evidence` and `mutants`: what is checked and proved, from the records in `spec/`. No checker is run.
 - `course`, `paper` and `contents`: the mistakes of students, the costs beside the paper's, and the list of pages.
 - `markdown`: tables and escaping, for all of these.
+
+The one generated file that is stored is the figure of the README, which `figure` draws.
 """

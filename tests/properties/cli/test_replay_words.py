@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import unwrapped
+from support.pictures import text_of
 from vsync import tools
 from vsync.cli.simulation import replay_navigation
 from vsync.cli.simulation.replay_navigation import Target
@@ -201,16 +202,17 @@ def test_bodies_get_into_a_page_or_a_trace_only_on_request(vsync, logs, tmp_path
     page, trace = tmp_path / "run.html", tmp_path / "run.jsonl"
     assert vsync("replay", logs, "--page", page, "-o", trace, *bodies) == 0
     assert "No guarantee is violated" in vsync.out
-    for text in page.read_text(), trace.read_text():
+    for text in text_of(page), trace.read_text():
         assert ("sold" in text, "invoice" in text) == (bool(bodies), bool(bodies))
-    assert all(words in page.read_text() for words in ("orders", "stock.put"))
-    assert not any(words in page.read_text() for words in ("<b>invoice", "vsync.lobby"))
+    assert all(words in text_of(page) for words in ("orders", "stock.put"))
+    assert "<b>invoice" not in page.read_text()
+    assert "vsync.lobby" not in text_of(page)
     assert vsync("check", trace) == 0
 
 
 def test_a_page_has_no_bodies_from_the_actions(vsync, logs, tmp_path):
     assert vsync("replay", logs, "--actions", "--page", tmp_path / "run.html") == 0
-    assert not re.search("sold|invoice", (tmp_path / "run.html").read_text())
+    assert not re.search("sold|invoice", text_of(tmp_path / "run.html"))
 
 
 @pytest.mark.parametrize(

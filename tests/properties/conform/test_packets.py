@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from support.pictures import having, history_in, playbacks_in
 from vsync.conform import Scenario, Settings, run_scenario
 from vsync.conform.evidence import save
 from vsync.conform.moves import Delay, Duplicate, Lose, Multicast, Wait
@@ -14,7 +15,8 @@ pytestmark = pytest.mark.slow
 
 
 def fates(page, link):
-    return re.findall(rf"m1[^<]* from {link}: ([a-z ]+)</title>", Path(page).read_text(encoding="utf-8"))
+    titles = (arrow[0].text for arrow in having(history_in(playbacks_in(page)[0]), "arrow"))
+    return [found[1] for title in titles if (found := re.search(rf"m1.* from {link}: ([a-z ]+)$", title))]
 
 
 def test_lost_duplicated_and_late_packets_are_told_apart(vsync, program):

@@ -6,7 +6,6 @@ import errno
 import os
 import re
 from collections import defaultdict
-from pathlib import Path
 from pkgutil import resolve_name
 from typing import get_args
 
@@ -14,7 +13,6 @@ import pytest
 
 from support.pages import DOCS, page
 from support.paths import ROOT
-from vsync.cli import main
 from vsync.locate import spec_file
 from vsync.node.host.metrics import Histogram, open_metrics
 from vsync.node.values import calls
@@ -23,6 +21,7 @@ from vsync.symbol_table import SYSTEM_FIELDS
 from vsync.testing import simulate
 from vsync.testing.campaign.premises import VIEW_SECONDS
 from vsync.wire.codec import decode, encode
+from vsync_dev.manual.figure import figure
 
 
 def test_the_daemon_protocol_has_each_call_and_notice() -> None:
@@ -100,8 +99,7 @@ def test_troubleshooting_quotes_real_messages() -> None:
     assert not missing, missing
 
 
-def test_the_picture_is_that_of_its_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If not, draw it again with `vsync show`."""
-    monkeypatch.chdir(ROOT / "traces" / "good" / "service")
-    assert main(["show", "virtual_synchrony.jsonl", "-o", str(tmp_path / "again.svg")]) == 0
-    assert (tmp_path / "again.svg").read_bytes() == (DOCS / "images" / "virtual-synchrony.svg").read_bytes()
+def test_the_figure_is_that_of_a_run_of_the_protocols() -> None:
+    """If not, draw it again with `python -m vsync_dev.manual.figure`."""
+    assert figure() == (DOCS / "images" / "virtual-synchrony.svg").read_text(encoding="utf-8")
+    assert "Flush 2: update" in figure()

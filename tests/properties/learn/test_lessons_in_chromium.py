@@ -1,10 +1,13 @@
 """The lessons that `vsync learn` serves, and the page of `vsync show`, in Chromium."""
 
+import json
+import re
+
 import pytest
 from playwright.sync_api import expect
 
-from support.lessons import ALL, LABS
-from support.student import CUT_OFF, UNREADABLE, serving, student_at
+from support.lessons import ALL, LABS, SOLUTIONS
+from support.student import UNREADABLE, serving, student_at
 from vsync.learn.server import Server
 from vsync.locate import traces_directory
 
@@ -24,73 +27,99 @@ def test_free_play_saved_runs_and_code():
         student.programs()
 
 
-SHOWN = """() => {
-  const svg = document.querySelector(".picture > svg, .sheet > svg"), curtain = svg.querySelector(".curtain");
-  const dots = [...svg.querySelectorAll(".travelling")].map(dot => [dot.cx.baseVal.value, dot.cy.baseVal.value]);
-  return { time: curtain.style.display ? null : curtain.y.baseVal.value, dots };
-}"""
+def test_a_second_click_on_grade_is_not_lost_and_a_listing_can_be_copied():
+    with serving(Server(ALL)) as server, student_at(server.address) as student:
+        page, held = student.page, []
+        student.goes_to("3.6", "Exercise")
+        student.waits()
+        page.route("**/ask", lambda route: held.append(route), times=1)
+        student.makes("Grade")
+        page.click(".editor")
+        page.keyboard.press("ControlOrMeta+a")
+        page.keyboard.insert_text(SOLUTIONS["fifo"])
+        student.makes("Grade")
+        held[0].fulfill(json={"verdict": "violated", "sentence": "This is about the first code."})
+        student.sees("Solved.")
+
+        page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        page.evaluate("DATA.course.editor = []")
+        student.goes_to("14.1", "The shop")
+        student.sees("import", "pre .keyword >> nth=0")
+        student.makes("Copy")
+        student.sees("Copied")
+        assert page.evaluate("navigator.clipboard.readText()").endswith("    vsync.run(main)\n")
 
 
-def frames(page, count, milliseconds):
-    for _ in range(count):
-        page.clock.run_for(milliseconds)
-        yield page.evaluate(SHOWN)
+def test_the_group_on_the_front_page_runs_and_can_be_disturbed():
+    """A crashes when its message has reached one survivor. The network then runs on by itself, to the next view."""
 
+    def runs_until(text, card):
+        for _ in range(60):
+            if text in page.locator(f'[data-process="{card}"]').text_content():
+                return
+            page.clock.run_for(1400)
+            student.waits()
+        raise AssertionError(f"{card} never shows {text}")
 
-def test_a_move_is_animated_unless_the_reader_prefers_stills():
     with serving(Server(ALL)) as server, student_at(server.address, motion="no-preference") as student:
         page = student.page
         page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 60)
-        student.makes("Crash A")
-        played = [*frames(page, 30, 150)]
-        times = [each["time"] for each in played if each["time"]]
-        assert len({*times}) > 15
-        assert times == sorted(times)
-        assert len({x for each in played for x, _ in each["dots"]}) > 3, "packets cross the picture"
-        assert played[-1] == {"time": None, "dots": []}
-
-        page.get_by_text("Play", exact=True).click()
-        *_, before = frames(page, 2, 500)
-        page.get_by_text("Pause").click()
-        assert [*frames(page, 2, 500)] == [before] * 2
-        page.get_by_role("slider").press("Home")
-        assert page.evaluate(SHOWN)["time"] < before["time"]
-
-        page.emulate_media(reduced_motion="reduce")
-        student.makes("Crash B")
-        assert page.evaluate(SHOWN)["time"] is None
+        page.reload()
+        student.sees("m1", ".packet >> nth=0")
+        runs_until("m1", "B")
+        student.makes("crash A", "lose A>C")
+        page.mouse.move(0, 0)
+        runs_until("view 2: B, C", "C")
+        assert "m1" in page.locator('[data-process="C"]').text_content()
+        runs_until("m2", "C")
 
 
-def test_the_front_page_is_one_run_and_what_moves_stays_in_sight():
-    def is_in_sight(selector):
-        box, pane = page.locator(selector).last.bounding_box(), page.locator(".picture").bounding_box()
-        return max(0, pane["y"]) < box["y"] < min(800, pane["y"] + pane["height"])
+def test_the_page_of_a_trace_plays_it_and_obeys_the_keys(vsync, tmp_path):
+    def at():
+        return page.evaluate("viewer.at")
 
-    with serving(Server(ALL)) as server, student_at(server.address) as student:
-        page = student.page
-        for count, who in enumerate("AB", start=1):
-            student.makes(f"Crash {who}")
-            assert page.locator(".event .crash").count() == count
-            assert is_in_sight(".event .crash")
-
-        student.goes_to("9.8", "Terms")
-        page.get_by_role("slider").press("ArrowLeft")
-        assert is_in_sight(".curtain")
-        page.set_viewport_size({"width": 400, "height": 800})
-        page.wait_for_function(f"!({CUT_OFF})().length")
-
-
-def test_the_page_of_a_trace_plays_it(vsync, tmp_path):
     trace = traces_directory() / "good" / "service" / "virtual_synchrony.jsonl"
     assert vsync("show", trace, "-o", tmp_path / "run.html") == 0
     with student_at((tmp_path / "run.html").as_uri(), motion="no-preference") as student:
-        assert student.page.evaluate(UNREADABLE) == []
-        student.page.clock.pause_at(student.page.evaluate("Date.now()") / 1000 + 60)
-        student.page.get_by_text("Play", exact=True).click()
-        assert any(each["dots"] for each in frames(student.page, 10, 300))
+        page = student.page
+        assert page.evaluate(UNREADABLE) == []
+        page.keyboard.press("Home")
+        assert page.evaluate(NEXT_STEP) > 0, "the packets move"
+        assert page.locator(".future").count() > 0
+        page.keyboard.press("PageDown")
+        student.sees("crashes", ".caption")
+        student.sees('"event": "crash"', "#sources")
+        page.keyboard.press("Home")
+        page.emulate_media(reduced_motion="reduce")
+        assert page.evaluate(NEXT_STEP) == 0
 
-        student.page.set_viewport_size({"width": 1280, "height": 250})
-        student.page.get_by_role("slider").press("End")
-        student.page.clock.resume()
-        assert student.page.evaluate("document.querySelector('.sheets').scrollTop") > 0, "the page follows the time"
-        expect(student.page.locator("text.name").first).to_be_in_viewport(ratio=1)
+        page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 60)
+        page.get_by_text("Play", exact=True).click()
+        page.clock.run_for(2000)
+        page.get_by_text("Pause").click()
+        paused = at()
+        page.clock.run_for(5000)
+        assert 1 < paused == at() < page.evaluate("viewer.last")
+
+
+NEXT_STEP = "async () => { await viewer.step(+1); return document.getAnimations().length; }"
+
+
+def test_a_long_run_shows_acknowledgements_on_request_and_names_stay_text(vsync, tmp_path):
+    assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
+    assert vsync("show", tmp_path / "run.jsonl", "--packets", "-o", tmp_path / "run.html") == 0
+    name = '</script><!--<script><img src=x onerror="throw 1">'
+    text = (traces_directory() / "good" / "service" / "virtual_synchrony.jsonl").read_text(encoding="utf-8")
+    (tmp_path / "odd.jsonl").write_text(text.replace('"gamma"', json.dumps(name)).replace('"two"', json.dumps(name)))
+    assert vsync("show", tmp_path / "odd.jsonl", "-o", tmp_path / "odd.html") == 0
+    with student_at((tmp_path / "run.html").as_uri()) as student:
+        page = student.page
+        page.keyboard.press("End")
+        expect(page.locator(".counter")).to_have_text(re.compile(r"(\d+) / \1"))
+        expect(page.locator(".arrow.ack").first).to_be_hidden()
+        page.get_by_label("Acknowledgements").check()
+        expect(page.locator(".arrow.ack").first).to_be_visible()
+
+        page.goto((tmp_path / "odd.html").as_uri())
+        student.sees(name, "table")
+        assert page.locator("img").count() == 0

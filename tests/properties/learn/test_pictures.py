@@ -2,13 +2,18 @@
 
 import json
 from functools import cache
-from xml.etree import ElementTree
 
 import pytest
 
 from support.lessons import ALL, solution_of
+from support.pictures import all_words, cards_at, having, history_in, overlapping, stage_at
+from vsync.errors import InputError
 from vsync.learn.answers import answer
+from vsync.learn.mistakes import right
 from vsync.learn.pages import steps_of
+from vsync.learn.pictures import model_of, step_with
+from vsync.learn.run import Setting
+from vsync.learn.schedules import played
 
 pytestmark = pytest.mark.slow
 
@@ -19,29 +24,70 @@ def steps(number):
 
 
 def words_in(frame):
-    texts = ElementTree.fromstring(frame["picture"]).iter("{http://www.w3.org/2000/svg}text")
-    return " ".join(text.text or "" for text in texts)
+    return all_words(frame["playback"])
 
 
 @pytest.mark.parametrize(("lesson", "step", "present", "absent"), [
-    (4, -1, ["stamp [1,1,0]", "holds back answer needs [1,0,0] waits for question", "clock [1,1,0]"], []),
-    (5, 4, ["propose 2 for add", "add gets max(1,2)=2", "holds back double final 2 waits for add",
-             "deliver add number 2 tie: A before B account 110"], []),
-    (5, -1, ["add gets max(1,2,3)=3", "final 3 waits for double", "deliver double number 2"], ["tie"]),
+    (4, -1, ["answer [1,1,0]", "C holds back answer (waits for question)", "clock A 1, B 1, C 0"], []),
+    (5, 4, ["propose 2 for add", "gives add the final number max(1,2)=2", "double final 2 waits behind add",
+             "add (number 2; tie: A before B)", "account 220"], []),
+    (5, -1, ["max(1,2,3)=3", "final 3 waits behind double", "double (number 2)"], ["tie"]),
     (5, 5, ["abcast add"], ["uniform"]),
-    (8, -1, ["update: lost", "Vote", "flushes for view 2 stops sending", "Flush 2: update", "has every Flush",
-             "view 2 B, C has every Ready stock 4"], []),
+    (8, -1, ["update: lost", "Vote", "flushes for view 2 (stops sending)", "Flush 2: update", "has every Flush",
+             "view 2 (B, C): has every Ready", "stock 4"], []),
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
     (10, 3, ["starts again"], ["Flush"]),
     (10, -1, ["asks to join", "State", "state {old}"], ["Close"]),
-    (13, 3, ["slow link to B, C", "Commit", "is excluded, so it stops", "update (+2 more)"], []),
-    (13, -1, ["x, token 1", "y, token 2", "accepts x", "accepts y highest 2", "refuses z 1 < 2"], []),
+    (13, 3, ["slow link to B, C", "Commit", "it is excluded, so it stops"], []),
+    (13, -1, ["x, token 1", "y, token 2", "accepts x", "accepts y (highest 2)", "refuses z (1 < 2)", "accepted x, y"],
+     []),
 ])  # fmt: skip
 def test_a_picture_shows_the_mechanism_and_nothing_that_distracts(lesson, step, present, absent):
     shown = steps(lesson)[step]
     words = words_in(shown.get("then", shown["frame"]))
     assert [each for each in present if each not in words] == []
     assert [each for each in absent if each in words] == []
+
+
+@pytest.mark.parametrize(("lesson", "step", "process", "ending"), [
+    (4, 3, "C", "clock A 0, B 0, C 0 delivered nothing waiting answer [1,1,0] waits for question"),
+    (5, 4, "A", "add proposed 1 proposals: A 1, B ? double proposed 2 waits for B's final number"),
+    (5, 5, "B", "waiting add proposed 2 waits for A's final number double final 2 waits behind add"),
+    (6, 3, "A", "suspects C Vote from A B ? C ?"),
+    (8, 4, "B", "keeps copy of update flushing for view 2 Flush from B C ? Ready from B ? C ?"),
+    (8, 4, "C", "Flush from B C Ready from B ? C"),
+    (8, 5, "C", "view 2: B, C stock 4 delivered update"),
+    (12, 3, "C", "interest waits until all have settled Close from A B ? C Settled A ? B ? C ?"),
+])  # fmt: skip
+def test_a_card_says_what_its_process_waits_for(lesson, step, process, ending):
+    """An answer that has not come has a question mark."""
+    assert cards_at(steps(lesson)[step - 1]["frame"]["playback"])[process].endswith(ending)
+
+
+def test_a_packet_that_has_not_left_its_computer_does_not_get_far():
+    history = history_in(steps(1)[3]["frame"]["playback"])
+    (lost,), (arrived,) = having(history, "lost"), having(history, "arrived")
+    end_of_lost, end_at_b = (int(arrow[1].get("d").split()[-1]) for arrow in (lost, arrived))
+    assert "from A to C" in lost[0].text
+    assert end_of_lost < end_at_b
+
+
+@pytest.mark.parametrize("lesson", [2, 5, 6, 9, 12, 13])
+def test_no_card_packet_or_label_hides_another(lesson):
+    """These lessons have the most packets in flight."""
+    for number, step in enumerate(steps(lesson), start=1):
+        playback = step["frame"]["playback"]
+        for picture in (stage_at(playback), stage_at(playback, layout="narrow"), history_in(playback)):
+            assert overlapping(picture) == [], number
+
+
+def test_look_names_an_event_or_a_note():
+    run = played(Setting(), right, ["A abcasts x", "crash C", "A suspects C", "settle"], recording=True)
+    model = model_of(run)[0]
+    order = [step_with(label, model) for label in ("view 1", "abcast x", "crash", "suspects C", "deliver x", "view 2")]
+    assert order == sorted(order)
+    with pytest.raises(InputError, match="choose from abcast x; "):
+        step_with("multicast x", model)
 
 
 def lab_after(lesson, moves):
@@ -53,7 +99,7 @@ def lab_after(lesson, moves):
 def test_the_wrong_decision_of_a_broken_protocol_is_drawn():
     words = words_in(lab_after(5, solution_of(ALL[4])))
     assert "propose 3 for add" in words
-    assert words.count("add gets 2") == 1
+    assert words.count("gives add the final number 2") == 1
 
 
 def test_a_multicast_that_has_to_wait_says_so():
@@ -70,7 +116,7 @@ def test_coordinators_that_outbid_each_other_are_stopped_early():
     partition = [f"hold {link}" for p in "AB" for q in "CD" for link in (f"{p}>{q}", f"{q}>{p}")]
     duel = after(*suspicions)
     assert duel["is_livelocked"]
-    assert duel["rows"] < 100
+    assert duel["playback"]["count"] < 100
     assert not after(*partition, *suspicions)["is_livelocked"]
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.lessons import ALL
+from support.pictures import all_words, playbacks_in
 from support.student import serving, student_at
 from vsync.learn.answers import answer
 from vsync.learn.checking import faults_of
@@ -55,7 +56,7 @@ def test_a_saved_run_is_repeated_and_drawn_with_its_packets(vsync, released):
     """One whose events were changed is still drawn, but without packets."""
     run, page = released / "runs" / "4.5.jsonl", released / "run.html"
     assert vsync("replay", run, "--page", page) == 0
-    assert "answer [1,1,0]" in page.read_text(encoding="utf-8")
+    assert "answer [1,1,0]" in all_words(playbacks_in(page)[0])
     run.write_text("".join(run.read_text().splitlines(keepends=True)[:-1]))
     assert vsync("show", run, "--packets", "-o", page) == vsync("replay", run) == 2
     assert "do not give its events" in " ".join(vsync.err.split())

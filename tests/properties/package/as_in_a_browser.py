@@ -48,7 +48,7 @@ def run_check_and_draw(directory):
     """Simulate a run, check its trace, then check, explain and draw a corrupted one. Return the picture."""
     from vsync.check.checker import check_events, check_file
     from vsync.check.explanations.explain import explanations
-    from vsync.check.show.layout import laid_out
+    from vsync.check.show.model import Model
     from vsync.check.show.svg import as_file
     from vsync.sim.campaign import run_campaign, written_run
     from vsync.sim.configuration import Configuration
@@ -66,8 +66,8 @@ def run_check_and_draw(directory):
     check_result = check_events(record.events)
     found = explanations(record, check_result)
     assert [each.guarantee for each in found] == ["NoDuplication"]
-    diagram = laid_out(record, record.events, marked=[event.line for event in found[0].events])
-    return as_file(diagram, record, "a run", found[0])
+    model = Model(record, record.events, marked=[event.line for event in found[0].events])
+    return as_file(model, "a run", found[0])
 
 
 def main(packages):

@@ -1,23 +1,23 @@
-"""Draws traces as space-time diagrams, with the processes side by side and time running downwards.
+"""Draws a run: its present on a stage, and its past as a space-time diagram.
 
-`vsync show`, the reports of `vsync conform`, notebooks and the lessons all draw with this package. Begin with `layout`,
-whose `laid_out` turns events into a diagram. A picture is made in four steps:
+`vsync show`, replays, the reports of `vsync conform`, notebooks and the lessons all draw with this package. Begin with
+`model`. A picture is made in four steps:
 
-1. `selection` chooses what to draw: one group, and a part of a long trace.
-2. `moments` gives each event a logical time, and `rows` decides what stands side by side.
-3. `layout` computes the positions. `columns` places the processes and routes the arrows between them, and `labels`
-   chooses and wraps the text. The result is a `Diagram` (`diagram`): plain data, in pixels.
-4. `svg` draws that, with the shapes and colours. `page` puts diagrams and explanations into a self-contained HTML page,
-   which `player.js` plays step by step. `notebook` has `vsync.Trace`, which displays itself in a notebook. `markup`
-   escapes text for XML and HTML.
+1. `selection` chooses one group, a part of a long trace, and the step to show first.
+2. `steps` divides the run into the steps of the slider, and `model` has the state of each process after each of them.
+3. `stage` draws such a state, with `cards` for the processes where `seating` puts them. `history` draws the diagram.
+   They share `style` for the colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.
+4. `svg` puts both into a file, and `notebook` has `vsync.Trace`, which displays that file. `playback` collects the
+   pictures of all steps, and `page` embeds them in one HTML file, with the viewer in `assets/`.
 
-The vertical axis is logical time, not the line number or a timestamp. If p multicasts m at 10:00:05 by its own clock,
-and q delivers it at 10:00:03 by a slower one, the arrow would otherwise point into the past. The installs of a view
-share one moment wherever the trace allows it, so that a view change appears as one line across its members.
+All drawing is done here, in Python. The script of a page only chooses the pieces of a step and moves the packets, so
+pages, slides and notebooks cannot come to look different.
 
-Service events do not show packets. A caller that knows them passes a `Mechanism` (`mechanism`), with packets, notes on
-the protocol and held-back messages, and the rows then follow the real order of its steps. Mechanisms are built where
-runs are made, for instance in `vsync.sim.replaying.narrator` and `vsync.conform.packets`.
+A trace of service events has no packets. Its steps are `moments` of logical time, not lines or timestamps: if p
+multicasts m at 10:00:05 by its own clock, and q delivers it at 10:00:03 by a slower one, the arrow would otherwise
+point into the past. A caller that knows more passes a `Mechanism` (`mechanism`), with the packets and the state of the
+protocols, and the steps then follow its real order. Mechanisms are built where runs are made, for instance in
+`vsync.sim.replaying.narrator` and `vsync.conform.packets`.
 
 Only the names that `vsync.public` lists are public.
 """

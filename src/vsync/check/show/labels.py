@@ -1,94 +1,83 @@
-"""The words of a diagram, and how they are broken into lines that fit a column."""
+"""Measures, cuts and wraps text without a browser, and writes it as SVG."""
 
 import math
 import unicodedata
+from functools import lru_cache
 from typing import Final
 
-from vsync.traces.format import (
-    CBCAST,
-    Crashed,
-    Delivered,
-    Installed,
-    JoinAsked,
-    Left,
-    Marked,
-    Multicasted,
-    ServiceEvent,
-    Stated,
-    ToldSafe,
-)
+from vsync.check.show.markup import escape
 
-LINES_MAX: Final = 4
+LETTERS_MAX: Final = 400
+"""No label is that long. Measuring stops here, so that a huge name costs no time."""
 _WIDTHS: Final = {
     letter: width
     for letters, width in (
-        ("iljI.,:;'| ", 4.1),
-        ("tfr()[]-/", 5),
-        ("cszkvxy", 7.1),
-        ("mwMW@%…", 12),
-        ("+=<>*#^~", 10.1),
+        ("iljI.,:;'| ", 0.29),
+        ("tfr()[]-/!", 0.37),
+        ("cszkvxy", 0.52),
+        ("mwMW@%…→", 0.9),
+        ("+=<>*#^~", 0.76),
     )
     for letter in letters
 }
-"""The widths of letters at 12 pixels in DejaVu Sans, the widest of the fonts, rounded up."""
+"""The widths of letters, as parts of the font size, in the widest of the fonts that `style` names."""
+_BOLD: Final = 1.12
 
 
-def words_of(event: ServiceEvent, *, is_first_install: bool, group: str | None) -> tuple[str, tuple[str, ...]]:
-    """Returns the label of an event, and its details."""
-    match event:
-        case Installed():
-            where = f"{event.group} " if event.group and event.group != group else ""
-            joins = ", joins" if is_first_install and event.view.id > 1 else ""
-            return f"{where}view {event.view.id}{joins}", (", ".join(event.view.members),)
-        case Multicasted():
-            return f"{'multicast' if event.primitive == CBCAST else event.primitive} {event.message}", ()
-        case Delivered():
-            return f"deliver {event.message}", ()
-        case ToldSafe():
-            return f"safe {event.message}", ()
-        case Stated():
-            return f"state {event.state}", ()
-        case Left():
-            return f"leave {event.group}".strip(), ()
-        case Crashed():
-            return "crash", ()
-        case JoinAsked():
-            return f"asks to join {event.group}".strip(), ()
-        case Marked(label=[heading, *details]):
-            return str(heading), (*map(str, details[:12]), *["…"] * (len(details) > 12))
-        case Marked():
-            return f"mark {event.label}", ()
+@lru_cache(maxsize=8192)
+def width_of(text: str, size: int, bold: bool = False) -> int:
+    """Returns about the width of a text at this font size, in pixels."""
+    return math.ceil(size * (_BOLD if bold else 1) * sum(map(_letter_width, text[:LETTERS_MAX])))
 
 
-def width_of(text: str) -> int:
-    """Returns the width that a text has at most, in pixels."""
-    return math.ceil(sum(map(_letter_width, text)))
-
-
-def wrapped(text: str, width: int) -> list[str]:
-    """Returns a text in a few lines of at most this width. What does not fit is replaced by an ellipsis."""
-    lines: list[str] = []
-    for word in text[: LINES_MAX * width].split():
-        if lines and width_of(f"{lines[-1]} {word}") <= width:
-            lines[-1] += f" {word}"
-        elif width < width_of(word) < 3 * width // 2:
-            half = word.find("-", 1) if "-" in word[1:-1] else len(word) // 2
-            lines += (cut(f"{word[:half]}-", width), cut(word[half:].removeprefix("-"), width))
-        else:
-            lines.append(cut(word, width))
-    return lines if len(lines) <= LINES_MAX else [*lines[: LINES_MAX - 1], "…"]
-
-
-def cut(text: str, width: int) -> str:
+def cut(text: str, width: int, size: int, bold: bool = False) -> str:
     """Returns a text of at most this width; the middle of a wider one is left out."""
-    short, letters = text, min(len(text), width // 4)
-    while width_of(short) > width and letters > 1:
+    short, letters = text, min(len(text), 3 * width // size)
+    while width_of(short, size, bold) > width and letters > 1:
         letters -= 1
         short = f"{text[: letters - letters // 3]}…{text[len(text) - letters // 3 :]}"
     return short
 
 
+def wrapped(text: str, width: int, size: int, *, bold: bool = False, lines_max: int = 1000) -> list[str]:
+    """Returns a text in lines of at most this width. What does not fit is replaced by an ellipsis."""
+    lines: list[str] = []
+    for word in text.split():
+        if lines and width_of(f"{lines[-1]} {word}", size, bold) <= width:
+            lines[-1] += f" {word}"
+        elif len(lines) == lines_max:
+            lines[-1] = cut(f"{lines[-1]} …", width, size, bold)
+            break
+        else:
+            lines.append(cut(word, width, size, bold))
+    return lines
+
+
+@lru_cache(maxsize=1024)
+def text_at(x: int, y: int, text: str, classes: str) -> str:
+    """Returns a line of text with its baseline at y."""
+    return f'<text class="{classes}" x="{x}" y="{y}">{escape(text)}</text>'
+
+
+def tooltip(text: str) -> str:
+    """Returns the element that shows a text to a reader who points at its parent."""
+    return f"<title>{escape(text)}</title>"
+
+
+def tick(x: int, y: int, classes: str) -> str:
+    """Returns a check mark around a point. It is a path, because not every font has one."""
+    return f'<path class="tick {classes}" d="M{x - 4} {y}l3 3.5l5.5 -7"/>'
+
+
+def cross(x: int, y: int, radius: int) -> str:
+    """Returns the mark of a crash or a loss."""
+    side = 2 * radius
+    return f'<path class="cross" d="M{x - radius} {y - radius}l{side} {side}m0 -{side}l-{side} {side}"/>'
+
+
 def _letter_width(letter: str) -> float:
     if letter in _WIDTHS:
         return _WIDTHS[letter]
-    return 15 if unicodedata.east_asian_width(letter) in "WF" else 9.5 if letter.isupper() else 7.7
+    if unicodedata.east_asian_width(letter) in "WF":
+        return 1.2
+    return 0.68 if letter.isupper() else 0.575

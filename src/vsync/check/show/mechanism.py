@@ -1,21 +1,23 @@
-"""What a diagram shows beyond the service events: packets, notes on the protocol, and messages that are held back."""
+"""What a picture shows beyond the service events: packets, notes on the protocol, and the state inside each process."""
 
+from collections.abc import Mapping
 from typing import Literal
 
 import attrs
 
-Fate = Literal["arrived", "lost", "in flight", "held"]
-"""A packet is held if it is in flight on a link that lets nothing pass."""
+Fate = Literal["arrived", "lost", "in flight"]
 Topic = Literal["", "agreement", "flush"]
 """The part of the protocol that a packet or a note belongs to: agreeing on views or on numbers, or the flush."""
+Link = tuple[str, str]
+"""The way from one process to another."""
 
 
 @attrs.define(kw_only=True, eq=False)
 class Packet:
-    """A packet between the lines of two processes. It was sent after the step at the index `sent`.
+    """A packet between two processes. It was sent after the entry at the index `sent`.
 
-    It `is_redundant` if it passes on only messages that its receiver has delivered. Its `content` is shown to a
-    reader who points at it.
+    It has the colour of the first of the `messages` that it carries or is about. It `is_redundant` if it passes on only
+    messages that its receiver has delivered. Its `content` is shown to a reader who points at it.
     """
 
     source: str
@@ -24,8 +26,10 @@ class Packet:
     sent: int
     content: str = ""
     fate: Fate = "in flight"
+    messages: tuple[str, ...] = ()
     has_message: bool = False
     is_redundant: bool = False
+    is_acknowledgement: bool = False
     topic: Topic = ""
 
 
@@ -39,25 +43,77 @@ class Note:
     topic: Topic = ""
     held_back: str = ""
     """The message that begins to wait here, if any."""
+    label: str | None = None
+    """What the history writes beside it, if `text` is too long for that."""
+    predicate: str = ""
+    """What a caption says after the name of the process, if `text` does not fit there."""
 
 
-@attrs.define(kw_only=True)
-class Hold:
-    """A message waits at a process from the step at the index `first` to that at `last`, or to the end."""
+@attrs.frozen(kw_only=True)
+class Waiting:
+    """A message that a process has but holds back, with its place in the order of ABCASTs and what it waits for."""
 
-    process: str
-    first: int
-    last: int | None = None
+    message: str
+    number: str = ""
+    reason: str = ""
 
 
-Step = int | Note | Packet | None
-"""The line of a service event; a note; the end of a packet; or a step that is not drawn."""
+@attrs.frozen(kw_only=True)
+class Round:
+    """Answers that a process collects, such as each survivor's `Flush`: who has to answer, and whether it has."""
+
+    name: str
+    answers: tuple[tuple[str, bool], ...]
+    topic: Topic = ""
+
+
+@attrs.frozen(kw_only=True)
+class Inside:
+    """The state of the protocols at one process. `waiting` is in the order in which it would deliver."""
+
+    waiting: tuple[Waiting, ...] = ()
+    rounds: tuple[Round, ...] = ()
+    flushes_for: int = 0
+    """The view for which it is flushing, or 0."""
+    unstable: tuple[str, ...] = ()
+    """The delivered messages of which it keeps a copy, because others may lack them."""
+    suspects: tuple[str, ...] = ()
+    facts: tuple[tuple[str, str], ...] = ()
+
+
+@attrs.frozen(kw_only=True)
+class Move:
+    """The entries up to the index `end` that one input causes, and the state afterwards.
+
+    `insides` needs only the processes that have changed. `held` are the links that let nothing pass.
+    """
+
+    end: int
+    insides: Mapping[str, Inside] = attrs.field(factory=dict)
+    held: frozenset[Link] = frozenset()
+
+
+Entry = int | Note | Packet | None
+"""The line of a service event; a note; the end of a packet; or something that is not drawn.
+
+The packets that are still in flight come last.
+"""
 
 
 @attrs.frozen(kw_only=True)
 class Mechanism:
-    """The steps of a run in their real order, the waiting messages, and further words for the events, by line."""
+    """All that happens in a run, in its real order.
 
-    steps: list[Step] = attrs.field(factory=list)
-    holds: list[Hold] = attrs.field(factory=list)
+    Attributes:
+        entries: What happens.
+        moves: The parts into which the entries fall. Each becomes a step of the viewer.
+        details: Further words about an event, by its line.
+        facts: What the process of an event shows from that line on, such as its vector clock.
+        stamps: What is written on a message, by its name.
+    """
+
+    entries: list[Entry] = attrs.field(factory=list)
+    moves: list[Move] = attrs.field(factory=list)
     details: dict[int, tuple[str, ...]] = attrs.field(factory=dict)
+    facts: dict[int, dict[str, str]] = attrs.field(factory=dict)
+    stamps: dict[str, str] = attrs.field(factory=dict)

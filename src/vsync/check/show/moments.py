@@ -1,4 +1,4 @@
-"""Logical time: assigns each event of a trace to a row of the diagram.
+"""Logical time: assigns each event of a trace to a step of the viewer.
 
 Each event gets a number, its moment. It is greater than that of the previous event of the process and, for a delivery,
 greater than that of the multicast. Time stamps are ignored. All installs of a view share one moment, because virtual

@@ -5,14 +5,14 @@ from pathlib import Path
 from vsync.check.explanations.explain import explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
-from vsync.check.show.layout import laid_out
-from vsync.check.show.selection import Part, groups_of, of_group, rows_of
+from vsync.check.show.model import Model
+from vsync.check.show.selection import Part, groups_of, of_group, still_part_of
 from vsync.check.show.svg import as_file
 from vsync.traces.format import DEFAULT_GROUP
 
 
 class Trace:
-    """A checked trace file that a notebook displays as the diagram of `vsync show`.
+    """A checked trace file that a notebook displays as the picture of `vsync show`.
 
     Args:
         path: The trace file.
@@ -41,7 +41,7 @@ class Trace:
     def _repr_html_(self) -> str:
         events = of_group(self.record, self._group)
         marked = [event.line for event in self._found.events] if self._found else []
-        rows, note = rows_of(self.record, events, Part(), marked)
-        diagram = laid_out(self.record, events, group=self._group, rows=rows, marked=marked)
-        picture = as_file(diagram, self.record, f"{self.name}: {note}".removesuffix(": "), self._found)
+        model = Model(self.record, events, group=self._group, marked=marked)
+        shown, note = still_part_of(model, Part())
+        picture = as_file(model, f"{self.name}: {note}".removesuffix(": "), self._found, shown=shown)
         return f'<div style="overflow: auto">{picture}</div>'

@@ -1,6 +1,6 @@
 """Selects the events of a trace to draw: one group, and a part of a long trace.
 
-A part is a range of logical time, not of lines: if a log lists one process after the other, related events are far
+A part is a range of steps, not of lines: if a log lists one process after the other, related events are far
 apart in the file.
 
 Spec: VSGroups.
@@ -8,22 +8,26 @@ Spec: VSGroups.
 
 from collections import Counter
 from collections.abc import Collection, Sequence
+from itertools import accumulate
 from typing import Final
 
 import attrs
 
 from vsync.check.show.mechanism import Mechanism, Note, Packet
-from vsync.check.show.moments import moments
+from vsync.check.show.model import Model
+from vsync.check.show.steps import Exclusion
 from vsync.errors import InputError
-from vsync.traces.format import Installed, JoinAsked, Marked, ServiceEvent, Stated
+from vsync.traces.format import Crashed, Installed, JoinAsked, Marked, ServiceEvent, Stated
 from vsync.traces.groups import AboutMessage, Groups, key_of, named_groups
 from vsync.traces.record import Record, causally_sorted
 
-ROWS_AROUND: Final = 12
-"""How many moments to draw before and after a line."""
-ROWS_AROUND_MARKED: Final = 3
+STEPS_AROUND: Final = 12
+"""How many steps to draw before and after a line."""
+STEPS_AROUND_MARKED: Final = 3
 EVENTS_MAX: Final = 600
-"""A trace with more events is not drawn as a whole by default."""
+"""By default, an SVG file has no more events than about this."""
+SHORT_STEPS: Final = 30
+"""The history of so many steps fits a screen."""
 
 
 @attrs.frozen(kw_only=True)
@@ -66,37 +70,50 @@ def _placed(record: Record) -> dict[int, tuple[str, ...]]:
     return {event.line: places.place(event).groups for event in causally_sorted(record.events)}
 
 
-def rows_of(
-    record: Record, events: Sequence[ServiceEvent], part: Part, marked: Collection[int]
-) -> tuple[set[int] | None, str]:
-    """Returns the moments to draw (None for all), and a note about the choice.
-
-    Raises InputError if the chosen part has no events.
-    """
-    row = moments(record, events)
+def part_of(model: Model, part: Part) -> tuple[range, str]:
+    """Returns the steps of a part, and a note about the choice. Raises InputError if the part has no events."""
+    lines, count = sorted(model.step_of), len(model.steps)
+    if part.whole or not lines:
+        return range(count), ""
     if part.around is not None:
-        near = [row[line] for line in _nearest(events, part.around)]
-        return _near(near, ROWS_AROUND), f"around line {part.around}"
-    if not part.whole:
-        chosen = [e.line for e in events if (part.first or 0) <= e.line and (part.last is None or e.line <= part.last)]
-        if not chosen:
-            raise InputError(
-                f"there are no events from line {part.first or 1} to {part.last or 'the end'}: "
-                f"choose lines from {events[0].line} to {events[-1].line}"
-            )
-        return {row[line] for line in chosen}, f"lines {chosen[0]} to {chosen[-1]}"
-    if len(events) <= EVENTS_MAX:
-        return None, ""
-    if marked:
-        near = [row[line] for line in marked if line in row]
-        return _near(near, ROWS_AROUND_MARKED), "around the violation; --from, --to and --around choose other parts"
-    rows: set[int] = set()
-    count: Counter[int] = Counter(row.values())
-    for each in sorted(count):
-        if sum(count[other] for other in rows) >= EVENTS_MAX:
-            break
-        rows.add(each)
-    return rows, "the beginning; --from, --to and --around choose other parts"
+        around = part.around
+        middle = model.step_of[min(lines, key=lambda line: abs(line - around))]
+        return range(max(0, middle - STEPS_AROUND), min(count, middle + STEPS_AROUND + 1)), f"around line {around}"
+    chosen = [line for line in lines if (part.first or 0) <= line and (part.last is None or line <= part.last)]
+    if not chosen:
+        raise InputError(
+            f"there are no events from line {part.first or 1} to {part.last or 'the end'}: "
+            f"choose lines from {lines[0]} to {lines[-1]}"
+        )
+    steps = [model.step_of[line] for line in chosen]
+    first = 0 if chosen[0] == lines[0] else min(steps)
+    last = count - 1 if chosen[-1] == lines[-1] else max(steps)
+    return range(min(first, *steps), max(last, *steps) + 1), f"lines {chosen[0]} to {chosen[-1]}"
+
+
+def still_part_of(model: Model, part: Part) -> tuple[Collection[int], str]:
+    """Returns the steps for a picture without a slider, which cannot have all of a long run, and a note."""
+    if not part.whole or len(model.step_of) <= EVENTS_MAX:
+        return part_of(model, part)
+    others = "--from, --to and --around choose other parts"
+    if marked := [model.step_of[line] for line in model.marks if line in model.step_of]:
+        near = {step + distance for step in marked for distance in range(-STEPS_AROUND_MARKED, STEPS_AROUND_MARKED + 1)}
+        return near.intersection(range(len(model.steps))), f"around the violation; {others}"
+    counts = accumulate(len(step.events) for step in model.steps)
+    return range(1 + sum(count < EVENTS_MAX for count in counts)), f"the beginning; {others}"
+
+
+def opening_step(model: Model, steps: Collection[int]) -> int:
+    """Returns which of these steps to show first.
+
+    That is the end of the violation. Without one, a short run opens at its end, and a long one at its first failure.
+    """
+    if marked := [step for line in model.marks if (step := model.step_of.get(line, -1)) in steps]:
+        return max(marked)
+    if len(steps) <= SHORT_STEPS:
+        return max(steps)
+    failures = (k for k in sorted(steps) if any(isinstance(each, Crashed | Exclusion) for each in model.steps[k].items))
+    return next(failures, min(steps))
 
 
 def without_setup(mechanism: Mechanism, events: Sequence[ServiceEvent]) -> tuple[Mechanism, str]:
@@ -104,19 +121,13 @@ def without_setup(mechanism: Mechanism, events: Sequence[ServiceEvent]) -> tuple
 
     Those are the packets without a message that are sent before anything but joins has happened.
     """
-    steps, lines = (
-        mechanism.steps,
-        {e.line for e in events if not isinstance(e, Installed | JoinAsked | Stated | Marked)},
-    )
-    start = next((k for k, step in enumerate(steps) if isinstance(step, Note) or step in lines), 0)
-    setup = {s for s in steps if isinstance(s, Packet) and s.sent < start and s.fate == "arrived" and not s.has_message}
+    entries = mechanism.entries
+    lines = {e.line for e in events if not isinstance(e, Installed | JoinAsked | Stated | Marked)}
+    start = next((k for k, entry in enumerate(entries) if isinstance(entry, Note) or entry in lines), 0)
+    setup = {
+        s for s in entries if isinstance(s, Packet) and s.sent < start and s.fate == "arrived" and not s.has_message
+    }
     note = f"{len(setup)} packets that form the group are left out; vsync show --packets --from 1 draws them"
-    return attrs.evolve(mechanism, steps=[None if step in setup else step for step in steps]), note if setup else ""
-
-
-def _nearest(events: Sequence[ServiceEvent], line: int) -> list[int]:
-    return [min((event.line for event in events), key=lambda other: (abs(other - line), other))]
-
-
-def _near(rows: Collection[int], distance: int) -> set[int]:
-    return {other for each in rows for other in range(each - distance, each + distance + 1)}
+    return attrs.evolve(
+        mechanism, entries=[None if entry in setup else entry for entry in entries]
+    ), note if setup else ""

@@ -1,8 +1,8 @@
-"""`vsync show`: draws a trace as a space-time diagram, as a self-contained HTML page or SVG file.
+"""`vsync show`: draws a trace, as a self-contained HTML page or SVG file.
 
-Processes are lines, views are bands, and messages are arrows. Time is logical and runs downwards. If the trace violates
-a guarantee, the events of the violation are marked and explained. If the trace is too long, only the part around the
-violation is drawn, or else the beginning. `--from`, `--to` and `--around` choose another part.
+A stage shows the state of each process at one step, and a space-time diagram the history. If the trace violates a
+guarantee, the events of the violation are marked and explained. A page has the whole run. Of a long one, an SVG file
+has only the part around the violation, or else the beginning. `--from`, `--to` and `--around` choose another part.
 
 JSON: `file`, `output`, `group` (the one that is shown first, null for all), `groups` (the names of all that are drawn),
 `events` (how many the first diagram has), `explanations` (as in `vsync explain`).
@@ -14,7 +14,7 @@ import argparse
 import contextlib
 import sys
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 import attrs
@@ -24,10 +24,10 @@ from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.results import CheckResult, Status
-from vsync.check.show.layout import laid_out
 from vsync.check.show.mechanism import Mechanism
+from vsync.check.show.model import Model
 from vsync.check.show.page import Sheet, as_page
-from vsync.check.show.selection import Part, groups_of, of_group, rows_of, without_setup
+from vsync.check.show.selection import Part, groups_of, of_group, part_of, still_part_of, without_setup
 from vsync.check.show.svg import as_file
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_check_options, check_options, output_file, positive, repeat_options
@@ -40,8 +40,8 @@ from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header,
 from vsync.traces.record import Record
 
 DESCRIPTION = (
-    "Draw a trace as a space-time diagram: processes are lines, views are bands, and messages are arrows. The events "
-    "of one violation are marked and explained. The page is a single file that works offline, and can play the run."
+    "Draw a trace: the state of each process at one step, and the history as a space-time diagram. The events of one "
+    "violation are marked and explained. The page is a single file that works offline, and can play the run."
 )
 ITF_BYTES_MAX = 64 << 20
 EXIT_CODES = {
@@ -63,8 +63,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--group", metavar="NAME", help="draw only this group")
     parser.add_argument("--guarantee", metavar="NAME", help="if several are violated, mark this one")
-    parser.add_argument("--from", dest="first", type=positive, metavar="LINE", help="begin at this line's row")
-    parser.add_argument("--to", dest="last", type=positive, metavar="LINE", help="end at this line's row")
+    parser.add_argument("--from", dest="first", type=positive, metavar="LINE", help="begin at this line's step")
+    parser.add_argument("--to", dest="last", type=positive, metavar="LINE", help="end at this line's step")
     parser.add_argument("--around", type=positive, metavar="LINE", help="draw only the events around this line")
     parser.add_argument(
         "--packets",
@@ -100,13 +100,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         verdict = rule
     if is_itf and check_result.accepted:
         verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
-    name = Path(arguments.file).name
+    name, first = Path(arguments.file).name, sheets[0]
     if str(output).endswith(".svg"):
-        text = as_file(sheets[0].diagram, record, f"{name}: {sheets[0].note or verdict}", next(iter(found), None))
+        steps, which = still_part_of(first.model, part)
+        title = f"{name}: {_note(first.model, steps, which) or verdict}"
+        text = as_file(first.model, title, next(iter(found), None), shown=steps)
     else:
-        text = as_page(sheets, record, name, verdict, found, failure)
+        steps, text = part_of(first.model, part)[0], as_page(sheets, name, verdict, found, failure)
     _write(output, text)
-    shown = len(sheets[0].diagram.spots)
+    shown = _events_in(first.model, steps)
     terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_other_groups(groups, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
     if holds:
@@ -219,12 +221,19 @@ def _sheet(
     missing = [line for line in marked if line not in {event.line for event in events}]
     if found and group == found[0].group:
         events = sorted([*events, *record.only(missing)], key=lambda event: event.line)
-    rows, which = rows_of(record, events, part, marked)
     mechanism, setup = without_setup(mechanism, events) if mechanism and part.whole else (mechanism, "")
-    diagram = laid_out(record, events, group=group, rows=rows, marked=marked, flushes=flushes, mechanism=mechanism)
+    model = Model(record, events, group=group, marked=marked, flushes=flushes, mechanism=mechanism)
+    steps, which = part_of(model, part)
     name = ALL_GROUPS if group is None else group or "the group"
-    note = f"{len(diagram.spots)} of {len(events)} events: {which}" if which else ""
-    return Sheet(name=name, note=". ".join(filter(None, (note, setup))), diagram=diagram)
+    return Sheet(name=name, model=model, steps=steps, note=". ".join(filter(None, (_note(model, steps, which), setup))))
+
+
+def _note(model: Model, steps: Collection[int], which: str) -> str:
+    return f"{_events_in(model, steps)} of {len(model.step_of)} events: {which}" if which else ""
+
+
+def _events_in(model: Model, steps: Collection[int]) -> int:
+    return sum(len(model.steps[step].events) for step in steps)
 
 
 def _flushes(path: str) -> list[tuple[str, int]]:

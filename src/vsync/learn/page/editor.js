@@ -19,19 +19,27 @@ function codeEditor(text, { language, label, onchange = () => {} }) {
   return editor;
 }
 
-// Code to read. Its lines are not wrapped, and Python gets the colours of its tokens if Ace is installed.
-function listing(text, isPython) {
-  const shown = element("pre.program", { tabIndex: 0 }, text);
-  const colour = async () => {
-    for (const file of DATA.course.editor) await script(file);
-    const tokenizer = new (ace.require("ace/mode/python").Mode)().getTokenizer();
-    let state = "start";
-    fill(shown, text.trimEnd().split("\n").map(line => {
-      const read = tokenizer.getLineTokens(line, state);
-      state = read.state;
-      return [read.tokens.map(token => element(`span.${token.type.split(".")[0]}`, {}, token.value)), "\n"];
-    }));
+const PYTHON_TOKENS = new RegExp([
+  /(?<comment>#.*)/, /(?<string>"""[^]*?"""|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*')/, /\b(?<constant>\d+|None|True|False)\b/,
+  /\b(?<keyword>and|as|assert|async|await|case|class|def|elif|else|except|finally|for|from|if|import|in|is|lambda|match|not|or|raise|return|try|while|with|yield)\b/,
+  /\w+|[^]/,
+].map(each => each.source).join("|"), "g");
+
+// Code to read. Its lines are not wrapped. Python gets its colours here, because the editor is an extra that may be missing.
+function listing(text, isPython, { canCopy } = {}) {
+  const coloured = token => {
+    const kind = Object.keys(token.groups).find(name => token.groups[name]);
+    return kind ? element(`span.${kind}`, {}, token[0]) : token[0];
   };
-  if (isPython && DATA.course.editor.length) colour().catch(error => notice(error.message));
-  return shown;
+  const shown = element("pre.program", { tabIndex: 0 }, isPython ? [...text.matchAll(PYTHON_TOKENS)].map(coloured) : text);
+  const copy = button("Copy", async () => {
+    try {
+      await navigator.clipboard.writeText(text);
+      copy.textContent = "Copied";
+    } catch {  // a page without HTTPS has no clipboard
+      getSelection().selectAllChildren(shown);
+      notice("The browser does not let this page copy. The code is selected: press Ctrl+C.");
+    }
+  });
+  return element("div.listing", {}, shown, canCopy && copy);
 }

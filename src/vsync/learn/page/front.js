@@ -1,34 +1,75 @@
-// The front page: a cluster to crash, and the list of lessons.
+// The front page: a live group to disturb (live_group.py), and the list of lessons.
 "use strict";
 
+const TICK_MS = 1400, LIVE_MULTICASTS = 12;
 const heading = text => element("h1", { tabIndex: -1 }, text);
 
-function showCourse(front) {
-  const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title),
-    ` (${each.minutes}\u00a0min${remembered(`won ${index + 1}`) ? ", lab won" : ""}${remembered(`solved ${index + 1}`) ? ", exercise solved" : ""})`];
+// A run whose network works by itself. It waits while the reader points at a packet, chooses a move, or looks at the past.
+class LiveRun extends Run {
+  isRunning = !prefersStills();
+
+  get title() {
+    return "The real protocols, live.";
+  }
+
+  start() {
+    this.show();
+    const timer = setInterval(() => (Run.shown === this ? this.tick() : clearInterval(timer)), TICK_MS);
+  }
+
+  tick() {
+    const { at, last } = byId("stage").querySelector(".viewer").viewer;
+    const isWatched = document.querySelector(".menu, .packet:hover, .handles button:hover, #stage :focus-visible, #stage :active");
+    if (!this.isRunning || jobsLeft || isWatched || at < last || document.hidden) return;
+    if (byId("notice").textContent) return this.setRunning(false);  // the last move has failed, and so would the next
+    const next = this.nextMoves();
+    if (next.length) this.go(() => ({ moves: [...this.frame.moves, ...next] }), { isQuiet: true });
+  }
+
+  // Packets arrive one by one. When none is left, a crash is noticed. Else the members acknowledge what they have, and the next one multicasts.
+  nextMoves() {
+    const { moves, offers } = this.frame, sent = moves.filter(move => move.includes("casts ")).length;
+    if (offers.includes("step")) return ["step"];
+    if (moves.slice(moves.lastIndexOf("settle") + 1).some(move => move.startsWith("crash"))) return ["settle"];
+    const sends = offers.filter(move => move.includes(" multicasts "));
+    const isHeldUp = this.frame.events.filter(event => event.includes(" multicasts ")).length < sent;  // by a flush that cannot end
+    return sends.length && sent < LIVE_MULTICASTS && !isHeldUp ? ["timers", "settle", sends[sent % sends.length]] : [];
+  }
+
+  setRunning(isRunning) {
+    this.isRunning = isRunning;
+    this.show();
+  }
+
+  // A move of the network must not undo a click on a lesson.
+  keepInAddress() {}
+
+  controls() {
+    return row(button(this.isRunning ? "Stop the network" : "Start the network", () => this.setRunning(!this.isRunning), { name: "running" }),
+      !this.isRunning && this.offered("settle", "Let it run"), button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))));
+  }
+
+  showFrame(options) {
+    fill(byId("stage"), runShown(this.frame, this.title, options));
+  }
+}
+
+function showCourse(live) {
+  const progress = number => `${remembered(`won ${number}`) ? ", lab won" : ""}${remembered(`solved ${number}`) ? ", exercise solved" : ""}`;
+  const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title), " ",
+    element("small", {}, `${each.minutes}\u00a0min${progress(index + 1)}`)];
   const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
   byId("where").textContent = "";
   fill(byId("text"), heading("Virtual synchrony"),
-    paragraph("Several computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?"),
-    paragraph("In these lessons you play the network against real protocols. You need to know a little Python, and nothing about distributed systems."),
-    row(button("Start the first lesson", () => { location.hash = "1.1"; }, { className: "main start" })));
-  fill(byId("controls"), element("h2", {}, "Lessons"), list("ol.course", DATA.course.lessons.map(lesson)),
-    paragraph(element("a", { href: "#free" }, "Free play"), " has the right protocol and no task."),
+    paragraph("Three computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?"),
+    !isOnDisk && paragraph(element("b", {}, "Disturb this group."), " Crash a process while its message is in flight, or click a packet to hold it."));
+  fill(byId("more"), row(button("Start the first lesson", () => { location.hash = "1.1"; }, { className: "main start" })),
+    list("ol.course", DATA.course.lessons.map(lesson)),
+    paragraph("You need to know a little Python, and nothing about distributed systems. ",
+      element("a", { href: "#free" }, "Free play"), " has the right protocol and no task."),
     folded("Open a saved run", element("label", {}, "Its file: ", chooser)),
-    paragraph("Keys: ← and → turn the pages. Tab reaches every button."));
-  showCluster(front);
-}
-
-// One run, which each crash continues (cluster.py). `earlier` is the state before the last crash.
-function showCluster(start, state = start, earlier) {
-  const goTo = (next, before) => () => {
-    showCluster(start, next, before);
-    byId("stage").querySelector("button").focus({ preventScroll: true });
-    byId("stage").firstChild.scrollIntoView({ block: "nearest" });
-    speak(next.words);
-  };
-  const crashes = Object.entries(state.crashes).map(([who, next]) => button(`Crash ${who}`, goTo(next, state)));
-  fill(byId("stage"), element("div.pair", {}, element("div", {},
-    box("plain", state.words, row(crashes, earlier && button("Start again", goTo(start)))),
-    picture(state.frame, earlier ? { before: earlier.frame } : { before: { moves: [], rows: 1 }, seconds: Infinity }))));
+    paragraph("Keys: ← and → turn the pages, or in the viewer go one step. Tab reaches every button and packet."));
+  if (!isOnDisk) return new LiveRun(live, "").start();
+  fill(byId("stage"), runShown(live.recorded, "A recorded run of the real protocols.", { before: { moves: [], entries: 0 } }));
+  fill(byId("controls"), box("plain", ON_DISK));
 }

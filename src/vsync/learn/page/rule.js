@@ -38,7 +38,7 @@ function verdictOfTlc(found, isRecorded, why) {
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   return [box(mood, title, found.sentence, isRecorded && " This result is recorded.", why && prose(why)),
-    found.picture && [paragraph("In a model, processes are p1, p2 and so on, and sites s1, s2. p1-2 is the second message of p1."),
-      picture(found, {})], found.violations?.map(explanation),
-    found.steps && !found.picture && list("ol", found.steps.map(([action]) => element("code", {}, action))), steps];
+    found.playback && [paragraph("In a model, processes are p1, p2 and so on, and sites s1, s2. p1-2 is the second message of p1."),
+      element("div.pair", {}, viewerOf(found))], found.violations?.map(explanation),
+    found.steps && !found.playback && list("ol", found.steps.map(([action]) => element("code", {}, action))), steps];
 }

@@ -5,21 +5,25 @@ const protocolText = (name, step) => (name === "right" ? "The right protocol." :
 
 const LIVELOCK = "Two coordinators suspect each other, and each keeps taking over from the other. That is a livelock: it lasts as long as "
   + "both reach the voters. Go back, and try without that, for instance with held links.";
-const buttonText = move => move.replace(/^join (.+)/, "new member at $1").replace(/^timers$/, "fire the timers");
 
 // Each with the control that it explains, if a lab may lack that.
 const HELP = [
-  ["", "Arrive: this packet arrives. In the picture, click it, or pull it towards its receiver."],
+  ["", "Click a packet, or pull it towards its receiver, and it arrives. A packet of a crashed sender can be dropped."],
+  ["", "The buttons on a process make it multicast, crash, or suspect another."],
   ["", "Let it run: all packets arrive, and crashes are noticed."],
   ["step", "One step: some packet arrives."],
-  ["hold", "Hold a link: the way from one process to another becomes slow. In the picture, pull a packet back."],
+  ["hold", "Hold a link: the way from one process to another becomes slow. Click one of its packets, or pull it back."],
   ["undo", "Back and Forward undo and redo a move."],
   ["fork", "Fork keeps the run, so that you can come back to it."],
   ["compare", "Side by side makes your moves with both protocols."],
   ["", "Shrink the run leaves out the moves that do not matter."],
-  ["all", "multicasts keeps causal order (lesson 4), and abcasts total order (lesson 5). gbcasts is ordered with all other messages (lesson 12)."],
+  ["all", "multicast keeps causal order (lesson 4), and abcast total order (lesson 5). gbcast is ordered with all other messages (lesson 12)."],
   ["all", "crash stops a computer, and kill one process. A new member is a second process on a computer, which asks to join."],
 ];
+
+// Whether the last input came from the keyboard. Only then does the focus move on by itself.
+let usesKeys = false;
+for (const kind of ["keydown", "pointerdown"]) addEventListener(kind, () => { usesKeys = kind === "keydown"; }, { capture: true });
 
 class Run {
   static shown = null;
@@ -37,8 +41,8 @@ class Run {
     return this.protocol === "right" ? this.step.protocol : "right";
   }
 
-  // Goes to the run that `wanted` describes after the earlier jobs.
-  go(wanted) {
+  // Goes to the run that `wanted` describes after the earlier jobs. A quiet move is not announced to a screen reader.
+  go(wanted, { isQuiet } = {}) {
     enqueue(async () => {
       const { moves = this.frame.moves, protocol = this.protocol, compares = !!this.other, ahead = [], job } = wanted();
       const before = this.frame, frame = await this.asked(protocol, moves, job);
@@ -46,12 +50,12 @@ class Run {
       this.other = compares ? await this.asked(this.otherProtocol, frame.moves) : null;
       if (this.isWon) remembered(`won ${this.place.split(".")[0]}`, true);
       if (Run.shown !== this) return;
-      history.replaceState(null, "", addressOf(this.place, protocol, frame.moves));
+      this.keepInAddress();
       this.show(before);
-      if (this.isWon && !before.violated.includes(this.step.lab)) byId("controls").firstChild.scrollIntoView({ block: "nearest" });
+      if (this.isWon && !before.violated.includes(this.step.lab)) byId("controls").querySelector(".good").scrollIntoView({ block: "nearest" });
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
       const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
-      speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
+      if (!isQuiet) speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
     });
   }
 
@@ -63,23 +67,51 @@ class Run {
     return this.frame.violated.includes(this.step.lab);
   }
 
+  get title() {
+    return protocolText(this.protocol, this.step);
+  }
+
+  keepInAddress() {
+    history.replaceState(null, "", addressOf(this.place, this.protocol, this.frame.moves));
+  }
+
   make = move => this.go(() => ({ moves: [...this.frame.moves, move] }));
 
   show(before) {
     Run.shown = this;
-    const controls = byId("controls"), focused = controls.contains(document.activeElement) && document.activeElement.name;
-    const moveButtons = () => [...controls.querySelectorAll("button[value]:not([name=settle])")];
-    const place = moveButtons().indexOf(document.activeElement);
+    const { frame } = this, focused = document.activeElement;
+    const wasOnStage = !!focused.closest(".stage, .menu") || (focused === document.body && !!before), wasInControls = byId("controls").contains(focused);
+    const offers = frame.offers.filter(move => this.has("hold") || !move.startsWith("hold "));
     const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
-    fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside, before }));
-    if (isOnDisk) return fill(controls, box("plain", ON_DISK), this.step.lab && prose(this.step.right));
+    // The keyboard stays where it was: on the same button, or else on the next packet. "Let it run" would end too much.
+    const refocus = (place, others) => {
+      const same = [...place.querySelectorAll("button:enabled")].find(each => each.name === focused.name);
+      (same ?? others.map(selector => document.querySelector(selector)).find(Boolean))?.focus({ preventScroll: true });
+    };
+    const atEnd = stage => {
+      new Acting(stage, frame, offers, this.make);
+      if (wasOnStage && usesKeys && document.activeElement === document.body) refocus(stage, [".movable", ".handles button", "#controls button:enabled"]);
+    };
+    closeMenu();
+    this.showFrame({ beside, before, atEnd: isOnDisk ? null : atEnd });
+    if (isOnDisk) return fill(byId("controls"), box("plain", ON_DISK), this.step.lab && prose(this.step.right));
+    fill(byId("controls"), this.frame.is_livelocked && box("bad", "Stopped. ", LIVELOCK), this.controls());
+    if (wasInControls) refocus(byId("controls"), ["#controls [name=Reset]"]);
+  }
+
+  showFrame(options) {
     const help = HELP.filter(([control]) => this.has(control)).map(([, text]) => text);
-    fill(controls, this.labStatus(), this.frame.is_livelocked && box("bad", "Stopped. ", LIVELOCK),
-      this.timeline(), this.protocols(), this.offers(), folded("What the buttons do", list("ul", help)), this.record());
-    if (focused) {  // the same button, or else the move that has taken its place; "Let it run" would end too much
-      const same = [...controls.querySelectorAll("button:enabled")].find(each => each.name === focused), moves = moveButtons();
-      (same ?? moves[Math.min(Math.max(place, 0), moves.length - 1)] ?? controls.querySelector("[name=settle]")).focus({ preventScroll: true });
-    }
+    showFrame(this.frame, this.title, options);
+    byId("more").append(folded("What the buttons do", list("ul", help)), this.record());
+  }
+
+  controls() {
+    const network = [this.offered("settle", "Let it run"), this.has("step") && this.offered("step", "One step"), this.offered("timers", "Fire the timers")];
+    return [row(network, this.timeline()), this.labStatus(), this.protocols()];
+  }
+
+  offered(move, text) {
+    return this.frame.offers.includes(move) && button(text, () => this.make(move), { name: move, value: move });
   }
 
   protocols() {
@@ -96,40 +128,12 @@ class Run {
       return { moves: all.slice(0, place), ahead: all.slice(place) };
     });
     const fork = () => { this.forks.push({ moves: this.frame.moves, protocol: this.protocol }); this.show(); };
-    return row(
+    return [
       this.has("undo") && button("Back", cut(-1), { disabled: this.frame.moves.length <= (this.step.lab ? this.step.frame.moves.length : 0) }),
       this.ahead.length && button("Forward", cut(+1)),
       button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))),
       this.has("fork") && button("Fork", fork, { title: "Keep this run, to come back to it" }),
-      this.forks.map((kept, number) => button(`To fork ${number + 1}`, () => this.go(() => kept), { title: kept.moves.join(", ") })));
-  }
-
-  offers() {
-    const { offers, packets } = this.frame;
-    const offered = (move, text = move, more = {}) =>
-      offers.includes(move) && button(text, () => this.make(move), { name: move, value: move, ...more });
-    const canMove = each => offers.includes(each.move) || (each.is_last && offers.includes(`lose ${each.link}`));
-    const packet = each => {
-      const about = (move, text) => offered(move, text, { ariaLabel: `${text}: ${packetText(each)}` });
-      const behind = each.move === `arrive ${each.link}` ? packets.filter(other => other.link === each.link && !canMove(other)) : [];
-      return [row(about(each.move, "Arrive"), each.is_last && about(`lose ${each.link}`, "Lose"), packetText(each)),
-        behind.length && element("p.behind", {}, `then ${behind.map(other => other.text).join("; ")}`)];
-    };
-    const link = move => {
-      const [verb, name] = move.split(" ");
-      return offered(move, name.replace(">", "→"), { name, ariaPressed: verb === "release", ariaLabel: `hold ${name.replace(">", " to ")}` });
-    };
-    const like = pattern => offers.filter(move => pattern.test(move));
-    const links = like(this.has("hold") ? /^(hold|release) / : /^release /);
-    const part = (title, ...children) => children.flat().length && [element("h2", {}, title), children];
-    const buttons = (title, moves) => moves.length && part(title, row(moves.map(move => offered(move, buttonText(move)))));
-    return [
-      buttons("Send", like(/casts /)),
-      buttons("Failures and changes", like(/^(crash|kill|leave|join|restart|timers)| (suspects|trusts) /).sort()),
-      part("Hold a link: “Let it run” leaves its packets where they are", links.length ? row(links.map(link)) : []),
-      part("The network", row(offered("settle", "Let it run"), this.has("step") && offered("step", "One step")),
-        packets.filter(canMove).map(packet), !packets.length && paragraph("No packet is in flight.")),
-    ];
+      this.forks.map((kept, number) => button(`To fork ${number + 1}`, () => this.go(() => kept), { title: kept.moves.join(", ") }))];
   }
 
   labStatus() {

@@ -19,21 +19,30 @@ function question(step, reveal) {
 
 function exercise(step, place) {
   const key = `code ${step.exercise}`, result = element("div", { role: "status" });
-  const editor = codeEditor(remembered(key) || step.task, { language: "python", label: "Your code", onchange: text => remembered(key, text) });
-  let isGrading = false;
-  const grade = async () => {
-    if (isGrading) return;
-    isGrading = true;
+  const stale = element("p", { hidden: true }, "You have changed the code since this verdict. Grade it again.");
+  const onchange = text => { remembered(key, text); stale.hidden = !result.querySelector(".good, .bad"); };
+  const editor = codeEditor(remembered(key) || step.task, { language: "python", label: "Your code", onchange });
+  let wanted = 0, gradings = Promise.resolve();
+  // Code that is submitted during a grading is graded next, and only the verdict on the latest is shown.
+  const grade = () => {
+    const number = ++wanted, code = editor.read();
+    stale.hidden = true;
     fill(result, box("plain", "Your code is tried on many runs. That can take half a minute…"));
-    const grading = await ask({ do: "grade", exercise: step.exercise, code: editor.read() }).catch(error => ({ sentence: error.message }));
-    const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[grading.verdict] ?? ["bad", "Not graded. "];
-    fill(result, box(mood, title, grading.sentence, grading.frame && paragraph(`A short run that shows it: ${movesText(grading.frame.moves)}.`)),
-      grading.printed && element("pre", {}, grading.printed), grading.frame && frameShown(grading.frame, "The run that your code gets wrong."));
-    if (grading.verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
-    isGrading = false;
+    gradings = gradings.then(async () => {
+      if (number !== wanted) return;
+      const grading = await ask({ do: "grade", exercise: step.exercise, code }).catch(error => ({ sentence: error.message }));
+      if (number === wanted) showGrading(grading, code !== editor.read());
+    });
+  };
+  const showGrading = ({ verdict, sentence, printed, frame }, isStale) => {
+    const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[verdict] ?? ["bad", "Not graded. "];
+    fill(result, box(mood, title, sentence, frame && paragraph(`A short run that shows it: ${movesText(frame.moves)}.`)),
+      printed && element("pre", {}, printed), frame && [runShown(frame, "The run that your code gets wrong."), runTold(frame)]);
+    stale.hidden = !isStale;
+    if (verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
   };
   const startOver = () => { if (confirm("Throw your code away?")) { editor.write(step.task); remembered(key, step.task); } };
-  return [editor.holder, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), result];
+  return [editor.holder, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), stale, result];
 }
 
 function steer(step, place, recorded) {
@@ -53,6 +62,7 @@ async function savedEarlier(step, place, protocol, moves) {
   const frame = await ask({ do: "play", setting: step.any_moves, protocol, moves: [] });
   const run = new Run({ protocol, frame, mistake: frame.mistake, setting: step.any_moves }, place);
   fill(byId("question"));
+  fill(byId("turning"));
   fill(byId("text"), heading("A saved run"), paragraph("This run does not fit the step as it is today, so it opens without a task."));
   run.show();
   return run;
@@ -63,15 +73,16 @@ function showStep(step, place, recorded, turning, previous) {
     Run.shown = null;
     const look = continues(frame, step.frame) ? undefined : step.look;
     const takeOver = () => { steer({ ...step, frame }, place); byId("controls").querySelector("button:enabled").focus(); };
-    fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step), { before, look }));
+    showFrame(frame, protocolText(step.protocol, step), { before, look });
     fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
   };
   fill(byId("text"), heading(step.title), prose(step.prose), step.goal && box("goal", "Goal", prose(step.goal)),
-    step.predictions?.map(([experiment, result]) => element("details", {}, element("summary", {}, experiment), prose(result))),
-    step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), !step.ask && turning);
-  fill(byId("question"), step.ask && [question(step, () => watch(step.then, step.frame)), turning]);
+    step.predictions?.map(([experiment, result]) => element("details", {}, element("summary", {}, experiment), prose(result))));
+  const hints = step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint)));
+  fill(byId("question"), step.ask && question(step, () => watch(step.then, step.frame)));
+  fill(byId("turning"), hints, turning);
   if (step.exercise) fill(byId("stage"), exercise(step, place));
-  else if (step.code?.length) fill(byId("stage"), step.code.map(each => [element("h2", {}, each.title), listing(each.text, each.title.endsWith(".py"))]));
+  else if (step.code?.length) fill(byId("stage"), step.code.map(each => [element("h2", {}, each.title), listing(each.text, each.title.endsWith(".py"), { canCopy: true })]));
   else if (step.rule) fill(byId("stage"), ruleShown(step.rule), step.action && folded(`The action ${step.action}, beside its Python`, action(step.action)));
   else if (step.action) fill(byId("stage"), action(step.action));
   else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
@@ -82,12 +93,15 @@ async function showPlace() {
   const address = location.hash, [place, query] = address.slice(1).split("?"), recorded = new URLSearchParams(query);
   const [number, at = 1] = place.split(".").map(Number), { lessons } = DATA.course, lesson = lessons[number - 1];
   const steps = lesson ? await loaded(`lesson-${number}`) : [], free = place === "free" && await loaded("free");
-  const front = !free && !steps[at - 1] && await loaded("cluster");
+  const front = !free && !steps[at - 1] && await loaded("live");
   if (address !== location.hash) return;
   const to = (text, goal, more) => button(text, () => { location.hash = goal; }, more);
   Run.shown = null;
   fill(byId("question"));
   fill(byId("controls"));
+  fill(byId("more"));
+  fill(byId("turning"));
+  closeMenu();
   notice("");
   speak("");
   if (free) {
@@ -97,12 +111,12 @@ async function showPlace() {
     byId("where").textContent = `${number}. ${lesson.title} · ${at}\u00a0of\u00a0${steps.length}`;
     const next = steps[at] ? ["Next", `${number}.${at + 1}`] : lessons[number] ? ["Next lesson", `${number + 1}.1`] : ["All lessons", ""];
     showStep(steps[at - 1], place, recorded,
-      row(to("Previous", at > 1 ? `${number}.${at - 1}` : "", { id: "previous" }), to(...next, { id: "next" })), steps[at - 2]);
+      row(to("Previous", at > 1 ? `${number}.${at - 1}` : "", { id: "previous" }), to(...next, { id: "next", className: steps[at - 1].ask || steps[at - 1].lab ? "" : "main" })), steps[at - 2]);
   } else showCourse(front);
   const title = document.querySelector("h1");
   document.title = `${title.textContent} · vsync`;
   title.focus();
-  scrollTo(0, 0);
+  for (const scrolled of [window, byId("reading"), byId("stage")]) scrolled.scrollTo(0, 0);
 }
 
 for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)").matches], ["large", false]]) {
@@ -112,7 +126,7 @@ for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)")
 }
 
 onkeydown = event => {
-  if (event.target.matches("textarea, .picture, .program, input[type=range], input[type=radio], .editor *") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  if (event.target.matches("textarea, .program, input[type=radio], .editor *") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
   byId({ ArrowLeft: "previous", ArrowRight: "next" }[event.key])?.click();
 };
 onhashchange = () => showPlace().catch(error => notice(error.message));

@@ -7,8 +7,8 @@ which is behind `vsync replay` for such traces: it makes each recorded move in a
   each process observes.
 - `golden` compares the run of a scenario with the expected service events that are stored beside its file.
 - `recorded_mechanism` replays a trace to recover its packets, for `vsync show --packets`. `narrator` watches a world
-  and puts its packets and protocol steps into words for the diagram. `watched_links` finds those packets when they
-  travel inside datagrams.
+  and puts its packets and protocol steps into words for the picture, and `inspector` reads what waits inside each site.
+  `watched_links` finds the packets when they travel inside datagrams.
 
 How strict the comparison is depends on who recorded the trace. With this version of vsync, every line must come out the
 same. But suppose that an earlier release sent an acknowledgement that today's protocol saves. Its trace has the arrival

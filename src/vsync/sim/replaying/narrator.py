@@ -1,4 +1,4 @@
-"""Puts a world's packets and protocol steps into words for a diagram (`vsync.check.show.mechanism`)."""
+"""Puts a world's packets and protocol steps into words for a picture (`vsync.check.show.mechanism`)."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from vsync import messages as packets
-from vsync.check.show.mechanism import Fate, Hold, Mechanism, Note, Packet, Topic
+from vsync.check.narration import Names, words_for
+from vsync.check.show.mechanism import Fate, Inside, Link, Mechanism, Move, Note, Packet, Topic
 from vsync.messages import Payload
 from vsync.messages.content import multicasts_in
 from vsync.messages.multicast import is_packet, messages_in
 from vsync.sim.environment.network import Channel, Network
+from vsync.sim.replaying.inspector import Inspector
 from vsync.sim.replaying.watched_links import SIGNS_OF_LIFE, WatchedLinks
 from vsync.sim.world import Line, World
 from vsync.types import Address, MessageId
@@ -22,6 +24,7 @@ _LABELS: Final[dict[type, str]] = {
     packets.DirectoryShown: "Groups", packets.StateAsked: "State?", packets.StateBlock: "State",
     packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",
 }  # fmt: skip
+_ACKNOWLEDGEMENTS: Final = (packets.Delivered, packets.Stability, packets.Acknowledgement, packets.BlockReceived)
 _OF_THE_FLUSH: Final = (packets.Commitment, packets.Flush, packets.Ready, packets.Delivered)
 
 
@@ -41,68 +44,78 @@ class Narrator:
         self._world, self._name_of, self._text_of = world, name_of, text_of
         self._in_flight: dict[tuple[Channel, int], list[Packet]] = {}  # by the identity of their payload
         self._texts: dict[str, str] = {}  # by the identifier of the message between sites
-        self._holds: dict[tuple[Address, MessageId], tuple[Hold, tuple[str, ...]]] = {}  # each with its last number
+        self._names, self._contents = Names(), dict[MessageId, str]()
+        self._inspector = Inspector(name_of, self._texts, text_of)
+        self._insides: dict[str, Inside] = {}
+        self.others: dict[str, Inside] = {}
+        """What the stage is to show of things that are no sites, such as a disk."""
+        self.held: frozenset[Link] = frozenset()
+        """The links that let nothing pass."""
         self._sent: list[Packet] = []
         self.numbers: dict[str, int] = {}
         """The final number of each ABCAST that has one, by its name."""
         self.move_began = 0
-        """The index of the first step of the current move."""
+        """The index of the first entry of the current move."""
         world.network = _WatchedNetwork(self)
         self._links = WatchedLinks(world) if world.links else None
 
     def event(self, line: int) -> None:
         """Take the service event on this line."""
-        self.mechanism.steps.append(line)
+        self.mechanism.entries.append(line)
 
-    def note(self, process: str, text: str, *details: str) -> None:
+    def note(self, process: str, text: str, *details: str, predicate: str = "") -> None:
         """Take something that happens between two moves."""
-        self.mechanism.steps.append(Note(process=process, text=text, details=details))
-        self.move_began = len(self.mechanism.steps)
+        self.mechanism.entries.append(Note(process=process, text=text, details=details, predicate=predicate))
+        self.move_ended()
 
     def action(self, line: Line) -> None:
         """Take a line with a protocol step."""
 
-        def note(text: str, topic: Topic, *details: str) -> None:
+        def note(text: str, topic: Topic, *details: str, label: str | None = None) -> None:
             process = self._name_of(line["site"])
-            self.mechanism.steps.append(Note(process=process, text=text, topic=topic, details=details))
+            self.mechanism.entries.append(Note(process=process, text=text, topic=topic, details=details, label=label))
 
         arguments, variables = line.get("arguments", {}), line.get("variables", {})
         match line["action"]:
             case "SiteViews!Suspect":
                 note(f"suspects {', '.join(map(self._name_of, arguments['Q']))}", "")
             case "SiteViews!Commit":
-                note(f"decides: {', '.join(map(self._name_of, variables['replies']))} voted", "agreement")
+                note(f"decides: {', '.join(map(self._name_of, variables['replies']))} voted", "agreement", label="")
             case "Flush!Forward" if arguments["continuing"]:
-                note(f"flushes for view {arguments['view']['id']}", "flush", "stops sending")
+                note(f"flushes for view {arguments['view']['id']}", "flush", "stops sending", label="")
             case "Flush!Confirm":
-                note("has every Flush", "flush")
+                note("has every Flush", "flush", label="")
             case "Abcast!Order" if message := self._texts.get(arguments["m"]):
                 numbers = sorted(each["number"] for each in variables["proposals"] if each["id"] == arguments["m"])
                 final = variables["clock"]  # the sender's own clock may be ahead of all proposals
                 how = f"max({','.join(map(str, numbers))})=" if final == max(numbers, default=0) else ""
-                note(f"{message} gets {how}{final}", "agreement")
+                self._note_number(self._name_of(line["site"]), message, f"{how}{final}")
                 self.numbers[message] = final
 
     def move_ended(self) -> None:
-        """Note which messages begin or cease to wait."""
+        """End a step of the viewer: note the state of each site, and which messages begin to wait."""
         if self._links:
             self._links.move_ended()
-        steps, waiting = self.mechanism.steps, dict(self._waiting())
-        first = min(self.move_began, len(steps) - 1)
-        for packet in self._sent:  # it leaves from a step of this move; after a multicast, from that
-            is_multicast = packet.has_message and isinstance(steps[first], int)
-            packet.sent = first if is_multicast else max(packet.sent, first)
-        for key in self._holds.keys() - waiting.keys():
-            self._holds.pop(key)[0].last = len(steps) - 1
-        for key, (text, details) in waiting.items():
-            hold, told = self._holds.get(key, (None, None))
-            if hold is None:
-                hold = Hold(process=self._name_of(key[0]), first=first)
-                self.mechanism.holds.append(hold)
-            if details[:1] != told:
-                steps.append(Note(process=hold.process, text=f"holds back {text}", details=details, held_back=text))
-            self._holds[key] = hold, details[:1]
-        self._sent, self.move_began = [], len(steps)
+        entries = self.mechanism.entries
+        if self._sent and len(entries) == self.move_began:
+            entries.append(None)  # a timer has sent them, and they need a place in this move
+        for packet in self._sent:  # it leaves from an entry of this move; after a multicast, from that
+            is_multicast = packet.has_message and isinstance(entries[self.move_began], int)
+            packet.sent = self.move_began if is_multicast else max(packet.sent, self.move_began)
+        insides = {self._name_of(who): self._inspector.inside(site) for who, site in self._world.sites.items()}
+        changed = {
+            name: inside for name, inside in (insides | self.others).items() if inside != self._insides.get(name)
+        }
+        for name, inside in changed.items():
+            before = {(each.message, each.number) for each in self._insides.get(name, Inside()).waiting}
+            for each in inside.waiting:
+                if (each.message, each.number) not in before:
+                    details = tuple(filter(None, (each.number, each.reason)))
+                    text, label = f"holds back {each.message}", "" if each.number else None
+                    entries.append(Note(process=name, text=text, label=label, details=details, held_back=each.message))
+        self._insides |= changed
+        self.mechanism.moves.append(Move(end=len(entries), insides=changed, held=self.held))
+        self._sent, self.move_began = [], len(entries)
 
     def in_flight(self) -> list[tuple[Channel, Packet]]:
         """Return the packets in flight, channel by channel."""
@@ -120,16 +133,19 @@ class Narrator:
             return
         carried = self._texts_in(messages_in(payload)) if is_packet(payload) else []
         source, to = map(self._name_of, channel)
-        label, step = self._label(payload, carried), len(self.mechanism.steps) - 1
+        label, step = self._label(payload, carried), len(self.mechanism.entries) - 1
         topic: Topic = "flush" if isinstance(payload, _OF_THE_FLUSH) else "agreement"
         packet = Packet(source=source, to=to, label=label, sent=step, has_message=bool(carried), topic=topic)
+        packet.content, packet.is_acknowledgement = self._content(payload), isinstance(payload, _ACKNOWLEDGEMENTS)
+        packet.messages = tuple(carried)
+        if isinstance(payload, packets.NumberProposed | packets.NumberGiven) and str(payload.id) in self._texts:
+            packet.messages = (self._texts[str(payload.id)],)
         if isinstance(payload, packets.StateBlock):
             packet.to, packet.has_message = self._name_of(payload.joiner), True
         elif isinstance(payload, packets.NumberGiven) and (text := self._texts.get(str(payload.id))):
             if text not in self.numbers and not self._links:  # a planted bug has decided, which records no action
                 packet.sent += 1
-                note = Note(process=source, text=f"{text} gets {payload.number}", topic="agreement")
-                self.mechanism.steps.append(note)
+                self._note_number(source, text, str(payload.number))
             self.numbers[text] = payload.number
         self._in_flight.setdefault((channel, id(payload)), []).append(packet)
         self._sent.append(packet)
@@ -142,25 +158,21 @@ class Narrator:
             if isinstance(payload, packets.Flush | packets.Close) and (site := self._world.sites.get(channel[1])):
                 carried = [m for m in messages_in(payload) if multicasts_in(m.payload)]
                 packet.is_redundant = all(site.multicasts.has_delivered(m.id) for m in carried)
-            self.mechanism.steps.append(packet)
+            self.mechanism.entries.append(packet)
             if not same:
                 del self._in_flight[key]
 
-    def _waiting(self) -> Iterable[tuple[tuple[Address, MessageId], tuple[str, tuple[str, ...]]]]:
-        """Yield each waiting message with its name; for an ABCAST, also with its number and what is ahead of it."""
-        for who, site in self._world.sites.items():
-            machine = site.multicasts
-            held = [
-                (m.stamp.number or machine.proposed(m.id, who), m, ", ".join(texts))
-                for m in machine.received.values()
-                if (texts := self._texts_in([m])) and who in m.to and not machine.has_delivered(m.id)
-            ]
-            for number, m, text in held:
-                details = [f"{'final' if m.stamp.number else 'proposed'} {number}"] if number else []
-                ahead = [name for n, other, name in held if n and (n, other.id) < (number, m.id)]
-                if m.stamp.number and ahead:
-                    details.append(f"waits for {', '.join(ahead)}")
-                yield (who, m.id), (text, tuple(details))
+    def _note_number(self, sender: str, message: str, number: str) -> None:
+        text, predicate = f"{message} gets {number}", f"gives {message} the final number {number}"
+        self.mechanism.entries.append(Note(process=sender, text=text, label="", predicate=predicate, topic="agreement"))
+
+    def _content(self, payload: Payload) -> str:
+        """Return a packet in the words of a replay, for a reader who points at it."""
+        for address in (*self._world.sites, *self._world.processes()):
+            self._names.known.setdefault(str(address), self._name_of(address))
+        for m in messages_in(payload) if is_packet(payload) else ():
+            self._names.known |= {str(each.id): self._text_of(each) for each in multicasts_in(m.payload)}
+        return str(words_for(payload, self._names, self._contents))
 
     def _texts_in(self, messages: Iterable[packets.Message]) -> list[str]:
         found = []

@@ -45,13 +45,13 @@ def mechanism_of(path: Path | str, processes: list[str]) -> Mechanism:
         replay = Replay(reader, on_line=observe)
         narrator = Narrator(replay.world, name_of, lambda m: str(m.id))
         for step in _exact_steps(replay, reader.name):
-            steps = narrator.mechanism.steps
+            steps = narrator.mechanism.entries
             for index in range(narrator.move_began, len(steps)):  # count from the move's line in the file
                 if isinstance(place := steps[index], int):
                     steps[index] = step.recorded[place - 2][0] if place - 2 < len(step.recorded) else None
             narrator.move_ended()
             number = 0
-    narrator.mechanism.steps.extend(packet for _, packet in narrator.in_flight())
+    narrator.mechanism.entries.extend(packet for _, packet in narrator.in_flight())
     return narrator.mechanism
 
 

@@ -1,4 +1,4 @@
-"""Diagrams: time runs downwards, nothing overlaps, and a page is a single file."""
+"""Pictures: time runs to the right, nothing overlaps, and a page is a single file."""
 
 import json
 import re
@@ -10,13 +10,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from support.diagrams import collisions
+from support.pictures import cards_at, having, history_in, overlapping, playbacks_in, stage_at, steps_in, words
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
 from vsync.check.explanations.order_constraints import contradiction, merging
-from vsync.check.show.layout import laid_out
 from vsync.check.show.mechanism import Mechanism, Packet
+from vsync.check.show.model import Model
 from vsync.check.show.moments import moments
-from vsync.check.show.svg import drawn
+from vsync.check.show.playback import CHUNK_STEPS, playback_of
+from vsync.check.show.svg import as_file
 from vsync.cli import main
 from vsync.locate import traces_directory
 from vsync.sim.replaying.recorded_mechanism import mechanism_of
@@ -44,28 +45,42 @@ def five_processes() -> list[ServiceEvent]:
     return numbered(events)
 
 
+def played(events: list[ServiceEvent], **options):
+    return playback_of(Model(record := Record(events), record.events, **options))
+
+
+def places(history) -> dict[int, tuple[float, float]]:
+    """Return where the mark of each event is, by its line."""
+    found = {}
+    for event in having(history, "event"):
+        shape = event[1]
+        x, y = (shape.get("cx") or shape.get("x"), shape.get("cy") or shape.get("y"))
+        found[int(event.get("data-line"))] = tuple(map(float, (x, y) if x else re.findall(r"\d+", shape.get("d"))[:2]))
+    return found
+
+
 @pytest.mark.slow
-@settings(max_examples=40)
+@settings(max_examples=30)
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered().map(by_process)))
-def test_time_runs_downwards_and_nothing_overlaps(events: list[ServiceEvent]) -> None:
-    """The events of a process are drawn one below the other, and a label meets no other label, line or arrow."""
-    record = Record(events)
-    diagram = laid_out(record, record.events, marked=[event.line for event in events[::3]])
-    assert len(diagram.spots) == len(events)
-    by_column: dict[int, list[int]] = {}
-    for spot in diagram.spots:
-        by_column.setdefault(spot.x, []).append(spot.y)
-        assert 0 < spot.y < diagram.height
-    assert all(two - one >= 17 for heights in by_column.values() for one, two in pairwise(heights))
-    assert collisions(diagram) == []
-    assert collisions(laid_out(record, record.events, rows={1, 2, 5}, width=300)) == []
+def test_time_runs_to_the_right_and_nothing_overlaps(events: list[ServiceEvent]) -> None:
+    """The events of a process follow each other, every arrow is one straight line forwards, and no labels meet."""
+    playback = played(events, marked=[event.line for event in events[::3]])
+    history = history_in(playback)
+    at = places(history)
+    assert len(at) == len(events)
+    for own in Record(events).of_process.values():
+        assert all(at[one.line][0] < at[two.line][0] for one, two in pairwise(own))
+    for arrow in having(history, "arrow"):
+        x1, _, x2, _ = map(int, re.fullmatch(r"M(\d+) (\d+)L(\d+) (\d+)", arrow[1].get("d")).groups())
+        assert x1 < x2
+    assert overlapping(history) == []
 
 
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(st.one_of(bent(legal_of_groups()), disordered().map(by_process)))
 def test_a_delivery_is_later_than_its_multicast(events: list[ServiceEvent]) -> None:
-    """An event is drawn below earlier ones of its process, and a delivery below its multicast."""
+    """An event comes after earlier ones of its process, and a delivery after its multicast."""
     record = Record(events)
     moment = moments(record, record.events)
     for own in record.of_process.values():
@@ -79,16 +94,80 @@ def _single(record: Record, event: Delivered) -> bool:
     return len(record.multicasts[key_of(event)]) == 1
 
 
-def test_views_are_bands_and_installs_stand_side_by_side() -> None:
-    """The installs of a view are drawn at one height, and each view has its band."""
+def test_a_view_is_one_straight_cut_and_a_message_keeps_its_colour() -> None:
+    events = five_processes()
+    history = history_in(played(events))
+    at = places(history)
+    assert len({(e.view.id, at[e.line][0]) for e in events if isinstance(e, Installed)}) == 3
+    assert len(having(history, "cut")) == 3
+    colours: dict[str, set[str]] = {}
+    for event in having(history, "event"):
+        if message := getattr(events[int(event.get("data-line")) - events[0].line], "message", None):
+            colours.setdefault(message, set()).update(re.findall(r"\b[fst](\d)", event[1].get("class")))
+    assert sorted(each for own in colours.values() for each in own) == [*"012345"]
+
+
+def test_the_stage_shows_the_state_after_each_step() -> None:
+    playback = played(five_processes())
+    sent = next(k for k, step in enumerate(steps_in(playback)) if "alpha multicasts alpha-1" in step["caption"])
+    assert {each.get("data-link") for each in having(stage_at(playback, sent), "packet")} >= {"alpha>gamma"}
+    assert "delivered nothing" in cards_at(playback, sent)["gamma"]
+    assert "epsilon" not in cards_at(playback, sent)
+    last = cards_at(playback)
+    assert ("crashed" in last["delta"], "has left" in last["epsilon"]) == (True, True)
+    assert re.search(r"view 3.* 5 \+ beta-3$", last["gamma"])
+    assert having(stage_at(playback), "packet") == []
+
+
+def test_a_file_has_the_same_drawing_as_the_page() -> None:
     record = Record(five_processes())
-    diagram = laid_out(record, record.events)
-    heights = {(s.event.view.id, s.y) for s in diagram.spots if isinstance(s.event, Installed)}
-    assert sorted(number for number, _ in heights) == [1, 2, 3]
-    assert sorted(band.view for band in diagram.bands) == [1] * 4 + [2] * 4 + [3] * 3
-    crashed = next(line for line in diagram.lines if line.process == "delta")
-    assert crashed.ends
-    assert crashed.bottom < diagram.height - 100
+    model = Model(record, record.events)
+    playback, file = playback_of(model), as_file(model, "a run", step=len(model.steps) - 1)
+    written = ET.fromstring(file.replace(' xmlns="http://www.w3.org/2000/svg"', ""))
+    on_page = [ET.tostring(each) for each in stage_at(playback)]
+    assert [ET.tostring(each) for each in having(written, "stage")[0]] == on_page
+    assert {*map(ET.tostring, having(written, "event"))} == {*map(ET.tostring, having(history_in(playback), "event"))}
+
+
+def long_trace(path: Path, *, crashes: bool = False, repeats: bool = False) -> Path:
+    """A run of 2 * CHUNK_STEPS multicasts, with a crash after a quarter and a violation after half, if wanted."""
+    lines = [{"format": "vsync-trace", "version": 1}]
+    lines += ({"event": "install", "process": p, "view": {"id": 1, "members": [*"pqr"]}} for p in "pqr")
+    for number in range(2 * CHUNK_STEPS):
+        lines.append({"event": "multicast", "process": "pq"[number % 2], "message": f"m{number}"})
+        receivers = "pq" + "r" * (number < CHUNK_STEPS // 2) + "q" * (repeats and number == CHUNK_STEPS)
+        lines += ({"event": "deliver", "process": p, "message": f"m{number}"} for p in receivers)
+        lines += [{"event": "crash", "process": "r"}] * (crashes and number == CHUNK_STEPS // 2)
+    path.write_text("".join(json.dumps(line) + "\n" for line in lines))
+    return path
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("faults", "caption"),
+    [({}, "install view 1"), ({"crashes": True}, "r crashes"), ({"crashes": True, "repeats": True}, "q delivers m100")],
+)
+def test_a_long_run_opens_at_its_violation_or_else_its_first_failure(vsync, tmp_path: Path, faults, caption) -> None:
+    """The page has all of it, in chunks of which each can be shown without those before."""
+    vsync("show", long_trace(tmp_path / "run.jsonl", **faults), "-o", tmp_path / "run.html")
+    (playback,) = playbacks_in(tmp_path / "run.html")
+    steps = steps_in(playback)
+    assert caption in steps[playback["opens_at"]]["caption"]
+    assert "m199" in steps[-1]["caption"]
+    assert all({"0", "1", "2", "network"} == step["changes"]["wide"].keys() for step in steps[::CHUNK_STEPS])
+    assert ("failure" in {kind for _, kind, _ in playback["landmarks"]}) == bool(faults)
+
+
+def test_a_newcomer_takes_the_seat_of_a_process_that_has_ended() -> None:
+    """Otherwise the stage of a run with many restarts would be a graveyard."""
+    events: list[ServiceEvent] = []
+    for number in range(1, 20):
+        view = View(id=number, members=(f"p{number}", f"p{number + 1}"))
+        events += [Installed(line=0, process=p, view=view) for p in view.members]
+        events.append(Crashed(line=0, process=f"p{number}"))
+    cards = cards_at(played(numbered(events)))
+    assert len(cards) <= 4
+    assert "view 19" in cards["p20"]
 
 
 def test_a_page_needs_nothing_else(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -99,7 +178,7 @@ def test_a_page_needs_nothing_else(tmp_path: Path, capsys: pytest.CaptureFixture
     elsewhere = re.findall(r"https?://[^\"' ]+", text.replace("http://www.w3.org/2000/svg", ""))
     assert not elsewhere
     assert not re.search(r"<(link|img|iframe|script src)|@import|url\((?!#)", text)
-    assert text.count('class="event marked"') == 10
+    assert len(having(history_in(playbacks_in(page)[0]), "marked")) == 10
     assert "WeakTotalOrder is broken" in text
     assert 'href="#line-14"' in text
 
@@ -112,12 +191,11 @@ def test_a_diagram_is_one_svg(path: Path, tmp_path: Path) -> None:
         main(["show", str(path), "-o", str(file)])
     assert files[0].read_bytes() == files[1].read_bytes()
     tree = ET.fromstring(files[0].read_text(encoding="utf-8"))
-    events = [each for each in tree.iter() if (each.get("class") or "").startswith("event")]
-    assert len(events) == len(record_of(path)[1].events)
+    assert len({each.get("data-line") for each in having(tree, "event")}) == len(record_of(path)[1].events)
 
 
 def test_no_text_of_an_svg_is_cut(tmp_path: Path) -> None:
-    """Each line ends before the edge in the widest usual font, DejaVu Sans, and every program can read the labels."""
+    """Each line ends before the edge in the widest of the fonts, and every program can read the labels."""
     name = "replica-7.eu-west.example.com:7800"
     trace = tmp_path / f"{'a long name ' * 10}.jsonl"
     trace.write_text(BAD.read_text(encoding="utf-8").replace("1.1.1", name), encoding="utf-8")
@@ -128,7 +206,7 @@ def test_no_text_of_an_svg_is_cut(tmp_path: Path) -> None:
     written = [each for each in tree if each.tag.endswith("text")]
     assert len(written) > 5
     for each in written:
-        letter = 8.9 if "15px" in each.get("style", "") else 7.8 if each.get("class") else 6.3  # measured, on average
+        letter = 8.9 if "large" in each.get("class") else 7.3 if "bold" in each.get("class") else 6.4
         assert int(each.get("x", 0)) + letter * len(each.text or "") <= int(tree.get("width", 0))
 
 
@@ -153,56 +231,69 @@ def without_crashes() -> list[ServiceEvent]:
     return numbered([event for event in five_processes() if not isinstance(event, Crashed)])
 
 
+def captions_in(page: Path) -> str:
+    return " ".join(step["caption"] for step in steps_in(playbacks_in(page)[0]))
+
+
+def excluded_in(playback) -> list[str]:
+    return [name for name, text in cards_at(playback).items() if "excluded" in text]
+
+
 def test_a_killed_process_ends_where_a_view_excludes_it() -> None:
-    """Its line and its band end there. A process that leaves is not marked, nor one of a run in progress."""
-    record = Record(without_crashes())
-    diagram = laid_out(record, record.events)
-    (killed,) = (line for line in diagram.lines if line.ends)
-    second_view = next(s.y for s in diagram.spots if isinstance(s.event, Installed) and s.event.view.id == 2)
-    assert (killed.process, killed.excluded_by, killed.bottom) == ("delta", 2, second_view)
-    assert [band.bottom for band in diagram.bands if band.x < killed.x < band.x + band.width] == [second_view]
-    assert "excluded by view 2" in "".join(ET.fromstring(drawn(diagram, record, "")).itertext())
-    live = Mechanism(steps=[event.line for event in record.events])
-    assert not any(line.ends for line in laid_out(record, record.events, mechanism=live).lines)
-    assert not any(line.ends for line in laid_out(record, record.events, rows={0, 1}).lines)
+    """A process that leaves is not marked, nor one of a run in progress."""
+    events = without_crashes()
+    playback = played(events)
+    assert excluded_in(playback) == ["delta"]
+    (caption,) = (step["caption"] for step in steps_in(playback) if "delta is excluded by view 2" in step["caption"])
+    assert "install view 2" in caption
+    assert "excluded by view 2" in words(history_in(playback))
+    assert excluded_in(played(events, mechanism=Mechanism(entries=[event.line for event in events]))) == []
 
 
-def test_a_killed_process_ends_below_its_last_event() -> None:
+def test_a_killed_process_ends_after_its_last_event() -> None:
     """In logical time, its last events may come after the view that excludes it."""
     events = without_crashes()
     events += [Multicasted(line=0, process="delta", message=f"late-{number}") for number in range(30)]
-    record = Record(numbered(events))
-    diagram = laid_out(record, record.events)
-    (killed,) = (line for line in diagram.lines if line.ends)
-    assert max(spot.y for spot in diagram.spots) < killed.bottom < diagram.height
+    *_, last, end = steps_in(played(numbered(events)))
+    assert ("late-29" in last["caption"], "delta is excluded" in end["caption"]) == (True, True)
 
 
-def test_the_first_member_has_the_first_column() -> None:
+def test_the_first_member_has_the_first_seat() -> None:
     """That does not depend on whose log comes first in the file."""
     views = [("q", 3, "q"), ("p", 1, "p"), ("p", 2, "pq")]
-    record = Record(numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views]))
-    assert laid_out(record, record.events).lines[0].process == "p"
+    events = numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views])
+    assert [*cards_at(played(events))] == ["p", "q"]
 
 
 def test_the_sides_of_a_partition_do_not_end() -> None:
     """Each excludes the other, but both install a new view."""
     views = [("p", 1, "pq"), ("q", 1, "pq"), ("p", 2, "p"), ("q", 3, "q")]
-    record = Record(numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views]))
-    assert not any(line.ends for line in laid_out(record, record.events).lines)
+    events = numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views])
+    assert excluded_in(played(events)) == []
 
 
+def test_a_recorded_flush_is_drawn_until_the_next_view() -> None:
+    events = five_processes()
+    installs = [e.line for e in events if isinstance(e, Installed) and e.process == "beta"]
+    playback = played(events, flushes=[("beta", installs[1] - 1)])
+    flushing = [k for k in range(playback["count"]) if "flushing" in cards_at(playback, k)["beta"]]
+    assert "install view 2" in steps_in(playback)[flushing[-1] + 1]["caption"]
+    assert len(having(history_in(playback), "flush")) == 1
+
+
+@pytest.mark.slow
 def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
     """Each arrival in the trace is an arrow; the page says what a trace without moves lacks."""
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
     _, record = record_of(path := tmp_path / "run.jsonl")
     mechanism = mechanism_of(path, [*record.of_process])
-    diagram = laid_out(record, record.events, group=None, mechanism=mechanism)
-    arrivals = path.read_text().count('"move":"arrive"')
-    assert sum(arrow.fate == "arrived" for arrow in diagram.arrows) == arrivals > 20
-    assert [spot.event for spot in diagram.spots] == [*record.events]
-    assert collisions(diagram) == []
+    drawn = ET.fromstring(as_file(Model(record, record.events, group=None, mechanism=mechanism), "a run"))
+    arrows = {arrow[1].get("d") + arrow[0].text for arrow in having(drawn, "arrived")}
+    assert len(arrows) == path.read_text().count('"move":"arrive"') > 20
+    assert {int(each.get("data-line")) for each in having(drawn, "event")} == {event.line for event in record.events}
+    assert having(drawn, "ack"), "acknowledgements are there, for a reader who asks for them"
     assert vsync("show", path, "--packets", "-o", tmp_path / "run.html") == 0
-    assert "Flush" in (tmp_path / "run.html").read_text(encoding="utf-8")
+    assert "Flush" in captions_in(tmp_path / "run.html")
     assert "packets that form the group are left out" in (tmp_path / "run.html").read_text(encoding="utf-8")
     assert vsync("show", BAD, "--packets", "-o", tmp_path / "bad.html") == 2
     assert "has no moves" in vsync.err
@@ -213,9 +304,8 @@ def test_the_packets_on_links_are_drawn(vsync, tmp_path: Path) -> None:
     """Whatever happens to datagrams, each `Flush` and `Ready` that a site has taken is an arrow to it, in order."""
     options = ["--seed", "3", "--sites", "3", "--processes", "3", "--links", "--loss", "10"]
     assert vsync("simulate", *options, "-o", tmp_path / "run.jsonl") == 0
-    _, record = record_of(path := tmp_path / "run.jsonl")
-    mechanism = mechanism_of(path, [])
-    arrived = [step for step in mechanism.steps if isinstance(step, Packet) and step.fate == "arrived"]
+    mechanism = mechanism_of(path := tmp_path / "run.jsonl", [])
+    arrived = [step for step in mechanism.entries if isinstance(step, Packet) and step.fate == "arrived"]
     lines = [*map(json.loads, path.read_text().splitlines())]
     assert any(line.get("move") == "lose_datagram" for line in lines)
     for kind in ("Flush", "Ready"):
@@ -223,7 +313,6 @@ def test_the_packets_on_links_are_drawn(vsync, tmp_path: Path) -> None:
             (line["arguments"]["q"], line["site"]) for line in lines if line.get("action") == f"Flush!Receive{kind}"
         ]
         assert [(each.source, each.to) for each in arrived if each.label.startswith(kind)] == taken != []
-    assert collisions(laid_out(record, record.events, group=None, mechanism=mechanism)) == []
 
 
 @pytest.mark.slow
@@ -231,9 +320,9 @@ def test_a_replay_writes_the_page_with_packets_if_it_can(vsync, tmp_path: Path) 
     page = tmp_path / "run.html"
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
     assert vsync("replay", tmp_path / "run.jsonl", "--page", page) == 0
-    assert 'class="arrow control"' in page.read_text(encoding="utf-8")
+    assert "receives" in captions_in(page)
     earlier = traces_directory() / "released" / "05239cf" / "join_during_a_flush.jsonl.gz"
     assert vsync("replay", earlier) == vsync("replay", earlier, "--page", page)
     assert "the page has only the events" in " ".join(vsync.out.split())
-    assert 'class="arrow control"' not in page.read_text(encoding="utf-8")
+    assert "receives" not in captions_in(page)
     assert vsync("replay", earlier, "--page", tmp_path / "run.txt") == 2

@@ -1,0 +1,32 @@
+// The page of one run (page.py): shows the viewer for the chosen group, and the lines of each step.
+
+const byId = id => document.getElementById(id);
+let viewer;
+
+function showSources({ sources }) {
+  const lines = sources.flatMap(([line, text]) => [part("dt", {}, `line ${line}`), part("dd", {}, text)]);
+  byId("sources").replaceChildren(...(lines.length ? lines : [part("dt", {}, "It has no service event.")]));
+}
+
+function openSheet(number) {
+  const data = document.querySelectorAll("script.playback")[number], playback = JSON.parse(data.textContent);
+  viewer = new Viewer(playback, { onshow: showSources });
+  byId("run").replaceChildren(viewer.element);
+  byId("note").textContent = data.dataset.note;
+  viewer.fit();
+  viewer.show(playback.opens_at);
+}
+
+for (const link of document.querySelectorAll("a[data-line]")) {
+  link.onclick = click => {
+    click.preventDefault();
+    viewer.go(viewer.playback.marked[link.dataset.line] ?? viewer.at);
+  };
+}
+byId("group")?.addEventListener("change", () => openSheet(byId("group").selectedIndex));
+addEventListener("keydown", event => event.target.closest("select, aside") || viewer.pressed(event));
+
+const setDark = isOn => (byId("dark").ariaPressed = document.documentElement.classList.toggle("dark", isOn));
+byId("dark").onclick = () => setDark();
+setDark(matchMedia("(prefers-color-scheme: dark)").matches);
+openSheet(0);

@@ -1,0 +1,127 @@
+"""All pictures of a run as JSON, for `viewer.js`, which only puts them on the screen.
+
+The steps come in chunks. Each has its window of the history, the whole stage for its first step, and for the others the
+layers that change. So the viewer can jump anywhere by reading one chunk. The chunks of a long run are compressed, and
+stay so until they are needed.
+"""
+
+import base64
+import json
+import zlib
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any, Final
+
+from vsync.check.show.captions import caption_of, row_of
+from vsync.check.show.history import FILLED, History, history_of
+from vsync.check.show.model import Model, Present
+from vsync.check.show.seating import NARROW, WIDE
+from vsync.check.show.selection import SHORT_STEPS, opening_step
+from vsync.check.show.stage import Stage
+from vsync.check.show.steps import Exclusion, Sending
+from vsync.traces.format import Crashed, Installed
+from vsync.traces.writer import event_fields
+
+CHUNK_STEPS: Final = 100
+WINDOW_MARGIN: Final = 1600
+"""How far the history of a chunk reaches beyond its steps, so that it fills a wide screen."""
+NARROW_STEPS_MAX: Final = 2000
+"""A longer run has no second stage for narrow screens, which would take as long to draw as the first."""
+LANDMARKS_MAX: Final = 200
+SOURCE_LETTERS_MAX: Final = 2000
+
+
+def playback_of(model: Model, steps: range | None = None, *, is_for_file: bool = False) -> dict[str, Any]:
+    """Returns the playback of these steps of a run, or of all.
+
+    One that `is_for_file` has the line of each event, and is compressed unless it is very short.
+    """
+    steps = steps or range(len(model.steps))
+    history = history_of(model, steps)
+    widths = {"wide": WIDE, "narrow": NARROW} if len(steps) <= NARROW_STEPS_MAX else {"wide": WIDE}
+    stages = {name: Stage(model, width, steps[0], steps[-1]) for name, width in widths.items()}
+    chunks = _chunks(_steps(model, steps, history, stages, with_sources=is_for_file), history)
+    is_plain = len(steps) <= SHORT_STEPS or not is_for_file
+    packets = (item.packet for step in model.steps for item in step.items if isinstance(item, Sending))
+    return {
+        "count": len(steps),
+        "first": steps[0],
+        "opens_at": opening_step(model, steps) - steps[0],
+        "stages": {name: [stage.seating.width, stage.seating.height] for name, stage in stages.items()},
+        "history": {"height": history.height, "margin": history.margin},
+        "has_acknowledgements": any(packet.is_acknowledgement for packet in packets),
+        "landmarks": _landmarks(model, steps),
+        "marked": {
+            line: model.step_of[line] - steps[0] for line in model.marks if model.step_of.get(line, -1) in steps
+        },
+        "chunk_steps": CHUNK_STEPS,
+        "chunks": [*chunks] if is_plain else [*map(_compressed, chunks)],
+    }
+
+
+def _steps(
+    model: Model, steps: range, history: History, stages: dict[str, Stage], *, with_sources: bool
+) -> Iterator[dict[str, Any]]:
+    """Yields each step with its time, its words, and what it changes: in the stages, the names, and the table."""
+    presents = islice(model.presents(), steps.start, steps.stop)
+    names: dict[int, str] = {}
+    all_layers = zip(*(stage.changes() for stage in stages.values()), strict=True)
+    for index, present, layers in zip(steps, presents, all_layers, strict=True):
+        changes: dict[str, Any] = dict(zip(stages, layers, strict=True)) | {"names": {}, "rows": {}}
+        for seat in present.processes if index == steps.start else present.changed:
+            state = present.processes[seat]
+            changes["rows"][seat] = row_of(state, model)
+            if names.get(seat) != state.name:
+                names[seat], changes["names"][seat] = state.name, history.name_of(seat, state.name)
+        yield {
+            "time": history.times[index],
+            "caption": caption_of(present.step, model),
+            "is_minor": present.step.is_only_acknowledgements,
+            "sources": _sources(model, present) if with_sources else [],
+            "changes": changes,
+        }
+
+
+def _sources(model: Model, present: Present) -> list[tuple[int, str]]:
+    lines = ((e.line, model.record.fields.get(e.line) or event_fields(e)) for e in present.step.events)
+    return [(line, json.dumps(fields, ensure_ascii=False)[:SOURCE_LETTERS_MAX]) for line, fields in lines]
+
+
+def _chunks(steps: Iterator[dict[str, Any]], history: History) -> Iterator[dict[str, Any]]:
+    whole: dict[str, dict[Any, Any]] = {}
+    while chunk := [*islice(steps, CHUNK_STEPS)]:
+        for step in chunk:
+            for part, layers in step["changes"].items():
+                whole.setdefault(part, {}).update(layers)
+            if step is chunk[0]:
+                step["changes"] = {part: {**layers} for part, layers in whole.items()}
+        left = max(0, chunk[0]["time"] - WINDOW_MARGIN)
+        right = min(max(history.width, FILLED), chunk[-1]["time"] + WINDOW_MARGIN)
+        below, above = history.window(left, right)
+        yield {"left": left, "right": right, "below": below, "above": above, "steps": chunk}
+
+
+def _compressed(chunk: dict[str, Any]) -> str:
+    return base64.b64encode(zlib.compress(json.dumps(chunk).encode(), 4)).decode()
+
+
+def _landmarks(model: Model, steps: range) -> list[tuple[int, str, str]]:
+    """Returns the steps that the overview marks, each with its kind and its words."""
+    found: dict[str, list[tuple[int, str, str]]] = {"view": [], "failure": [], "violation": []}
+    views = set()
+    for index in steps:
+        for item in model.steps[index].items:
+            place = index - steps[0]
+            if isinstance(item, Installed) and model.is_drawn_group(item) and (item.group, item.view) not in views:
+                views.add((item.group, item.view))
+                found["view"].append((place, "view", f"{item.group} view {item.view.id}".strip()))
+            elif isinstance(item, Crashed | Exclusion):
+                verb = "crashes" if isinstance(item, Crashed) else "is excluded"
+                found["failure"].append((place, "failure", f"{item.process} {verb}"))
+            if number := model.marks.get(getattr(item, "line", 0)):
+                found["violation"].append((place, "violation", f"event {number} of the violation"))
+    return [each for of_kind in found.values() for each in _thinned(of_kind)]
+
+
+def _thinned(landmarks: Sequence[tuple[int, str, str]]) -> Sequence[tuple[int, str, str]]:
+    return landmarks[:: 1 + len(landmarks) // LANDMARKS_MAX]
