@@ -8,6 +8,8 @@
 - `hypothesis`: steps of the Hypothesis state machine for CBCAST.
 - `conform`: steps of the harness of `vsync conform`, with the program of `--program` or else this project's site: for
   playing scenarios alone, and for a whole search, which also draws and checks them.
+- `viewer`: the page of `vsync show` for a run of `--page-events` events, or for `--trace`: how long it takes to write,
+  and in Chromium to open and to make a step. That needs Playwright and Chromium.
 - `machines`: the throughput of three sites in one process, with no network between them.
 - `live`: three real nodes, as processes of this host: throughput and latency. With `--peers FOLDER`, other systems take
   turns with them.
@@ -22,11 +24,11 @@
 With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`, `machines`
 and `live`. For `live` they alternate in short pairs (`vsync_dev.live.paired`), which takes about six minutes.
 
-Real nodes are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU time. A low speed
-is not a violation. If a part cannot be measured, the others still are.
+Real nodes and the viewer are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU
+time. A low speed is not a violation. If a part cannot be measured, the others still are.
 
-JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis`, `conform` and `machines`, as far as they
-were measured: objects with the fields of the classes in `vsync_dev.bench`, and their ratios and rates; of `conform`,
+JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis`, `conform`, `viewer` and `machines`,
+if measured: objects with the fields of the classes in `vsync_dev.bench`, and their ratios and rates; of `conform`,
 one for `playing` and one for `search`; of `machines`, a list of them.
 `live` and `transfer` have lists, too, of the classes in `vsync_dev.live`, and `map` one object.
 With `--beside`, each entry of `live` has the
@@ -69,6 +71,7 @@ from vsync_dev.bench.measures import (
     simulated,
     tlc_in_batch,
 )
+from vsync_dev.bench.viewer import measure_viewer
 from vsync_dev.conformance.survey import REFERENCE
 from vsync_dev.live import peers
 from vsync_dev.live import table as tables
@@ -81,7 +84,7 @@ from vsync_dev.tools.live import AT_ONCE, rates
 
 DESCRIPTION = (
     "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of the "
-    "conformance harness, of three sites "
+    "conformance harness, of the viewer, of three sites "
     "without a network, of three real nodes, of a state transfer, of a large map, and of the tools beside raw "
     "multicasts. The report names the processor."
 )
@@ -114,6 +117,9 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         default=1_000_000,
         metavar="N",
         help="number of events in the long trace (default: 1000000)",
+    )
+    command.add_argument(
+        "--page-events", type=positive, default=100_000, metavar="N", help="events on the page (default: 100000)"
     )
     command.add_argument("--trace", type=Path, metavar="FILE", help="check this trace instead of a generated one")
     command.add_argument(
@@ -415,6 +421,17 @@ def _conform(arguments: argparse.Namespace, meter: Meter) -> Part:
     return rows, {"conform": {what: attrs.asdict(each) | rates[what] for what, each in speeds.items()}}
 
 
+def _viewer(arguments: argparse.Namespace, meter: Meter) -> Part:
+    found = measure_viewer(arguments.page_events, arguments.trace)
+    slowest = f"slowest {found.slowest_step_seconds:.3f} s, slowest jump {found.slowest_jump_seconds:.3f} s"
+    rows = [
+        (f"writing a page of {found.events:,} events", f"{found.write_seconds:.1f} s", f"{found.page_bytes >> 20} MB"),
+        ("opening it", f"{found.open_seconds:.2f} s", ""),
+        ("one step, median", f"{found.step_seconds:.3f} s", slowest),
+    ]
+    return rows, {"viewer": attrs.asdict(found)}
+
+
 def _rate(rate: Rate) -> dict[str, Any]:
     return attrs.asdict(rate) | {"per_second": rate.per_second}
 
@@ -437,6 +454,7 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
     "simulate": _simulate,
     "hypothesis": _hypothesis,
     "conform": _conform,
+    "viewer": _viewer,
     "machines": _machines,
     "live": _live,
     "transfer": _transfer,
