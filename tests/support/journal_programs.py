@@ -160,14 +160,21 @@ def noting(program, seen_by):
     return main
 
 
-def replayed(program, journal):
-    """Return the replay of a program on a journal, and what the program saw before the journal ended."""
+def replayed(program, journal, tail=None):
+    """Return the replay of a program on a journal, and what the program saw before the journal ended.
+
+    What it saw after the last entry is also appended to the list ``tail``.
+    """
     from vsync.testing.journals import JournalReplay
 
+    def append(line):
+        if not replay.player.is_over:
+            seen.append(line)
+            if tail is not None and replay.reader.head is None:
+                tail.append(line)
+
     seen = []
-    replay = JournalReplay(
-        noting(program, lambda node: lambda line: replay.player.is_over or seen.append(line)), journal
-    )
+    replay = JournalReplay(noting(program, lambda node: append), journal)
     replay.run()
     return replay, seen
 

@@ -91,12 +91,12 @@ def test_the_journals_of_killed_processes_replay(run, tmp_path):
     journals = sorted(tmp_path.glob("*.journal"))
     assert len(journals) == 7
     for journal in journals:
-        replay, again = replayed(PROGRAMS[name], journal)
+        replay, again = replayed(PROGRAMS[name], journal, tail := [])
         seen = seen_file(journal).read_text().splitlines()
         assert len(seen) >= 4
-        # A process can be killed between getting an input and noting what it has seen.
+        # A process can be killed before it has done all that follows from its last input.
         assert again[: len(seen)] == seen, journal.name
-        assert len(again) <= len(seen) + (0 if replay.reader.closed else 3), journal.name
+        assert len(again) <= len(seen) + (0 if replay.reader.closed else len(tail)), journal.name
         assert (replay.player.departure, replay.reader.difference) == (None, None), journal.name
         print(f"{name}, {journal.name}: saw {len(seen)} values, and {len(again)} in the replay")
     assert files == {path: path.read_bytes() for path in tmp_path.glob("?/*")}

@@ -94,7 +94,7 @@ class Recorder:
         if not self.is_open:
             return
         by_application = OWNER.get() is self
-        self._add(entries.Closed(by_application))
+        self.write(entries.Closed(by_application))
         self._file.close()
         self.is_open = False
         self._hooks.release()
@@ -102,15 +102,11 @@ class Recorder:
             OWNER.set(self._owner_before)
 
     def write(self, what: Any, spawn: int = 0) -> None:
-        """Write an entry now."""
-        self._add(what, spawn)
-        self._file.write()
-
-    def _add(self, what: Any, spawn: int = 0) -> None:
-        """Have an entry written with the next one, or at the end of the step."""
+        """Write an entry now. If it waited in a buffer, a killed process could have acted on a value that is lost."""
         if self.is_open:
             entry = Entry(self._plain_time() - self._began, what, self._step, self._within, spawn)
             self._file.unwritten.append(framed(entry))
+            self._file.write()
 
     # -- Steps and timers -----------------------------------------------------------------------
 
@@ -128,7 +124,7 @@ class Recorder:
     def create_task(self, coroutine: Any, options: dict[str, Any]) -> Any:
         """Create a task, and record its hash. That decides in which order a ``TaskGroup`` cancels its tasks."""
         if closes_generator(coroutine):
-            self._add(entries.Collected())
+            self.write(entries.Collected())
         task = self._hooks.plain_create_task(coroutine, **options)
         self.sampled(TASK, task.__hash__, 0)
         return task
@@ -138,20 +134,14 @@ class Recorder:
         self._step += 1
         self._site_calls = self._clock_readings = 0
         self._readings.clear()
-        try:
-            callback(*arguments)
-        finally:
-            self._leave()
+        callback(*arguments)
 
     def _fire(self, number: int, when: float, callback: Callback, arguments: tuple[Any, ...]) -> None:
-        self._enter()
+        self._note_input()
         self.write(entries.Fired(number, when))
-        try:
-            callback(*arguments)
-        finally:
-            self._leave()
+        callback(*arguments)
 
-    def _enter(self) -> None:
+    def _note_input(self) -> None:
         """Note that the application is about to get an input."""
         self._clock_due = 0.0  # a timer's callback must not read a time before that for which it was set
         self._note_cancellation()
@@ -160,19 +150,14 @@ class Recorder:
         before, self._cancellations = self._cancellations, self._task.cancelling()
         if self._cancellations > before:
             self._disturbed_step = self._step
-            self._add(entries.Cancelled(self._cancellations))
-
-    def _leave(self) -> None:
-        """Note that code of the application has run."""
-        if self._file.unwritten:
-            self._file.write()
+            self.write(entries.Cancelled(self._cancellations))
 
     def _note_disturbance(self) -> None:
         """Other code schedules a step. A replay can repeat that only if it is a cancellation of the main task."""
         self._note_cancellation()
         if self._disturbed_step != self._step:
             self._disturbed_step = self._step
-            self._add(entries.Disturbed())
+            self.write(entries.Disturbed())
 
     # -- Values ---------------------------------------------------------------------------------
 
@@ -182,7 +167,7 @@ class Recorder:
         self._clock_readings += 1
         if now >= self._clock_due and now != self._clock:
             self._clock, self._clock_due = now, now + self._tick_seconds
-            self._add(entries.Sample(CLOCK, self._clock_readings, now))
+            self.write(entries.Sample(CLOCK, self._clock_readings, now))
         return self._clock if self.is_open else now
 
     def sampled(self, name: str, read: Callable[[], T], default: T) -> T:
@@ -197,7 +182,7 @@ class Recorder:
             OWNER.reset(token)
         if value != self._samples.get(name, default):
             self._samples[name] = value
-            self._add(entries.Sample(name, reading, value))
+            self.write(entries.Sample(name, reading, value))
         return value
 
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
@@ -221,16 +206,14 @@ class Recorder:
         """Record a notice, and pass it to the application."""
         if not self.is_open:
             return listener.notify(notice)
-        if is_between_steps := not self._within:
-            self._enter()
+        if not self._within:
+            self._note_input()
         self.write(notice, spawn)
         token = OWNER.set(self)
         try:
             listener.notify(notice)
         finally:
             OWNER.reset(token)
-            if is_between_steps:
-                self._leave()
 
     async def awaited(
         self, name: str, start: Callable[[], Awaitable[T]], default: T, *, summary: Callable[[T], object] | None = None
@@ -249,12 +232,11 @@ class Recorder:
             nonlocal has_waited
             if not has_waited:
                 has_waited, self._within = True, within
-                self._leave()
 
         def resume(result: bytes, error: str = "") -> None:
             OWNER.set(self)
             if has_waited:
-                self._enter()
+                self._note_input()
             for end in range(PIECE_BYTES, len(result), PIECE_BYTES):
                 self.write(entries.Piece(result[end - PIECE_BYTES : end]))
             last = max(len(result) - 1, 0) // PIECE_BYTES * PIECE_BYTES
