@@ -119,9 +119,9 @@ class JournalReplay(Generic[T]):
             if not self.is_stopped and not (ended.cancelled() and player.was_cancelled):
                 ended.result()
         finally:
-            await self._shut_down()
+            await self._shut_down(application)
 
-    async def _shut_down(self) -> None:
+    async def _shut_down(self, application: asyncio.Task[None]) -> None:
         """Cancel the application, and fail its processes, so that no ``finally`` block waits for an answer."""
         player = self.player
         player.is_over = True
@@ -133,6 +133,6 @@ class JournalReplay(Generic[T]):
             listener.notify(calls.Excluded("the journal has ended"))
         if tasks:
             await asyncio.wait(tasks, timeout=REQUIRED_CALL_SECONDS)
-        for task in tasks:
+        for task in (application, *tasks):
             if task.done() and not task.cancelled():
-                task.exception()  # asyncio would log it, but the recorded run did not get this far
+                task.exception()  # else asyncio logs it: it has been raised already, or is due to this shutdown
