@@ -116,7 +116,7 @@ def test_a_recording_shows_names_and_calls_but_no_bodies(vsync, logs):
 def test_bodies_are_shown_on_request_as_text(vsync, logs):
     assert vsync("replay", logs, "--step", "--bodies") == 0
     assert '2.1.1 calls stock.put("sold", 2) at service shop' in events(vsync.out)
-    assert len(re.findall(r'\* 2.1.1 gets the reply 2 for stock.put\("sold", 2\) from', vsync.out)) == 1
+    assert len(re.findall(r'\* 2.1.1 gets the reply 2 to stock.put\("sold", 2\) from', vsync.out)) == 1
     assert r'("<b>invoice</b>\x1b[2J-2") to group orders' in vsync.out
     assert "\x1b" not in vsync.out
 

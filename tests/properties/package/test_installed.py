@@ -27,6 +27,27 @@ for words in json.loads(sys.argv[1]):
     assert code == violated, code
 """
 """Runs commands; only those that are about traces with violations may find any."""
+APPLICATION = """
+import asyncio
+
+from vsync.testing import simulate
+
+
+async def main(node):
+    async with node.join("chat") as group:
+        await group.abcast(node.number)
+        await asyncio.sleep(1)
+
+
+async def faults(cluster):
+    await asyncio.sleep(0.9)
+    cluster.crash(3)
+
+
+if __name__ == "__main__":
+    simulate(main, faults=faults, seconds=2, record="recordings", journal="journals/node.journal")
+"""
+"""Writes the files that the examples of `vsync replay` name."""
 SLOW = {"dev", "demo", "verify", "models", "learn", "--spec", "--minimise"}
 NEED_A_NODE = {"node", "status", "member", "backup", "restore", "evict", "force-quorum", "force-recovery"}
 NEED_A_SOLUTION = {"grade"}
@@ -72,6 +93,9 @@ def test_the_commands_of_the_readme_and_help_texts_run(installed: Path, tmp_path
     (tmp_path / "logs").mkdir()
     shutil.copy(ROOT / "traces/good/service/virtual_synchrony.jsonl", tmp_path / "logs/alpha.jsonl")
     shutil.copy(ROOT / "traces/scenarios/flush/join_during_a_flush.story", tmp_path / "my.story")
+    (tmp_path / "journals").mkdir()
+    (tmp_path / "app.py").write_text(APPLICATION)
+    subprocess.run([sys.executable, "app.py"], cwd=tmp_path, check=True, capture_output=True)
     commands = documented()
     assert len(commands) > 10
     run_installed(installed, tmp_path, ("examples", "."), *commands)

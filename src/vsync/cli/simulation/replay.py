@@ -57,9 +57,9 @@ DESCRIPTION = (
 )
 EXAMPLES = (
     "vsync replay run.jsonl --step",
-    "vsync replay logs --until crash",
-    "vsync replay logs --step --bodies",
-    "vsync replay logs --main app.py",
+    "vsync replay recordings --until crash",
+    "vsync replay recordings --step --bodies",
+    "vsync replay journals --main app.py",
     "vsync replay run.jsonl --page run.html",
 )
 EXIT_CODES = {

@@ -272,10 +272,10 @@ class RecordingTeller:
 def _reply_text(call: Call, answer: Answer, with_bodies: bool, characters_max: int | None) -> str:
     request = call.text(with_bodies=with_bodies, characters_max=characters_max)
     if not with_bodies:
-        return f"{'an error' if answer.what == 'error' else 'a reply'} for {request}"
+        return f"{'an error' if answer.what == 'error' else 'a reply'} to {request}"
     if answer.what == "error":
-        return f"the error {body_text(bytes(answer.body), characters_max=characters_max)} for {request}"
-    return f"the reply {call.result_text(bytes(answer.body), characters_max)} for {request}"
+        return f"the error {body_text(bytes(answer.body), characters_max=characters_max)} to {request}"
+    return f"the reply {call.result_text(bytes(answer.body), characters_max)} to {request}"
 
 
 def _wording_with_addresses(line: Line) -> str:
