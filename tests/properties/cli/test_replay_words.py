@@ -226,6 +226,8 @@ def test_a_page_has_no_bodies_from_the_actions(vsync, logs, tmp_path):
         ("stock", 'stock.put("sold", 3)', True),
         ("put", 'stock.put("sold", 3)', True),
         ('put("sold"', 'stock.put("sold", 3)', True),
+        ("put('sold',3)", 'stock.put("sold", 3)', True),
+        ('put("sold", 3', 'stock.put("sold", 30)', False),
         ("3", 'stock.put("sold", 3)', True),
     ],
 )

@@ -8,6 +8,7 @@ from typing import Any
 import attrs
 from rich.text import Text
 
+from vsync.check.narration import sentence_of
 from vsync.cli.layout import counted
 from vsync.node.client.journal_format import ABOUT, VERSION, Entry, Sample
 from vsync.node.values import calls
@@ -149,8 +150,9 @@ class Timeline(Observer):
                 self._own.add(process)
                 yield f"{'spawns' if entry.spawn else 'starts as'} process {process}"
             case calls.View(group, number, members) if self._internal or group_title(group):
-                title = value_text(group_title(group) or group)
-                yield f"installs view {number} of {title}: {', '.join(map(str, members))}"
+                view = {"id": number, "members": members}
+                told = sentence_of({"event": "install", "group": group_title(group) or group, "view": view})
+                yield f"{told.verb} {told.rest}"
             case calls.Majority(heard):
                 yield "has a majority again" if heard else "has lost the majority"
             case calls.Excluded(reason):

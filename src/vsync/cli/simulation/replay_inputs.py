@@ -261,6 +261,8 @@ class RecordingTeller:
                 return f"Process {process} asks to leave {self.names.of_group(group)}"
             case "process_crashed" | "crashed", {"process": process}:
                 return f"Process {process} ends"
+            case "timer_fired", {"timer": str(timer)} if timer.startswith("link "):
+                return f"A timer of the links of {site} fires"
             case "timer_fired", {"timer": timer}:
                 return f"The timer {timer} of {site} fires"
             case "outgoing", _:

@@ -31,6 +31,7 @@ from rich.text import Text
 from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.journal_timeline import Contents, Event, Timeline, contents_of, recorded_events
+from vsync.cli.simulation.replay_navigation import Target
 from vsync.cli.simulation.user_main import imported_main
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -157,6 +158,7 @@ class _Run(Observer):
         self._contents, self._arguments, self._terminal = contents, arguments, terminal
         self._replay = replay = JournalReplay(main, contents.path)
         self._timeline = Timeline(replay.reader, self._show, bodies=arguments.bodies, internal=arguments.internal)
+        self._target = Target(arguments.until or "")
         self._steps: list[Event] = []
         self._stop: Event | None = None
         self._output_error: OSError | None = None
@@ -213,13 +215,13 @@ class _Run(Observer):
         """Whether `--until` names this call: by its words, its line, or a time such as `1.5s` that has come."""
         if call.is_internal and not self._arguments.internal:
             return False
-        until = self._arguments.until
-        if re.fullmatch(r"\d+(\.\d+)?s", until):
+        target = self._target
+        if target.at_ms is not None:
             began = self._contents.began if self._contents.is_simulated else None
-            return (began or 0) + call.seconds >= float(until[:-1])
-        if re.fullmatch(r".+\.py:\d+", until):
-            return call.place is not None and f"{call.place.file}:{call.place.line}".endswith(until)
-        return _plain(until) in _plain(call.text(characters_max=None))
+            return (began or 0) + call.seconds >= target.at_ms / 1000
+        if re.fullmatch(r".+\.py:\d+", target.words):
+            return call.place is not None and f"{call.place.file}:{call.place.line}".endswith(target.words)
+        return target.is_in(call.text(characters_max=None))
 
     def _stop_at(self, call: MadeCall) -> None:
         self._stop = event = Event(call.seconds, f"calls {call.text()}", call.place, is_call=True)
@@ -317,11 +319,6 @@ def _is_quit(error: BaseException) -> bool:
     if isinstance(error, BaseExceptionGroup):
         return any(map(_is_quit, error.exceptions))
     return isinstance(error, bdb.BdbQuit)
-
-
-def _plain(words: str) -> str:
-    """Return words such that spaces and the kind of quotes do not matter."""
-    return "".join(words.split()).replace("'", '"')
 
 
 def _source_of(place: Place) -> Iterator[Text]:

@@ -43,12 +43,17 @@ class Target:
         self._is_in_hidden_event = False  # whether only an internal event has matched so far
         self._latest_ms: int | None = None  # the time of the latest step so far
         # Whole words only: "view 4" is not in "view 42", nor "2.1" in "2.1.1", nor "job" in "job-7". A dot before a
-        # letter does end a word, so that "stock" and "put" are both in "stock.put(...)". Either kind of quote will do.
-        literal = re.sub("['\"]", "['\"]", re.escape(words))
+        # letter does end a word, so that "stock" and "put" are both in "stock.put(...)".
+        literal = ", ?".join(re.escape(part.strip()) for part in words.split(","))  # a space after a comma is optional
+        literal = re.sub("['\"]", "['\"]", literal)  # and either kind of quote will do
         before = r"(?<![\w-])(?<!\d[.:+])" if re.match(r"\w", words) else ""
         after = r"(?![\w-]|[.:+]\d)" if re.search(r"\w$", words) else ""
         self._pattern = re.compile(before + literal + after)
         self._names_one_thing = bool(_IDENTIFIER.search(words))
+
+    def is_in(self, text: str) -> bool:
+        """Return whether a text has the words."""
+        return self._pattern.search(text) is not None
 
     def reached_by(self, step: ToldStep) -> ToldStep | None:
         """Return the step as it should be shown, if it is a place to stop."""
@@ -80,7 +85,7 @@ class Target:
     def _matches(self, event: ToldEvent) -> bool:
         if self.words == "crash" and event.is_crash:
             return True
-        return any(self._pattern.search(text) for text in (event.text, *event.other_wordings))
+        return any(map(self.is_in, (event.text, *event.other_wordings)))
 
 
 def show_steps(steps: Iterable[ToldStep], terminal: Terminal, *, may_ask: bool) -> None:
