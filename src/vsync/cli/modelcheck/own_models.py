@@ -29,14 +29,13 @@ from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
-from vsync.modelcheck.tlc.tlc_output import reason_of_failure
+from vsync.modelcheck.tlc.tlc_output import parsed_in, reason_of_failure
 
 HEAP_MB = 4096
 """How much memory TLC may use for such a model."""
 
 _MISSING = re.compile(r"Cannot find source file for module (\w+)(?: imported in module (\w+))?")
 _SYNTAX = re.compile(r"Encountered (.+?) at line (\d+), column (\d+)")
-_IN_FILE = re.compile(r"Fatal errors while parsing TLA\+ spec in file (\w+)")
 
 
 def is_file(name: str) -> bool:
@@ -149,7 +148,7 @@ def _failure_message(model: Model, tlc: TlcResult) -> str:
             f"{model.module}: cannot find the module {missing[1]}, which {missing[2] or model.checks} extends. "
             "Correct its name, or put it in the same directory."
         )
-    return f"{model.module}: {tlc.verdict.value}: {_parse_error(tlc.message)}{_hidden_module(model.module)}"
+    return f"{model.module}: {tlc.verdict.value}: {_parse_error(tlc)}{_hidden_module(model.module)}"
 
 
 def _hidden_module(module: Path) -> str:
@@ -161,13 +160,14 @@ def _hidden_module(module: Path) -> str:
     return ""
 
 
-def _parse_error(message: str) -> str:
+def _parse_error(tlc: TlcResult) -> str:
     """Return what is wrong in a module, and where, from the many lines that TLC's parser writes."""
-    if syntax := _SYNTAX.search(message):
-        module = _IN_FILE.search(message)
-        where = f"line {syntax[2]}, column {syntax[3]}" + (f" of module {module[1]}" if module else "")
+    if syntax := _SYNTAX.search(tlc.message):
+        # The parser's message names the root module, which may be a generated one. It stops in the file read last.
+        files = parsed_in(tlc.output)
+        where = f"line {syntax[2]}, column {syntax[3]}" + (f" of module {files[-1].stem}" if files else "")
         return f"{where}: unexpected {syntax[1]}. The mistake may be just before it."
-    return " ".join(message.rpartition("*** Errors:")[2].split("\n", maxsplit=1)[-1].split())
+    return " ".join(tlc.message.rpartition("*** Errors:")[2].split("\n", maxsplit=1)[-1].split())
 
 
 def _describe(result: ModelResult) -> Text:

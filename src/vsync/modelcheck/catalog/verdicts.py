@@ -19,7 +19,9 @@ def verdict_of(result: ModelResult) -> str:
     if tlc.verdict.violated:
         return f"violates {tlc.violated or ' or '.join(tlc.candidates) or 'an unnamed property'}"
     if not formulas_of(model) and not model.reaches:
-        return f"has {tlc.generated if model.random else tlc.distinct} states, but lists no invariant or property to check"
+        return (
+            f"has {tlc.generated if model.random else tlc.distinct} states, but lists no invariant or property to check"
+        )
     if model.random:
         extent = f"{model.random.runs} random runs, with {tlc.generated} states"
     elif tlc.distinct == 1:
