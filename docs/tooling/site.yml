@@ -131,6 +131,7 @@ nav:
       - start/replay.md
       - start/teaching.md
       - start/replicated-service.md
+  - Lessons: learn/index.html
   - Concepts:
       - concepts/model.md
       - concepts/guarantees.md

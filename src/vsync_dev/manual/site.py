@@ -2,7 +2,7 @@
 
 The pages in ``docs/`` are plain Markdown, which can be read in a checkout. This module writes a copy of them that has
 the generated parts, the directives for the API reference, the handouts of the course, and a page for each linked source
-file. Zensical renders it.
+file. Zensical renders it. The lessons of `vsync learn` are part of the site, as static files.
 """
 
 from __future__ import annotations
@@ -19,8 +19,11 @@ from importlib import import_module
 from pathlib import Path
 from typing import Final
 
+from vsync.errors import InputError
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.handouts import handout_text
+from vsync.learn.export import exported
+from vsync.learn.lesson import lessons_in
 from vsync.public import has_public_constructor, public_members
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.manual.filling import filled
@@ -31,8 +34,11 @@ API_TABLE: Final = re.compile(r"<!-- generated: api .*?<!-- end -->", re.DOTALL)
 API_ROW: Final = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
 
 
-def write_project(docs: Path, folder: Path) -> Path:
-    """Write the pages and the configuration for Zensical into a folder, and return the configuration."""
+def write_project(docs: Path, folder: Path, pyodide: Path | None = None) -> Path:
+    """Write the pages and the configuration for Zensical into a folder, and return the configuration.
+
+    With a copy of `pyodide`, the lessons load it from the site, and not from its public address.
+    """
     pages = folder / "pages"
     shutil.rmtree(pages, ignore_errors=True)
     shutil.copytree(docs, pages, ignore=shutil.ignore_patterns("site.yml"))
@@ -41,6 +47,9 @@ def write_project(docs: Path, folder: Path) -> Path:
     for page in sorted(docs.rglob("*.md")):
         text = _with_source_pages(filled(page.read_text(encoding="utf-8")), page, docs, pages)
         (pages / page.relative_to(docs)).write_text(_with_api(text), encoding="utf-8")
+    for name, content in exported(lessons_in(), pyodide).items():
+        (path := pages / "learn" / name).parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content)
     return shutil.copyfile(docs / "tooling" / "site.yml", folder / "mkdocs.yml")
 
 
@@ -109,10 +118,15 @@ def main() -> int:
     """Build the site, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m vsync_dev.manual.site", description="Build the manual's site.")
     parser.add_argument("--folder", type=Path, default=Path("build"), help="where to write pages/ and site/")
-    folder, docs = parser.parse_args().folder, checkout_tests().resolve().parent / "docs"
+    parser.add_argument("--pyodide", type=Path, metavar="DIR", help="a copy of Pyodide for the lessons to load")
+    arguments = parser.parse_args()
+    folder, docs = arguments.folder, checkout_tests().resolve().parent / "docs"
     if not (docs / "tooling" / "site.yml").is_file():
         parser.error("the site is built from a checkout of vsync: run this at the root of one")
-    configuration = write_project(docs, folder)
+    try:
+        configuration = write_project(docs, folder, arguments.pyodide)
+    except InputError as error:
+        parser.error(str(error))
     return subprocess.call([sys.executable, "-m", "zensical", "build", "--strict", "--clean", "-f", configuration])
 
 
