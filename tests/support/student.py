@@ -85,6 +85,7 @@ class Student:
                 if "model" in step.keys:
                     self.press("button[name=Try] >> nth=0")
                     self.sees("TLC finds a run")
+                    assert self.page.locator(".process").count() or number == 10, "only that model has no events"
                 elif "action" in step.keys:
                     self.sees(step.text("action").partition("!")[2] + "(", ".action pre >> nth=0")
                     self.sees("def", "pre .keyword >> nth=0")

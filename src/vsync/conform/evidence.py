@@ -147,4 +147,4 @@ def _picture(result: RunResult, steps: list[bytes]) -> str:
     marked = [event.line for event in found[0].events] if found else []
     model = Model(record, record.events, marked=marked, mechanism=mechanism_of(steps, record))
     verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
-    return as_page([Sheet(name="the group", model=model)], TRACE, verdict, found)
+    return as_page([Sheet(name="the group", model=model, opens_at_end=bool(result.failure))], TRACE, verdict, found)

@@ -15,7 +15,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.errors import EngineTimeout, InputError
-from vsync.learn.counterexamples import pictured
+from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
 from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
 from vsync.locate import module_folders, spec_directory
@@ -33,7 +33,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
     """Check a model with this text in place of a definition.
 
     The result has a `verdict` ("holds", "violated" or "not judged") and a `sentence`. For a violation it also has the
-    `violated` property, the `steps` of the counterexample, and, if that has service events, a `playback` and the
+    `violated` property, the `steps` of the counterexample, and, if that has service events, the `run` and the
     checker's `violations`. Raises ``EngineError`` if TLC cannot run, and ``InputError`` if the model is unknown, or
     has a planted bug that cannot be taken out.
     """
@@ -59,7 +59,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
         steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
         sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}."
         found = {"verdict": "violated", "sentence": sentence, "violated": tlc.violated, "steps": steps}
-        return found | pictured([read_state(state.text) for state in tlc.counterexample], tlc.violated, folder)
+        return found | run_of([read_state(state.text) for state in tlc.counterexample], tlc.violated, folder)
 
 
 def recording_of(lesson: Lesson) -> bytes | None:

@@ -23,6 +23,7 @@ from vsync.check.show.markup import escape
 from vsync.check.show.page import ASSETS, legend, viewer_style
 from vsync.check.show.svg import as_file
 from vsync.errors import InputError
+from vsync.learn.counterexamples import with_playback
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of
@@ -30,7 +31,7 @@ from vsync.learn.lesson import CONTROLS, Lesson, Section, errors_at
 from vsync.learn.live_group import live_group
 from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol
 from vsync.learn.pictures import model_of, step_with
-from vsync.learn.rules import Rule, recorded_in
+from vsync.learn.rules import RECORDED, Rule, recorded_in
 from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_text
 from vsync.modelcheck.tla.pruned import definitions_in
@@ -156,9 +157,13 @@ def _free_play() -> dict[str, Any]:
 
 
 def _rule(rule: Rule, lesson: Lesson) -> dict[str, Any]:
-    recorded = [
-        each for each in recorded_in(lesson.folder) if each["model"] == rule.model and each["text"] in rule.texts
-    ]
+    checks = (each for each in recorded_in(lesson.folder) if each["model"] == rule.model and each["text"] in rule.texts)
+    try:
+        recorded = [each | {"result": with_playback(each["result"])} for each in checks]
+    except (AttributeError, LookupError, SyntaxError, TypeError, ValueError):
+        raise InputError(
+            f"{lesson.folder / RECORDED}: a run is damaged: write the file again with `vsync learn --record`"
+        ) from None
     lines = [(line, _html(why)) for line, why in rule.lines]
     return attrs.asdict(rule) | {"lines": lines, "recorded": recorded, "whys": [*map(_html, rule.whys)]}
 

@@ -19,7 +19,9 @@ from vsync.locate import spec_directory
 from vsync.modelcheck.tla.pruned import definitions_in
 
 RECORDED: Final = "recorded.json"
-FORMAT: Final = {"format": "vsync-recorded-checks", "version": 1}
+FORMAT: Final = {"format": "vsync-recorded-checks", "version": 2}
+VERSIONS_READ: Final = (1, 2)
+"""Version 1 has a picture of each counterexample, where version 2 has its run."""
 
 
 @attrs.frozen(kw_only=True)
@@ -84,12 +86,12 @@ def recorded_in(folder: Path) -> list[dict[str, Any]]:
         return []
     try:
         content = json.loads(path.read_bytes())
-        if FORMAT.items() <= content.items():
+        if content["format"] == FORMAT["format"] and content["version"] in VERSIONS_READ:
             return [{key: each[key] for key in ("model", "text", "result")} for each in content["checks"]]
     except (ValueError, AttributeError, LookupError, TypeError):
         pass
     raise InputError(
-        f"{path}: these are not recorded checks of version 1: write them again with `vsync learn --record`"
+        f"{path}: these are not recorded checks of version 1 or 2: write them again with `vsync learn --record`"
     )
 
 

@@ -43,11 +43,12 @@ def grade_in_subprocess(request: str) -> str:
 
 def _check_with_tlc(request: str) -> str:
     """Answer {"do": "check", "rule": ..., "model": ..., "text": ...} as `model_checked` does."""
+    from vsync.learn.counterexamples import with_playback
     from vsync.learn.model_checking import model_checked
 
     rule, model, text = (str(json.loads(request).get(key)) for key in ("rule", "model", "text"))
     try:
-        return json.dumps(model_checked(rule, model, text))
+        return json.dumps(with_playback(model_checked(rule, model, text)))
     except (EngineError, InputError) as error:
         return json.dumps({"error": f"{error}. The suggested changes work all the same: their results are recorded."})
 

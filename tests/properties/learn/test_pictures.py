@@ -33,7 +33,7 @@ def words_in(frame):
              "add (number 2; tie: A before B)", "account 220"], []),
     (5, -1, ["max(1,2,3)=3", "final 3 waits behind double", "double (number 2)"], ["tie"]),
     (5, 5, ["abcast add"], ["uniform"]),
-    (8, -1, ["update: lost", "Vote", "flushes for view 2 (stops sending)", "Flush 2: update", "has every Flush",
+    (8, -1, ["update (lost)", "Vote", "flushes for view 2 (stops sending)", "Flush 2: update", "has every Flush",
              "view 2 (B, C): has every Ready", "stock 4"], []),
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
     (10, 3, ["starts again"], ["Flush"]),

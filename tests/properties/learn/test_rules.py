@@ -2,12 +2,15 @@
 
 import json
 import threading
+from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
 
 from support.lessons import ALL
+from support.pictures import all_words
 from vsync.errors import InputError
+from vsync.learn.counterexamples import with_playback
 from vsync.learn.lesson import Lesson
 from vsync.learn.model_checking import _without_its_bug, model_checked, recording_of
 from vsync.learn.rules import Rule, recorded_in
@@ -43,13 +46,22 @@ def test_each_suggested_counterexample_is_explained(lesson):
 
 
 @pytest.mark.parametrize(("name", "words"), [
-    ("05-total", ["propose 2 for p1-1", "number 4", 'class="ring"']),
-    ("08-flush", ["Flush 2: p1-1 from p1 to p3: in flight"]),
+    ("05-total", ["propose 2 for p1-1", "number 4", "marked"]),
+    ("08-flush", ["Flush 2: p1-1 from p1 to p3: in flight", "flushing for view 2"]),
     ("09-crashes", ["says Ready 2", "Ready 2 from p3 to p1: arrived"]),
 ])  # fmt: skip
 def test_a_counterexample_is_drawn_with_its_mechanism(name, words):
     rule, recorded = RULES[name]
-    assert [each for each in words if each not in recorded[rule.texts[1]]["picture"]] == []
+    playback = with_playback(recorded[rule.texts[1]])["playback"]
+    assert [each for each in words if each not in json.dumps(playback["chunks"])] == []
+
+
+def test_checks_that_an_earlier_release_has_recorded_are_drawn():
+    """They have pictures in place of runs. The viewer shows the events in those."""
+    holds, violated = (with_playback(each["result"]) for each in recorded_in(Path(__file__).parent / "dad1e19e"))
+    assert "playback" not in holds
+    assert "p1 and p3 install view 2" in all_words(violated["playback"])
+    assert len(violated["playback"]["marked"]) == len(violated["violations"][0]["events"])
 
 
 @pytest.mark.java
@@ -60,7 +72,7 @@ def test_tlc_still_finds_the_recorded_counterexample(name):
     found, expected = model_checked(rule.name, rule.model, rule.texts[1], None), recorded[rule.texts[1]]
     assert (found["violated"], len(found["steps"])) == (expected["violated"], len(expected["steps"]))
     assert found["violations"][0]["guarantee"] == found["violated"]
-    assert "Flush 2" in found["picture"]
+    assert "Flush 2" in all_words(with_playback(found)["playback"])
 
 
 @pytest.mark.java

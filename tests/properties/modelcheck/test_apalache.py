@@ -421,10 +421,10 @@ def test_its_launcher_gets_our_java_and_its_marked_error_is_shown(fake) -> None:
 
 
 def test_a_counterexample_without_histories_is_drawn(tmp_path: Path) -> None:
-    """Each site has a column with its variables."""
+    """Each site has a card, and the changes of its variables are listed."""
     sample = Path(__file__).parent / "apalache" / "agreement_minority.itf.json"
     assert main(["show", str(sample), "-o", str(tmp_path / "a.svg")]) == 0
-    assert ">accepted = {&lt;&lt;" in (tmp_path / "a.svg").read_text(encoding="utf-8")
+    assert ": accepted = {&lt;&lt;" in (tmp_path / "a.svg").read_text(encoding="utf-8")
 
 
 @pytest.mark.java

@@ -1,11 +1,13 @@
 """What TLC finds in a model is reported in the words of the specification, and can be drawn."""
 
+import re
 from pathlib import Path
 
 import pytest
 from rich.text import Text
 
 from support.command_line import CommandLine
+from support.pictures import all_words, playbacks_in, steps_in
 from vsync.cli.modelcheck.counterexamples import shortened
 from vsync.modelcheck.tla.changes import describe, describe_changes
 from vsync.modelcheck.tla.values import read_state, read_value
@@ -79,6 +81,12 @@ def test_what_is_found_can_be_read_and_checked(vsync: CommandLine, tmp_path: Pat
     assert "violates VirtualSynchrony" in (kept / "MCVirtualSynchrony_AnySet.txt").read_text()
     assert vsync("check", kept / "MCVirtualSynchrony_AnySet.jsonl") == 1
     assert "VirtualSynchrony" in vsync.out
+    assert vsync("models", "MCFlush_ForwardsNothing", "--counterexamples", kept) == 0
+    (playback,) = playbacks_in(kept / "MCFlush_ForwardsNothing.html")
+    told = re.findall(r"(?m)^\d+  (.*)", (kept / "MCFlush_ForwardsNothing.txt").read_text())
+    assert [step["caption"] for step in steps_in(playback)] == told, "the page has the steps of the story"
+    assert all(words in all_words(playback) for words in ("Flush 2: empty", "flushing for view 2", "m1"))
+    assert playback["marked"]
     assert vsync("models", "Clock", "--spec-directory", clock, "--counterexamples", kept / "clock") == 0
     assert [path.name for path in (kept / "clock").iterdir()] == ["Clock.txt"], "no process sees anything there"
 

@@ -78,6 +78,8 @@ def sentence_of(mark: Mark, model: Model) -> Sentence:
 
 def caption_of(step: Step, model: Model) -> str:
     """Returns what happens in a step, in whole sentences."""
+    if step.caption:
+        return step.caption
     if not model.knows_packets:
         marks = [item for item in step.items if not isinstance(item, Packet | Sending)]
         sentences = merged(sentence_of(mark, model) for mark in marks if not isinstance(mark, Marked))

@@ -67,7 +67,7 @@ def content_of(state: ProcessState, model: Model, width: int) -> Content:
 def view_text(state: ProcessState, model: Model) -> str:
     """Returns the view of a process in words, or why it has none."""
     if state.status != "member" or state.install is None:
-        return state.status
+        return state.status or ("" if state.facts or state.inside.facts else "not a member")
     view, group = state.install.view, state.install.group if model.group is None else ""
     return f"{group} view {view.id or ''}".strip() + f": {', '.join(view.members)}"
 

@@ -85,10 +85,12 @@ class Inside:
 class Move:
     """The entries up to the index `end` that one input causes, and the state afterwards.
 
-    `insides` needs only the processes that have changed. `held` are the links that let nothing pass.
+    `insides` needs only the processes that have changed. `held` are the links that let nothing pass. A `caption`
+    replaces the one that would be made from the entries.
     """
 
     end: int
+    caption: str = ""
     insides: Mapping[str, Inside] = attrs.field(factory=dict)
     held: frozenset[Link] = frozenset()
 

@@ -42,6 +42,8 @@ class Sheet:
     model: Model
     note: str = ""
     steps: range | None = None
+    opens_at_end: bool = False
+    """Whether the run ends with a failure that its events may not show, as that of an application or a model does."""
 
 
 def viewer_style() -> str:
@@ -83,7 +85,7 @@ def as_page(
             "<p><kbd>←</kbd> <kbd>→</kbd> one step; <kbd>Page Up</kbd> <kbd>Page Down</kbd> to the next view or "
             "failure; <kbd>Home</kbd> <kbd>End</kbd>. Click the history or the overview to go there.</p>",
             "</details></aside></main>",
-            *(_data(sheet, has_failed=failure is not None) for sheet in sheets),
+            *map(_data, sheets),
             f"<script>{_asset('viewer.js')}{_asset('page.js')}</script></body></html>\n",
         )
     )
@@ -93,9 +95,9 @@ def _asset(name: str) -> str:
     return (ASSETS / name).read_text(encoding="utf-8")
 
 
-def _data(sheet: Sheet, *, has_failed: bool) -> str:
+def _data(sheet: Sheet) -> str:
     playback = playback_of(sheet.model, sheet.steps, is_for_file=True)
-    if has_failed and not playback["marked"]:  # the run of an application ends with its failure
+    if sheet.opens_at_end and not playback["marked"]:
         playback["opens_at"] = playback["count"] - 1
     data = json.dumps(playback, separators=(",", ":"))
     data = data.replace("<", "\\u003c")  # a name or a body may contain what would end the script element

@@ -124,7 +124,7 @@ class Stage:
 
     def _pill(self, packet: Packet, place: int, *, is_tight: bool = False) -> _Pill:
         room = TIGHT_LABEL_WIDTH if is_tight or self.seating.width == NARROW else LABEL_WIDTH
-        lines = wrapped(packet.label + ": lost" * (place < 0), room, 14, bold=True, lines_max=2) or [""]
+        lines = wrapped(packet.label + " (lost)" * (place < 0), room, 14, bold=True, lines_max=2) or [""]
         if self.seating.width == NARROW:  # the arcs lie too close together to tell on which of them a packet is
             lines.append(cut(f"{packet.source} → {packet.to}", room, 14, bold=True))
         width = max(width_of(line, 14, bold=True) for line in lines) + 20

@@ -41,6 +41,7 @@ class Step:
     items: list[Item]
     insides: Mapping[str, Inside] = attrs.field(factory=dict)
     held: frozenset[Link] = frozenset()
+    caption: str = ""
     end: int = 0
     """The index after its last entry in the mechanism."""
 
@@ -53,7 +54,7 @@ class Step:
     def is_only_acknowledgements(self) -> bool:
         """Whether nothing is left of it when acknowledgements are hidden."""
         packets = (item.packet if isinstance(item, Sending) else item for item in self.items)
-        return all(isinstance(each, Packet) and each.is_acknowledgement for each in packets)
+        return bool(self.items) and all(isinstance(each, Packet) and each.is_acknowledgement for each in packets)
 
 
 def process_of(item: Item) -> str:
@@ -82,9 +83,9 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
                 items.append(item)
             items += sent_after.get(index, ())
         start = move.end
-        if items:
+        if items or move.caption:
             steps.append(Step(items=items, insides={**unseen, **move.insides}, held=move.held, end=move.end))
-            unseen = {}
+            steps[-1].caption, unseen = move.caption, {}
         elif steps:  # nothing of this move is drawn, but the state must still be right after the last step
             steps[-1].insides, steps[-1].held = {**steps[-1].insides, **move.insides}, move.held
         else:

@@ -48,9 +48,8 @@ def _write(violated: Sequence[ModelResult], directory: Path, terminal: Terminal)
     library = module_folders()
     paths = [path for each in violated for path in findings.write_counterexample(each, directory, library=library)]
     terminal.show(Text(f"Wrote {', '.join(map(str, paths)) or 'nothing: there is no counterexample'}"))
-    drawn = next((path for path in paths if path.suffix == ".jsonl"), None)
-    if drawn is not None:
-        terminal.show(suggested({command("vsync", "show", drawn): "draws it"}, terminal.columns))
+    if page := next((path for path in paths if path.suffix == ".html"), None):
+        terminal.show(Text(f"Open {page} in a browser to watch the run."))
     return {"counterexamples": list(map(str, paths))}
 
 

@@ -94,6 +94,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     sheets = [_sheet(record, group, part, found, flushes, each) for group, each in zip(groups, mechanisms, strict=True)]
     failure = failure_of(loaded.header)
     rule = _broken_rule(loaded.header)
+    sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
     holds = check_result.holds and not (failure or rule) and not is_itf
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
     if rule and check_result.accepted:

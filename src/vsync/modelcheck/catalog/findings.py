@@ -5,6 +5,7 @@ from pathlib import Path
 
 from vsync.errors import InputError
 from vsync.modelcheck.catalog.running import ModelResult
+from vsync.modelcheck.stories.picture import page_of
 from vsync.modelcheck.stories.story import Counterexample, Step, Story
 from vsync.modelcheck.tlc.steps import Evaluation, evaluated
 
@@ -47,8 +48,10 @@ def write_trace(result: ModelResult, path: Path) -> bool:
 def write_counterexample(result: ModelResult, directory: Path, *, library: Sequence[Path] = ()) -> tuple[Path, ...]:
     """Writes the counterexample of a model into a directory, and returns the paths of the files.
 
-    The `.txt` file has its story, with the variables. The `.jsonl` file is that of `write_trace`; it is left out if the
-    model has no histories. Raises InputError if the directory cannot be written.
+    The `.txt` file has its story, with the variables. The `.jsonl` file is that of `write_trace`, and the `.html`
+    file plays the run. Both are left out if the model has no histories.
+
+    Raises InputError if the directory cannot be written.
     """
     description = directory / f"{result.model.name}.txt"
     trace = description.with_suffix(".jsonl")
@@ -56,7 +59,11 @@ def write_counterexample(result: ModelResult, directory: Path, *, library: Seque
     try:
         directory.mkdir(parents=True, exist_ok=True)
         description.write_text("".join(f"{line}\n" for line in _lines(result, story)), encoding="utf-8")
-        return (description, trace) if write_trace(result, trace) else (description,)
+        if not write_trace(result, trace):
+            return (description,)
+        page = description.with_suffix(".html")
+        page.write_text(page_of(_counterexample(result), story, trace, result.model.name), encoding="utf-8")
+        return description, trace, page
     except OSError as error:
         raise InputError(f"cannot write counterexamples into {directory} ({error}): name another directory") from error
 

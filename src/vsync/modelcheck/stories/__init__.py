@@ -9,4 +9,6 @@ user's own model are told like a bundled one.
 - `conclusion` argues from the run. If the trace violates the guarantee, the argument is that of `vsync explain`.
   Otherwise it follows the formula down to the values that make it false.
 - `value_words` has the words for views, messages and packets.
+
+`picture` turns a counterexample and its story into a page of the viewer.
 """

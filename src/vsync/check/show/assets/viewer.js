@@ -31,13 +31,15 @@ class Viewer {
   constructor(playback, { onshow = () => {}, keeps = null } = {}) {
     Object.assign(this, { playback, onshow, keeps, at: 0, last: playback.count - 1 });
     this.stage = shape("svg", { class: "vsync", role: "group", "aria-label": "The stage" });
-    this.names = shape("svg", { class: "vsync names", width: playback.history.margin, height: playback.history.height, "aria-hidden": true });
-    this.history = shape("svg", { class: "vsync", height: playback.history.height, role: "img", "aria-label": "The history" });
+    const { margin, height } = playback.history;
+    this.names = shape("svg", { class: "vsync names", width: margin, height, viewBox: `0 0 ${margin} ${height}`, "aria-hidden": true });
+    this.history = shape("svg", { class: "vsync", height, role: "img", "aria-label": "The history" });
     this.pane = part("div.pane", { tabIndex: -1 }, this.history);
     this.caption = part("p.caption");
     this.table = part("table.state");
     this.floor = part("div.stage", {}, this.stage, this.table);
     this.element = part("div.viewer", {}, this.floor, this.caption, this.controls(), part("div.history", {}, this.names, this.pane));
+    this.element.style.setProperty("--history-height", `${height}px`);
     this.element.onkeydown = event => this.pressed(event);
     this.history.onclick = event => this.clicked(event);
     // A guess, so that the viewer has its height when it is placed. A page on a phone would jump otherwise.

@@ -1,0 +1,185 @@
+"""A counterexample for the viewer. Packets and notes come from what changes between its states.
+
+Spec: Flush, Abcast, Gbcast and SiteViews (their variable `net`, and those that the notes name).
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import accumulate, pairwise
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.checker import check_file
+from vsync.check.explanations.explain import explanations
+from vsync.check.narration import Names
+from vsync.check.show.mechanism import Entry, Inside, Mechanism, Move, Note, Packet, Round
+from vsync.check.show.model import Model
+from vsync.check.show.page import Sheet, as_page
+from vsync.modelcheck.stories.story import Counterexample, Story
+from vsync.modelcheck.tla.changes import describe
+from vsync.traces.record import record_of
+
+State = Mapping[str, Any]
+Events = Sequence[Sequence[Mapping[str, Any]]]
+"""The service events that each state adds."""
+
+FIRST_LINE: Final = 2
+"""The line of the first event in a trace."""
+_LABELS: Final = {"interrogation": "Take-over", "response": "Promise", "settle": "Settled"}
+
+
+def page_of(run: Counterexample, story: Story, trace: Path, title: str) -> str:
+    """Returns a page with one step for each state, whose captions are those of the story. `trace` has its events."""
+    try:
+        mechanism = mechanism_of(run.states, run.events)
+    except (AttributeError, LookupError, TypeError, ValueError):
+        # A user's model may give other shapes to variables such as `net`. Its events can be drawn all the same.
+        ends = [*accumulate(map(len, run.events))]
+        lines: list[Entry] = [*range(FIRST_LINE, FIRST_LINE + ends[-1])]
+        mechanism = Mechanism(entries=lines, moves=[Move(end=end) for end in ends])
+    # The story of an infinite run has one more step than the run has states.
+    moves = [attrs.evolve(move, caption=step.told) for move, step in zip(mechanism.moves, story.steps, strict=False)]
+    entries = [_renamed(entry, run.names) for entry in mechanism.entries]
+    record, conclusion = record_of(trace)[1], story.conclusion
+    found = explanations(record, check_file(trace))[:1]
+    marked = [event.line for each in found for event in each.events]
+    model = Model(record, record.events, group=None, marked=marked, mechanism=Mechanism(entries=entries, moves=moves))
+    verdict = f"{conclusion.finding} {conclusion.stated}"
+    sheet = Sheet(name=title, model=model, note="" if found else " ".join(conclusion.argument), opens_at_end=True)
+    return as_page([sheet], title, verdict, found)
+
+
+def _renamed(entry: Entry, names: Names) -> Entry:
+    """Returns a packet or a note with the names that messages have in the story."""
+
+    def renamed(text: str) -> str:
+        return re.sub(r"\w+-\d+", lambda found: names.of(found[0]), text)
+
+    if isinstance(entry, Packet):
+        return attrs.evolve(entry, label=renamed(entry.label), messages=tuple(map(renamed, entry.messages)))
+    return attrs.evolve(entry, text=renamed(entry.text)) if isinstance(entry, Note) else entry
+
+
+def mechanism_of(states: Sequence[State], events: Events) -> Mechanism:
+    """Returns the packets, notes and flushes of a run, with a move for each state."""
+    line = FIRST_LINE + len(events[0])
+    mechanism = Mechanism(entries=[*range(FIRST_LINE, line)], moves=[Move(end=len(events[0]))])
+    entries, in_flight = mechanism.entries, defaultdict[tuple[str, str, Any], list[Packet]](list)
+    for (before, after), own_events in zip(pairwise(states), events[1:], strict=True):
+        old, new, first = _packets_in(before), _packets_in(after), len(entries)
+        ended = [in_flight[key].pop(0) for key in (old - new).elements() if in_flight[key]]
+        is_loss = before.get("crashed") != after.get("crashed") or {**before, "net": 0} == {**after, "net": 0}
+        for packet in ended:
+            is_lost = is_loss and {packet.source, packet.to} & {*map(str, after.get("crashed", ()))}
+            packet.fate = "lost" if is_lost else "arrived"
+        entries += [packet for packet in ended if packet.fate == "arrived"]
+        for event in own_events:
+            entries.append(line)
+            mechanism.details[line] = tuple(_reasons(event, before))
+            line += 1
+        entries += [packet for packet in ended if packet.fate == "lost"]
+        notes = [*_notes(before, after)]
+        entries += notes
+        if len(entries) == first:
+            entries.append(None)  # the packets that this step sends need a place in it
+        for source, to, body in (new - old).elements():
+            carried = tuple(sorted(_name(m["id"]) for m in body.get("messages", ())))
+            sent = first if own_events and not notes else len(entries) - 1
+            packet = Packet(source=source, to=to, label=_label(body), sent=sent, messages=carried)
+            packet.has_message = bool(carried)
+            in_flight[source, to, body].append(packet)
+        mechanism.moves.append(Move(end=len(entries), insides=dict(_flushes(after))))
+    entries += [packet for packets in in_flight.values() for packet in packets]
+    return mechanism
+
+
+def _flushes(state: State) -> Iterator[tuple[str, Inside]]:
+    """Yields each process with the view for which it flushes, and whose `Flush` and `Ready` it has."""
+    if not {"flushes", "readies", "known", "current"} <= state.keys():
+        return
+    for p, known in state["known"].items():
+        rounds = []
+        if is_flushing := 0 < state["current"][p] < known:
+            for name, variable in (("Flush", "flushes"), ("Ready", "readies")):
+                heard = sorted(str(q) for q, view in state[variable][p] if view == known)
+                rounds += [Round(name=name, answers=tuple((q, True) for q in heard))] if heard else []
+        yield str(p), Inside(flushes_for=known if is_flushing else 0, rounds=tuple(rounds))
+
+
+def _packets_in(state: State) -> Counter[tuple[str, str, Any]]:
+    return Counter(
+        (str(source), str(to), packet)
+        for source, channels in state.get("net", {}).items()
+        for to, packets in channels.items()
+        for packet in packets
+        if source != to
+    )
+
+
+def _label(packet: Any) -> str:
+    carried = ", ".join(sorted(_name(m["id"]) for m in packet.get("messages", ())))
+    match dict(packet):
+        case {"type": "data"}:
+            stamps = [m["time"] for m in packet["messages"] if isinstance(m["time"], tuple) and m["time"]]
+            return " ".join([carried, *(f"[{','.join(map(str, stamp))}]" for stamp in stamps[:1])])
+        case {"type": "flush", "view": view}:
+            return f"Flush {view}: {carried or 'empty'}"
+        case {"type": "ready", "view": view}:
+            return f"Ready {view}"
+        case {"type": "proposal" | "order" as kind, "time": (message, number, *_)}:
+            return f"{'final' if kind == 'order' else 'propose'} {number} for {_name(message)}"
+        case {"type": "proposal", "proposal": proposal}:
+            return f"Propose {describe(proposal['view'])}"
+        case {"type": "acknowledgement", "ballot": _}:
+            return "Vote"
+    return f"{_LABELS.get(packet['type'], packet['type'].capitalize())}: {carried}".removesuffix(": ")
+
+
+def _notes(before: State, after: State) -> Iterator[Note]:
+    """Yield the decisions that a step takes, each with what the process knows at that moment."""
+
+    def gained(variable: str) -> list[tuple[Any, Any]]:
+        return [(p, new) for p, own in after.get(variable, {}).items() for new in own - before[variable][p]]
+
+    for p, (q, view) in gained("flushes"):
+        if p == q:
+            yield Note(process=str(p), text=f"flushes for view {view}")
+    for p, (q, view) in gained("readies"):
+        if p == q:
+            yield Note(process=str(p), text=f"says Ready {view}", details=_heard("Flush", after["flushes"][p], p, view))
+    for p, change in gained("wanted"):
+        verb = "suspects" if change["change"] == "fail" else f"wants {change['change']} of"
+        yield Note(process=str(p), text=f"{verb} {change['who']}")
+    for source, body in dict.fromkeys((key[0], key[2]) for key in _packets_in(after) - _packets_in(before)):
+        if body["type"] == "order":
+            yield Note(process=source, text=f"{_name(body['time'][0])} gets {body['time'][1]}")
+        elif body["type"] == "commit" and before["decided"] != after["decided"]:
+            voters = ", ".join(sorted(map(str, after["replies"][source])))
+            yield Note(process=source, text=f"decides {describe(body['views'][-1])}", details=(f"{voters} voted",))
+
+
+def _reasons(event: Mapping[str, Any], before: State) -> Iterator[str]:
+    """Yield what a process knows when it installs a view, or delivers an ABCAST."""
+    p = event["process"]
+    if event["event"] == "install" and "readies" in before:
+        yield from _heard("Ready", before["readies"][p], p, event["view"]["id"])
+    if event["event"] == "deliver" and "proposals" in before:
+        final = {_name(m["id"]): m["time"]["number"] for m in before["received"][p]}
+        if number := final.get(event["message"]):
+            yield f"number {number}"
+            own = sorted((_name(x["id"]), x["number"]) for x in before["proposals"][p] if x["by"] == p)
+            yield from (f"{name} waits with proposal {n}" for name, n in own if final.get(name) == 0)
+
+
+def _heard(kind: str, marks: Iterable[tuple[Any, int]], p: str, view: int) -> tuple[str]:
+    others = ", ".join(sorted(str(q) for q, k in marks if k == view and q != p))
+    return (f"has {kind} of {others or 'no other'}",)
+
+
+def _name(message: tuple[Any, int]) -> str:
+    return f"{message[0]}-{message[1]}"
