@@ -85,7 +85,7 @@ def test_the_setting_steps_writes_what_a_replay_derives(vsync, tmp_path) -> None
 
     logs, derived = tmp_path / "logs", tmp_path / "run.jsonl"
     run = simulate(main, seed=1, faults=two_crash, seconds=2.5, directories=True, steps=True, record=logs)
-    assert vsync("replay", logs, "--actions", "-o", derived) == 0
+    assert vsync("replay", logs, "--actions", "--bodies", "-o", derived) == 0
     ours, theirs = (
         sorted(
             json.dumps(line, sort_keys=True)

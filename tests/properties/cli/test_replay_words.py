@@ -150,6 +150,12 @@ def test_times_are_those_of_the_run_although_a_clock_was_wrong(vsync, logs):
     """The sites began after half a second of the simulation, and the crash came at two seconds."""
     assert vsync("replay", logs, "--until", "crash", "--json") == 0
     assert 1300 <= vsync.json["stop"]["at_ms"] <= 1500
+    assert vsync("replay", logs) == 0
+    assert re.findall(r"starts at .*, and (\w+) at", vsync.out) == ["ends", "ends", "crashes"]
+        ("1", "ends"),
+        ("2", "ends"),
+        ("3", "crashes"),
+    ]
     assert vsync("replay", logs, "--until", "2.5s", "--json") == 0
     assert 2500 <= vsync.json["stop"]["at_ms"] <= 3500
     assert vsync("replay", logs, "--until", "60 s") == 2
@@ -210,9 +216,37 @@ def test_bodies_get_into_a_page_or_a_trace_only_on_request(vsync, logs, tmp_path
     assert vsync("check", trace) == 0
 
 
-def test_a_page_has_no_bodies_from_the_actions(vsync, logs, tmp_path):
-    assert vsync("replay", logs, "--actions", "--page", tmp_path / "run.html") == 0
-    assert not re.search("sold|invoice", text_of(tmp_path / "run.html"))
+def test_the_actions_have_no_bodies_either(vsync, logs, tmp_path):
+    """They would have them in hexadecimal."""
+    page, trace = tmp_path / "run.html", tmp_path / "run.jsonl"
+    assert vsync("replay", logs, "--step", "--actions", "--until", "sold", "--page", page, "-o", trace) == 0
+    assert "Groups!Multicast" in trace.read_text()
+    assert not re.search(f"sold|{b'sold'.hex()}", vsync.out + page.read_text() + trace.read_text())
+
+
+def test_only_the_events_with_some_words_are_shown(vsync, logs):
+    assert vsync("replay", logs, "--step", "--bodies", "--only", "sold", "--only", "calls") == 0
+    assert events(vsync.out) == [f'{n}.1.1 calls stock.put("sold", {n}) at service shop' for n in (1, 2, 3)]
+    assert len(headings(vsync.out)) == 3
+
+
+def test_an_exclusion_and_the_end_of_a_simulation_are_no_crashes(vsync, tmp_path):
+    async def member(node):
+        async with node.join("chat"):
+            await asyncio.sleep(60)
+
+    async def partition(cluster):
+        await asyncio.sleep(1)
+        cluster.partition([2])
+        await asyncio.sleep(2.5)
+        cluster.heal()
+
+    simulate(member, faults=partition, seconds=6, record=tmp_path)
+    assert vsync("replay", tmp_path, "--until", "crash") == 2
+    assert vsync("replay", tmp_path) == 0
+    assert re.search(r"site 2.1: node 2 starts at .*, and is excluded at", vsync.out)
+    assert re.search(r"site 2.\d: node 2 restarts at ", vsync.out)
+    assert vsync("replay", tmp_path, "--until", "restarts") == 0
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@
 - `replay` repeats the run of a trace, and compares the two; `replay_recordings` repeats the recordings of real nodes.
   `replay_moves` and `replay_inputs` put the steps of each into words, in the form that `replay_steps` defines.
   `replay_navigation` finds where to stop and follows a reader's keys, and `replay_page` writes the page.
+  `replay_summary` says when each site of the recordings ran.
 - `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_timeline` says
   whose a journal is, and what its process did and saw.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).

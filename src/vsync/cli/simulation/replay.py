@@ -33,7 +33,7 @@ from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import refuse_alone
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_moves import TraceTeller, describe_step
-from vsync.cli.simulation.replay_navigation import Target, show_steps, stop_as_json
+from vsync.cli.simulation.replay_navigation import Target, narrowed, show_steps, stop_as_json
 from vsync.cli.simulation.replay_page import check_name_of_page, write_page
 from vsync.cli.simulation.replay_steps import ActionFormatter, ToldStep
 from vsync.cli.terminal import Terminal
@@ -96,6 +96,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="stop at a time (1.5s), at a crash (crash), or at the first event with these words, such as a name or key",
     )
     parser.add_argument(
+        "--only",
+        action="append",
+        metavar="WORDS",
+        help="with --step: show only the events with these words, such as a key; repeat it to require more words",
+    )
+    parser.add_argument(
         "--bodies",
         action="store_true",
         help="show the bodies of messages and the arguments of calls, also in --page and --output",
@@ -124,6 +130,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     from vsync.node.client.journal_format import head_of
     from vsync.node.site.recording_format import is_recording
 
+    refuse_alone(arguments, "--step", ["--only"], why="it selects among the steps")
     if arguments.program and (saved := Path(arguments.file, "run.jsonl")).is_file():  # the folder of vsync conform
         arguments.file = str(saved)
     path = Path(arguments.file)
@@ -219,10 +226,11 @@ def _tell(replay: Replay, reader: TraceReader, arguments: argparse.Namespace, te
         if target and replay.result() not in (ReplayResult.DIFFERS, ReplayResult.FAILED):
             raise InputError(target.why_not_found())
 
+    told = narrowed(up_to_the_target(), arguments.only)
     if arguments.step and terminal.json:
-        fields["steps"] = [_step_as_json(step) for step in up_to_the_target() if step.source]
+        fields["steps"] = [_step_as_json(step) for step in told if step.source]
     else:
-        show_steps(up_to_the_target(), terminal, may_ask=arguments.file != STANDARD_STREAM and not terminal.json)
+        show_steps(told, terminal, may_ask=arguments.file != STANDARD_STREAM and not terminal.json)
     return fields
 
 

@@ -28,9 +28,13 @@ Line = dict[str, Any]
 
 REMEMBERED_MAX: Final = 50_000
 """How many messages and requests are remembered, so that later packets and replies can name them."""
+WALL_CLOCK_ERROR_MS_MAX: Final = 2000
+"""A clock that is further from the time of the run is that of a simulation, or is wrong."""
 NOTATION: Final = (
     "2.1 is a site: node 2 in its incarnation 1. A restart gives the node a higher incarnation.",
     "2.1.1 is the first process at that site, 2.1.1:5 is its fifth message, and 2.1.1:5+1 was batched with that one.",
+    "An ABCAST takes the packets Data, NumberProposed and NumberGiven; a uniform one also NumberNoted and Released.",
+    "A GBCAST or a change of a group ends an epoch, with Close and Settled. A new site view takes Flush and Ready.",
 )
 _NOT_SHOWN: Final = ("credentials", "data", "payload", "block", "blocks", "now_ms")
 """The arguments of inputs that have secrets, bodies, or the time."""
@@ -63,6 +67,7 @@ class RecordingTeller:
         self._with_bodies = with_bodies
         self._with_internal = with_internal
         self._run: str | None = None
+        self._first_clock = 0  # of that run
         self._forget()
 
     def tell(self, step: Replayed, number: int, first_line: int) -> ToldStep:
@@ -71,6 +76,7 @@ class RecordingTeller:
         if step.site.start.system != self._run:  # addresses repeat in each run
             self._run = step.site.start.system
             self._forget()
+            self._first_clock = step.entry.clock
             introduction = self.introduction(step)
         self._learn_names(step)
         numbered = list(enumerate(step.lines, first_line))
@@ -79,10 +85,16 @@ class RecordingTeller:
         actions = self._actions.texts(numbered)
         has_packets = any(not isinstance(packet, Heartbeat | Unheard) for packet in step.packets)
         is_shown = actions or any(not event.is_hidden for event in events) or (self._with_internal and has_packets)
+        heading = self._heading(step)
+        is_first_or_last = step.number == 1 or step.site.next is None
+        if is_first_or_last and is_shown and step.is_as_recorded and not (step.lines or step.error):
+            # It is shown for the site's restart or crash, which has nothing to do with this input.
+            heading = f"The {'first' if step.number == 1 else 'last'} input of site {step.site.start.site}"
         return ToldStep(
             number=number,
             at_ms=step.at_ms,
-            heading=self._heading(step),
+            heading=heading,
+            place=self._wall_clock(step),
             events=tuple(events),
             details=tuple(actions),
             introduction=introduction,
@@ -124,6 +136,7 @@ class RecordingTeller:
         self._packet_names = Names()  # the same, and the messages
         self._contents: dict[MessageId, str] = {}
         self._awaited: dict[tuple[Address, int], Call] = {}  # requests without a reply, by caller and number
+        self._excluded: set[Address] = set()  # sites
         self._members: set[tuple[str, str]] = set()  # pairs of process and group
 
     def _learn_names(self, step: Replayed) -> None:
@@ -170,9 +183,7 @@ class RecordingTeller:
             elif kind == "leave":
                 self._members.discard((process, line["group"]))
             elif kind == "crash":
-                # A trace calls each end of a process a crash. One that has left its groups has just finished.
-                joined = {each for member, each in self._members if member == process} - self.internal_groups
-                line = line | {"is_orderly": joined.issubset(line.get("leaving", ()))}
+                line = line | {"is_orderly": not self._is_crash(step, line)}
             text = str(sentence_of(line, self.names))
         return ToldEvent(
             process=process,
@@ -182,6 +193,13 @@ class RecordingTeller:
             is_crash=kind == "crash" and not line["is_orderly"],
             is_hidden=is_internal and not self._with_internal,
         )
+
+    def _is_crash(self, step: Replayed, end: Line) -> bool:
+        """A trace calls each end of a process a crash. Return whether a user would, too."""
+        if step.site.start.site in self._excluded or self._replay.is_at_the_end(step):  # or of the simulation
+            return False
+        joined = {group for member, group in self._members if member == end["process"]} - self.internal_groups
+        return not joined.issubset(end.get("leaving", ()))  # one that has left its groups has just finished
 
     def _message_event(self, line: Line) -> tuple[str, str, bool]:
         """Return the sentence for a multicast or a delivery, the same with the whole body, and if it is internal."""
@@ -234,16 +252,24 @@ class RecordingTeller:
     def _events_of_the_site(self, step: Replayed) -> Iterator[ToldEvent]:
         """Yield what happens to the site itself, of which a trace has no line."""
         site = step.site.start.site
+        if step.number == 1 and not step.site.start.is_witness and self._replay.is_restart(step.site):
+            yield ToldEvent(process=str(site), text=f"node {site.site} restarts as site {site}")
         for effect in step.effects:
             if type(effect) is RecordSiteView:
                 text = f"site {site} installs site {view_text(effect.view.as_json(), self.names)}"
                 yield ToldEvent(process=str(site), text=text, is_hidden=not self._with_internal)
             elif type(effect) is Cease:
+                self._excluded.add(site)
                 yield ToldEvent(process=str(site), text=f"site {site} learns that it is excluded, and shuts down")
         running = step.site.running_processes() if step.site.next is None else []
         if running and not step.site.cut_off and not step.error:
             text = f"site {site} crashes with {listed(running)}: its recording ends here, without a shutdown"
             yield ToldEvent(process=str(site), text=text, is_crash=True)
+
+    def _wall_clock(self, step: Replayed) -> str:
+        """Return the time of day, by which logs and journals know a moment; nothing if the clock is not a real one."""
+        is_real = abs((step.entry.clock - self._first_clock) / 1000 - step.at_ms) < WALL_CLOCK_ERROR_MS_MAX
+        return _time_of_day(step.entry.clock).partition(" ")[2] if is_real else ""
 
     def _heading(self, step: Replayed) -> str:
         entry, site = step.entry, step.site.start.site

@@ -62,7 +62,7 @@ class Target:
                 return None
             self._latest_ms = max(step.at_ms, self._latest_ms or 0)
             return step if step.at_ms >= self.at_ms else None
-        found = [event for event in step.events if self._matches(event)]
+        found = [event for event in step.events if self.matches(event)]
         if found and not step.is_hidden and not all(event.is_hidden for event in found):
             return step
         if found and self._names_one_thing:  # whoever gives an address means that thing, internal or not
@@ -82,10 +82,24 @@ class Target:
             return "nothing crashes in this run"
         return f"no event contains {self.words!r}: --step shows how events are written"
 
-    def _matches(self, event: ToldEvent) -> bool:
+    def matches(self, event: ToldEvent) -> bool:
+        """Return whether an event has the words, in any of its wordings."""
         if self.words == "crash" and event.is_crash:
             return True
         return any(map(self.is_in, (event.text, *event.other_wordings)))
+
+
+def narrowed(steps: Iterable[ToldStep], wanted: list[str] | None) -> Iterator[ToldStep]:
+    """Yield the steps, with each event hidden that lacks some of the wanted words, and each step that has no other."""
+    targets = [Target(words) for words in wanted or ()]
+    for step in steps:
+        if targets:
+            events = tuple(
+                event if all(target.matches(event) for target in targets) else attrs.evolve(event, is_hidden=True)
+                for event in step.events
+            )
+            step = attrs.evolve(step, events=events, is_hidden=step.is_hidden or all(e.is_hidden for e in events))
+        yield step
 
 
 def show_steps(steps: Iterable[ToldStep], terminal: Terminal, *, may_ask: bool) -> None:

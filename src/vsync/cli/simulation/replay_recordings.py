@@ -13,9 +13,10 @@ from vsync.check.unused import CUT_OFF, missing_logs
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_inputs import RecordingTeller
-from vsync.cli.simulation.replay_navigation import Target, show_steps, stop_as_json
+from vsync.cli.simulation.replay_navigation import Target, narrowed, show_steps, stop_as_json
 from vsync.cli.simulation.replay_page import PageLines
 from vsync.cli.simulation.replay_steps import ActionFormatter, ToldStep
+from vsync.cli.simulation.replay_summary import SiteSpans
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
@@ -59,6 +60,7 @@ class _Walk:
             self.replay, actions, with_bodies=arguments.bodies, with_internal=arguments.internal
         )
         self.target = Target(arguments.until) if arguments.until else None
+        self.spans = SiteSpans(self.replay)
         self.inputs = self.lines = 0
         self.faulty: ToldStep | None = None
         self.stop: ToldStep | None = None
@@ -68,6 +70,9 @@ class _Walk:
         for_page = PageLines(self.teller, with_internal=self._arguments.internal)
         for replayed in self.replay:
             self.inputs += 1
+            self.spans.note(replayed)
+            if not self._arguments.bodies:
+                replayed.lines[:] = map(_without_bodies, replayed.lines)
             first_line = self.lines + 2  # the header is line 1
             self.lines += len(replayed.lines)
             is_faulty = bool(replayed.error) or not replayed.is_as_recorded
@@ -100,9 +105,9 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_f
     with _trace(arguments.output, replay, is_whole) as write, _trace(trace_for_page, replay, is_whole) as write_page:
         steps = walk.steps(write, write_page)
         if arguments.step and terminal.json:
-            steps_as_json = [_step_as_json(step) for step in steps]
+            steps_as_json = [_step_as_json(step) for step in narrowed(steps, arguments.only)]
         elif arguments.step:
-            show_steps(steps, terminal, may_ask=True)
+            show_steps(narrowed(steps, arguments.only), terminal, may_ask=True)
         else:
             for step in steps:
                 if step is walk.stop or step is walk.faulty:
@@ -135,13 +140,16 @@ def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal
     done = f"{counted(walk.inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
     if walk.stop:
         done += f", up to this event in {walk.stop.source.site.path}"
-    terminal.show(Text(f"{arguments.file}: {done}.", "green"))
+    terminal.show(Text(f"{arguments.file}{' and the others' if arguments.program else ''}: {done}.", "green"))
+    if not (arguments.step or arguments.until):
+        terminal.show(*map(Text, walk.spans.lines()))
     if not (arguments.bodies or arguments.output or arguments.page):
         replay = ("vsync", "replay", arguments.file, *arguments.program)
         if arguments.until:
             next_steps = {command(*replay, "--until", arguments.until, "--bodies"): "also shows the bodies"}
         else:
             next_steps = {command(*replay, "--step", "--bodies"): "shows each call and message, with its body"}
+            next_steps[command(*replay, "--step", "--bodies", "--only", "WORDS")] = "only those with a key or a name"
         terminal.show(Text(), suggested(next_steps, terminal.columns))
 
 
@@ -164,6 +172,13 @@ def _fault(told: ToldStep, fields: dict[str, Any], terminal: Terminal) -> Outcom
         return Outcome(exit=Exit.NOT_CHECKED, fields=fields | {"result": "departed", "departure": difference})
     terminal.show(Text("Its effects differ from the recorded ones. --actions shows the protocol steps that it takes."))
     return Outcome(exit=Exit.VIOLATED, fields=fields | {"result": "differs", "difference": difference})
+
+
+def _without_bodies(line: dict[str, Any]) -> dict[str, Any]:
+    """Return a line of a trace without the bodies of messages. Only one action has them, and TLC does not read them."""
+    if line.get("action") != "Groups!Multicast":
+        return line
+    return line | {"arguments": line["arguments"] | {"payloads": ["..."] * len(line["arguments"]["payloads"])}}
 
 
 def _step_as_json(step: ToldStep) -> dict[str, Any]:

@@ -27,6 +27,8 @@ _progress: Final = struct.Struct(">4x16sQQ").unpack_from
 GAP_MS_MAX: Final = 1000
 """A running site has an input at least so often, because it sends heartbeats."""
 ROUNDING_MS: Final = 5
+END_MS_MAX: Final = 250
+"""The last times of sites that end together differ by less than this."""
 
 
 class Replayed(NamedTuple):
@@ -139,7 +141,7 @@ class RunTime:
     """
 
     def __init__(self) -> None:
-        self._now_ms = 0  # the latest time of any site
+        self.now_ms = 0  # the latest time of any site
         self._clock = 0  # the logical clock of the last input that had a time
         self._times_ms: dict[SiteReplay, int] = {}
         self._offsets_ms: dict[SiteReplay, int] = {}  # from a site's monotonic clock to the time of the run
@@ -153,8 +155,8 @@ class RunTime:
             if step.site not in self._offsets_ms:
                 self._offsets_ms[step.site] = self._offset_ms(monotonic_ms, entry.clock)
             self._times_ms[step.site] = max(0, monotonic_ms + self._offsets_ms[step.site])
-            self._now_ms, self._clock = max(self._now_ms, self._times_ms[step.site]), entry.clock
-        return self._times_ms.get(step.site, self._now_ms)
+            self.now_ms, self._clock = max(self.now_ms, self._times_ms[step.site]), entry.clock
+        return self._times_ms.get(step.site, self.now_ms)
 
     def _offset_ms(self, monotonic_ms: int, clock: int) -> int:
         """Return the offset of a site from its first time."""
@@ -165,9 +167,9 @@ class RunTime:
         slack_ms = GAP_MS_MAX if is_ahead else ROUNDING_MS
         for offset_ms in self._offsets_ms.values():
             # Sites on one host share their monotonic clock, and so do simulated ones. Then the same offset is exact.
-            if -slack_ms <= monotonic_ms + offset_ms - self._now_ms <= gap_ms + slack_ms:
+            if -slack_ms <= monotonic_ms + offset_ms - self.now_ms <= gap_ms + slack_ms:
                 return offset_ms
-        return self._now_ms + gap_ms - monotonic_ms
+        return self.now_ms + gap_ms - monotonic_ms
 
 
 class ClusterReplay:
@@ -188,6 +190,7 @@ class ClusterReplay:
             name = site.start.system, site.start.site, site.start.clock if site.start.is_witness else 0
             if (other := self._by_name.setdefault(name, site)) is not site:
                 raise InputError(f"{other.path} and {site.path} are recordings of the same site: remove one")
+        self._time = RunTime()  # of the current run
         self.runs: dict[str, list[SiteReplay]] = {}  # the sites of each system, the earliest system first
         for site in sorted(self.sites, key=lambda site: site.start.clock):
             self.runs.setdefault(site.start.system, []).append(site)
@@ -199,16 +202,28 @@ class ClusterReplay:
                 if not replayed.is_as_recorded:
                     return
 
+    def is_restart(self, site: SiteReplay) -> bool:
+        """Return whether the run also has an earlier incarnation of a site's node."""
+        who = site.start.site
+        return any(each.start.site.site == who.site and each.start.site < who for each in self.runs[site.start.system])
+
+    def is_at_the_end(self, step: Replayed) -> bool:
+        """Return whether the run ends with the latest input: nothing follows but the ends of other processes."""
+        if step.at_ms < self._time.now_ms - END_MS_MAX:  # a wrong clock has sorted it behind inputs that came later
+            return False
+        sites = self.runs[step.site.start.system]
+        return all(not site.next or site.next.name == "trace.crashed" for site in sites)
+
     def _run(self, sites: list[SiteReplay]) -> Iterator[Replayed]:
         """Yield the inputs of one run, in the order of their logical clocks."""
-        time = RunTime()
+        self._time = RunTime()
         queue = sorted((site.next.clock, index) for index, site in enumerate(sites) if site.next)
         while queue:
             site = sites[index := heapq.heappop(queue)[1]]
             replayed = site.step(with_lines=self._with_lines)
             if replayed.is_as_recorded and replayed.entry.source:
                 self._check_sender(replayed.entry.source, replayed)
-            yield replayed._replace(at_ms=time.after(replayed))
+            yield replayed._replace(at_ms=self._time.after(replayed))
             if site.next:
                 heapq.heappush(queue, (site.next.clock, index))
 
