@@ -152,10 +152,6 @@ def test_times_are_those_of_the_run_although_a_clock_was_wrong(vsync, logs):
     assert 1300 <= vsync.json["stop"]["at_ms"] <= 1500
     assert vsync("replay", logs) == 0
     assert re.findall(r"starts at .*, and (\w+) at", vsync.out) == ["ends", "ends", "crashes"]
-        ("1", "ends"),
-        ("2", "ends"),
-        ("3", "crashes"),
-    ]
     assert vsync("replay", logs, "--until", "2.5s", "--json") == 0
     assert 2500 <= vsync.json["stop"]["at_ms"] <= 3500
     assert vsync("replay", logs, "--until", "60 s") == 2
