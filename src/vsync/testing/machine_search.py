@@ -2,6 +2,9 @@
 
 Hypothesis creates the machines itself, and has no hook between two runs. So each machine finds the search that it
 belongs to in ``CURRENT``, and tells it when its run begins and how it ends.
+
+Hypothesis normally prints the steps of a failing run only when it has repeated that run, and a search that is
+interrupted before would have none. So the search asks for Hypothesis's debug output, which has the steps of every run.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from typing import Final
 
 import hypothesis
 from attrs import evolve
+from hypothesis.reporting import current_reporter, with_reporter
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
 
 from vsync.jobs.progress import SearchProgress
@@ -20,10 +24,6 @@ from vsync.testing.failed_runs import FailedRun, FailureReport
 from vsync.testing.failures import cause_of, kinds, without_warnings
 
 CURRENT: Final[ContextVar[MachineSearch | None]] = ContextVar("search", default=None)
-NO_STEPS_YET: Final = (
-    "Hypothesis had not printed the steps of this run yet. The same search finds it again, "
-    "if Hypothesis has its database or the setting derandomize."
-)
 
 
 class _TimeIsUp(BaseException):
@@ -48,7 +48,11 @@ class MachineSearch:
             deadline=None,
             report_multiple_bugs=False,
             suppress_health_check=[*hypothesis.HealthCheck],
+            verbosity=hypothesis.Verbosity.debug,
         )
+        self._is_verbose = settings.verbosity.name in ("verbose", "debug")
+        self._print = current_reporter()
+        self._printed: list[str] = []  # by Hypothesis, since the latest run began
         self._progress = SearchProgress(machine.__name__, settings.max_examples, time_limit, is_shown=is_shown)
         self._report = FailureReport(machine, self._progress)
         self._last_failed: FailedRun | None = None
@@ -66,7 +70,8 @@ class MachineSearch:
         self._report.end_search()
 
     def run_begins(self) -> None:
-        """End the search if its time is over. Hypothesis must still repeat a failing run, to print its steps."""
+        """End the search if its time is over. Hypothesis must still repeat a failing run, or it would call it flaky."""
+        self._printed.clear()
         if self._progress.runs and not self._report.run and self._progress.must_stop():
             raise _TimeIsUp
 
@@ -80,18 +85,31 @@ class MachineSearch:
             self._progress.count_runs()
 
     def run_failed(self, run: FailedRun) -> None:
-        """Note a failing run. The first is saved at once, although its steps are not known yet."""
+        """Note a failing run. The first is saved at once, with the steps that Hypothesis has just printed."""
         self._progress.raise_if_interrupted()
         self._last_failed = run
         if not self._report.run:
             self._progress.count_runs()
-            self._report.keep(evolve(run, how_to_repeat=NO_STEPS_YET), "as it was found")
+            self._keep(run, programs.steps_in(self._printed))
+
+    def _keep(self, run: FailedRun, steps: list[str]) -> None:
+        program = f"The run, to paste into a test:\n{programs.program_text(self._machine, steps)}"
+        self._report.keep(evolve(run, how_to_repeat=program), f"steps: {len(steps)}")
+
+    def _take_output(self, output: object) -> None:
+        """Collect a line of Hypothesis's output, and pass it on if the user would have seen it."""
+        self._printed.append(line := str(output))
+        is_about_seed = "adding @seed(" in line
+        if is_about_seed and self._progress.stopped_by:
+            return  # Hypothesis takes an early end for a failure
+        if is_about_seed or self._is_verbose:
+            self._print(line)
 
     def _first_error(self) -> BaseException | None:
         """Let Hypothesis search, and return the error, to which it has added the steps as notes."""
         __tracebackhide__ = True
         try:
-            with contextlib.suppress(_TimeIsUp):
+            with contextlib.suppress(_TimeIsUp), with_reporter(self._take_output):
                 run_state_machine_as_test(self._machine, settings=self._settings)
         except kinds() as error:
             self._progress.raise_if_interrupted()
@@ -99,7 +117,6 @@ class MachineSearch:
                 return None  # Hypothesis may turn `_TimeIsUp` into a complaint that the run has drawn too little
             if self._last_failed is None:
                 raise  # no run has failed: the machine or a setting is wrong
-            self._report.keep(evolve(self._last_failed, error=error), "as it was found")
             return error
         return None
 
@@ -111,10 +128,14 @@ class MachineSearch:
             self._progress.count_shrink_run()
             if other is None or self._last_failed is None or cause_of(other) != cause_of(error):
                 return False
-            program = f"The run, to paste into a test:\n{programs.program_text(self._machine, steps)}"
-            self._report.keep(evolve(self._last_failed, error=other, how_to_repeat=program), f"steps: {len(steps)}")
+            self._keep(evolve(self._last_failed, error=other), steps)
             return True
 
-        # The printed steps need not fail, as when an argument does not print as Python. Then they are not shrunk.
-        if fails(steps := programs.steps_in(error)):
+        found = self._last_failed
+        assert found is not None
+        if fails(steps := programs.steps_in(getattr(error, "__notes__", ()))):
             programs.shrink(self._machine, steps, lambda some: not self._progress.must_stop() and fails([*some]))
+        else:
+            # The printed steps need not fail, as when an argument does not print as Python. Then they are not offered
+            # for pasting, and the error has them as Hypothesis's notes.
+            self._report.keep(evolve(found, error=error), "as it was found")

@@ -24,10 +24,9 @@ MACHINE: Final = "state"
 """What Hypothesis calls the state machine in its programs."""
 
 
-def steps_in(error: BaseException) -> list[str]:
-    """Return the steps of the program that Hypothesis has added to an error."""
-    steps = [note.strip() for note in getattr(error, "__notes__", ()) if _method_called(note)]
-    return [step for step in steps if _method_called(step) != "teardown"]
+def steps_in(printed: Sequence[str]) -> list[str]:
+    """Return the steps of the program among the lines that Hypothesis has printed, or added to an error."""
+    return [line.strip() for line in printed if _method_called(line) not in ("", "teardown")]
 
 
 def shrink(machine: type[RuleBasedStateMachine], steps: Sequence[str], fails: Callable[[Sequence[str]], bool]) -> None:
@@ -82,7 +81,7 @@ def _call_in(statement: ast.AST) -> ast.Call | None:
 def _method_called(line: str) -> str:
     """Return the name of the method that a line calls; empty if the line is not a step."""
     with contextlib.suppress(SyntaxError):
-        if call := _call_in(ast.parse(line.strip())):
+        if f"{MACHINE}." in line and (call := _call_in(ast.parse(line.strip()))):
             return ast.unparse(call.func).removeprefix(f"{MACHINE}.")
     return ""
 

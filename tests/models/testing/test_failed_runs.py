@@ -6,10 +6,12 @@ import re
 import signal
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 
 import hypothesis
 import pytest
+from hypothesis.reporting import with_reporter
 from hypothesis.stateful import rule
 
 from vsync import InputError, tools
@@ -255,6 +257,43 @@ def test_the_test_case_of_a_machine_searches_alike() -> None:
         case.runTest()
     assert note_of(caught.value, "The run, to paste").split()[-3:] == ["state:", "state.count()", "state.count()"]
     assert timeline_of(caught.value)[-1] == "the run fails with AssertionError"
+
+
+@pytest.mark.parametrize("later_run", [1, 2, 3])
+def test_ctrl_c_gives_the_program_of_a_machine_from_the_first_failure_on(later_run: int, capsys, saved) -> None:
+    """The runs after that failure are Hypothesis's repetition, the confirmation of its steps, and the shrinking."""
+    runs = []
+
+    class Interrupted(Counting):
+        def __init__(self) -> None:
+            super().__init__()
+            runs.extend(saved.glob("*.txt"))
+            if len(runs) == later_run:
+                signal.raise_signal(signal.SIGINT)
+
+    with pytest.raises(KeyboardInterrupt):
+        Interrupted.search(hypothesis.settings(derandomize=True, stateful_step_count=6))
+    shown = capsys.readouterr().err
+    assert "state.teardown()" not in shown
+    program = textwrap.dedent(shown.partition("to paste into a test:\n")[2])
+    assert program.startswith("with Interrupted() as state:")
+    with pytest.raises(AssertionError, match="counted twice") as repeated:
+        exec(program, {"Interrupted": type("Repeated", (Counting,), {})})
+    assert timeline_of(repeated.value)[-1] == "the run fails with AssertionError"
+
+
+def test_ctrl_c_before_any_failure_speaks_of_none(capsys) -> None:
+    """Hypothesis would offer a seed that reproduces "this failure"."""
+
+    class Interrupted(Counting):
+        def at_end(self) -> None:
+            signal.raise_signal(signal.SIGINT)
+
+    printed: list[str] = []
+    with pytest.raises(KeyboardInterrupt), with_reporter(printed.append):
+        Interrupted.search(hypothesis.settings(derandomize=False, database=None, stateful_step_count=1))
+    assert printed == []
+    assert "None of them has failed" in capsys.readouterr().err
 
 
 STOPPED_WHILE_SHRINKING = """
