@@ -52,10 +52,10 @@ def replay(main: Main[T], journal: str | os.PathLike[str]) -> T | None:
         replayed.run()
     except Exception as error:
         if replayed.reader.difference:
-            error.add_note(f"The first call that differs: {replayed.reader.difference}")
+            error.add_note(f"The first call that differs: {replayed.difference_text()}")
         raise
     if replayed.reader.difference:
-        Log(os.fspath(journal)).warning("a call differs from the journal", first=str(replayed.reader.difference))
+        Log(os.fspath(journal)).warning("a call differs from the journal", first=replayed.difference_text())
     return replayed.result
 
 
@@ -84,6 +84,15 @@ class JournalReplay(Generic[T]):
             asyncio.Runner(loop_factory=VirtualLoop) as runner,
         ):
             runner.run(self._run(self._settings(scratch)))
+
+    def difference_text(self) -> str:
+        """Return the first call that differs in words, with the timer that differed before it, if one did."""
+        text = str(self.reader.difference)
+        if timer := self.player.other_timer:
+            text += f"; before that, {timer.words}"
+            if timer.place:
+                text += f", set at {timer.place}"
+        return text
 
     def stop(self) -> None:
         """End the replay after the application's current step."""

@@ -6,7 +6,7 @@
   `replay_navigation` finds where to stop and follows a reader's keys, and `replay_page` writes the page.
   `replay_summary` says when each site of the recordings ran.
 - `replay_journals` runs a user's program on journals. `user_main` imports that program, and `journal_timeline` says
-  whose a journal is, and what its process did and saw.
+  whose a journal is, and what its process did and saw. `journal_stops` stops the program at a line, in the debugger.
 - `node_runs` does the work of both commands for runs on whole nodes (`vsync.testing.campaign`).
 - `scenario` runs written scenarios and checks their expectations. `scenario_timeline` formats what happened in one.
 

@@ -27,7 +27,8 @@ class Contents:
     Attributes:
         began: The Unix time at which the node was opened; in a simulation the virtual time; None in an old journal.
         processes: The addresses of the application, of which it gets a new one after each exclusion.
-        end: "closed" by the application, "killed", or "" if the journal does not say.
+        end: "closed" by the application; "stopped" from outside, as by a simulated crash or the end of a simulation;
+            "killed" if the journal breaks off; or "" for an old journal, which does not say.
     """
 
     path: Path
@@ -61,9 +62,15 @@ class Contents:
             began = (
                 f"Started on {datetime.fromtimestamp(self.began, UTC):%Y-%m-%d} at {self.time_of(0)} UTC, and ran for"
             )
-        end = {"closed": " until it was closed", "killed": " until it was killed or the journal ends"}.get(self.end, "")
+        span = f"{self.seconds:.3f} s"
+        if self.end == "closed":
+            span += " until it was closed"
+        elif self.end == "stopped":
+            span += " until the simulation stopped the node" if self.is_simulated else " until the node was aborted"
+        elif self.end == "killed":
+            span = f"at least {span}. There the journal breaks off, as it does when a process is killed"
         groups = f" It joined {', '.join(map(value_text, self.groups))}." if self.groups else ""
-        yield Text(f"  {began} {self.seconds:.3f} s{end}.{groups} It made {counted(self.calls, 'call')}.")
+        yield Text(f"  {began} {span}.{groups} It made {counted(self.calls, 'call')}.")
 
     def as_json(self) -> dict[str, Any]:
         """Return the fields for `--json`."""
@@ -91,7 +98,9 @@ def contents_of(path: Path) -> Contents:
     opened, began, end = reader.opened, None, ""
     if opened:
         began = opened.clock if opened.date is None else opened.date
-        end = "closed" if reader.closed and reader.closed.by_application else "killed"
+        end = "killed"
+        if reader.closed:
+            end = "closed" if reader.closed.by_application else "stopped"
     return Contents(
         path=path,
         is_old=opened is None,
@@ -132,7 +141,7 @@ class Timeline(Observer):
         if isinstance(call.call, calls.Multicast) and not self._reader.opened:  # an old journal has nil for each body
             self._show(Event(call.seconds, f"calls {call.text(with_bodies=False)}", call.place, is_call=True))
             return
-        words = f"calls {call.text(with_bodies=self._bodies)}"
+        words = f"{call.verb} {call.text(with_bodies=self._bodies)}"
         if isinstance(call.call, calls.Multicast) and isinstance(ask := envelope_in(call.call.bodies), Ask):
             if call.local_reply is not None and self._bodies:
                 words += f", which returns {describe_request(ask).result_text(call.local_reply)}"

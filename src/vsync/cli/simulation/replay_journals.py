@@ -6,22 +6,19 @@ no site is running, so nothing expires while the debugger waits.
 JSON: `file`, `result` (the worst of all), and `journals`. Each of those has `file`, `node`, `address`, `processes`,
 `groups`, `began`, `simulated`, `seconds`, `calls` and `end`. With `--main` it also has `result` ("exact", "equivalent",
 "stopped", "differs" or "failed"), `difference` (null, or `seconds`, `expected`, `came` and `place`), `failure` (null,
-or the exception) and `stop` (null, or the call at which `--until` stopped). With `--step` it has `steps`. A step and a
-stop have `seconds`, `words` and `place`.
+or the exception), `departure` (null, or what differed before any call did) and `stop` (null, or where `--until`
+stopped). With `--step` it has `steps`. A step, a departure and a stop have `seconds`, `words` and `place`.
 """
 
 import argparse
-import bdb
 import contextlib
 import heapq
 import linecache
-import pdb
 import platform
-import re
 import reprlib
 import sys
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from types import FrameType
 from typing import Any, Final
@@ -30,6 +27,7 @@ from rich.text import Text
 
 from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.simulation.journal_stops import Debugger, LineWatch, is_quit
 from vsync.cli.simulation.journal_timeline import Contents, Event, Timeline, contents_of, recorded_events
 from vsync.cli.simulation.replay_navigation import Target
 from vsync.cli.simulation.user_main import imported_main
@@ -58,10 +56,11 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
     if not arguments.main:
         return _describe(journals, arguments, terminal)
     reports: list[dict[str, Any]] = []
+    line = LineWatch.named_by(arguments.until or "")
     prints_to = sys.stderr if terminal.json else sys.stdout  # what the application prints is no part of the JSON
     for contents in journals:
         with contextlib.redirect_stdout(prints_to), imported_main(arguments.main) as main:
-            run = _Run(main, contents, arguments, terminal)
+            run = _Run(main, contents, line, arguments, terminal)
             if reports:
                 terminal.show(Text())
             terminal.show(*contents.heading())
@@ -71,7 +70,7 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
     result = max((report["result"] for report in reports), key=RESULTS.index)
     is_wrong = result in ("differs", "failed")
     if arguments.until and not is_wrong and not any(report["stop"] for report in reports):
-        raise InputError(f"no call contains {arguments.until!r}: --step --bodies shows how calls are written")
+        raise InputError(line.why_not_reached() if line else _why_not_found(Target(arguments.until)))
     if not (arguments.step or arguments.until):
         typed = command("vsync", "replay", *names, "--main", arguments.main)
         next_steps = {
@@ -81,6 +80,14 @@ def replay_journals(arguments: argparse.Namespace, terminal: Terminal) -> Outcom
         terminal.show(Text(), suggested(next_steps, terminal.columns))
     fields = {"file": arguments.file, "result": result, "journals": reports}
     return Outcome(exit=Exit.VIOLATED if is_wrong else Exit.HOLDS, fields=fields)
+
+
+def _why_not_found(target: Target) -> str:
+    if target.at_ms is not None:
+        return f"no call is made at {target.words} or later: --step shows the times of the calls"
+    if target.words == "crash":
+        return "nothing crashes in these journals: each application ends by itself"
+    return f"no call contains {target.words!r}: --step --bodies shows how calls are written"
 
 
 def _journals_in(names: list[str]) -> list[Path]:
@@ -153,8 +160,17 @@ def _event_as_json(event: Event) -> dict[str, Any]:
 class _Run(Observer):
     """The replay of one journal. It `has_quit` if the user has left the debugger."""
 
-    def __init__(self, main: Main[Any], contents: Contents, arguments: argparse.Namespace, terminal: Terminal) -> None:
+    def __init__(
+        self,
+        main: Main[Any],
+        contents: Contents,
+        line: LineWatch | None,
+        arguments: argparse.Namespace,
+        terminal: Terminal,
+    ) -> None:
         self.has_quit = False
+        self._line = line
+        self._clean_up = contextlib.ExitStack()
         self._contents, self._arguments, self._terminal = contents, arguments, terminal
         self._replay = replay = JournalReplay(main, contents.path)
         self._timeline = Timeline(replay.reader, self._show, bodies=arguments.bodies, internal=arguments.internal)
@@ -168,14 +184,17 @@ class _Run(Observer):
         """Run the application, show the result, and return its fields for `--json`."""
         failure: BaseException | None = None
         try:
-            self._replay.run()
+            with self._clean_up:
+                if self._line:
+                    self._clean_up.enter_context(self._line.watching(self._stop_at_line))
+                self._replay.run()
         except SystemExit as end:  # that of the application must not end this command
             failure = end if end.code else None
         except Exception as error:
             failure = error
         if self._output_error:
             raise self._output_error
-        if failure and _is_quit(failure):
+        if failure and is_quit(failure):
             failure, self.has_quit = None, True
         result = self._conclude(failure)
         fields: dict[str, Any] = {"result": result, "difference": None, "failure": failure and repr(failure)}
@@ -183,6 +202,8 @@ class _Run(Observer):
             expected, came = difference.texts()
             place = difference.actual and difference.actual.place and str(difference.actual.place)
             fields["difference"] = {"seconds": difference.seconds, "expected": expected, "came": came, "place": place}
+        departure = None if result == "stopped" else self._departure()
+        fields["departure"] = departure and _event_as_json(departure)
         fields["stop"] = self._stop and _event_as_json(self._stop)
         return fields | ({"steps": [*map(_event_as_json, self._steps)]} if self._arguments.step else {})
 
@@ -195,6 +216,17 @@ class _Run(Observer):
     def notice_read(self, entry: Entry) -> None:
         if self._arguments.step:
             self._timeline.notice_read(entry)
+
+    def journal_ended(self) -> None:
+        if self._target.words != "crash" or self._contents.end == "closed":
+            return
+        self._stop = Event(self._contents.seconds, "is at the end of its journal")
+        self._print(_line_of(self._stop, self._contents))
+        if self._replay.has_returned:
+            self._print(Text("main has returned."))
+        for frames in self._replay.player.waiting_tasks():
+            self._print(Text(f"The task of {frames[-1].f_code.co_name} waits at:"), *_frames_with_variables(frames))
+        self._replay.stop()
 
     def _show(self, event: Event) -> None:
         if self._terminal.json:
@@ -212,28 +244,43 @@ class _Run(Observer):
     # -- Stopping -------------------------------------------------------------------------------
 
     def _is_target(self, call: MadeCall) -> bool:
-        """Whether `--until` names this call: by its words, its line, or a time such as `1.5s` that has come."""
-        if call.is_internal and not self._arguments.internal:
+        """Whether `--until` names this call: by its words, or by a time such as `1.5s` that has come."""
+        if self._line or (call.is_internal and not self._arguments.internal):
             return False
         target = self._target
         if target.at_ms is not None:
             began = self._contents.began if self._contents.is_simulated else None
             return (began or 0) + call.seconds >= target.at_ms / 1000
-        if re.fullmatch(r".+\.py:\d+", target.words):
-            return call.place is not None and f"{call.place.file}:{call.place.line}".endswith(target.words)
         return target.is_in(call.text(characters_max=None))
 
     def _stop_at(self, call: MadeCall) -> None:
-        self._stop = event = Event(call.seconds, f"calls {call.text()}", call.place, is_call=True)
+        self._stop = event = Event(call.seconds, f"{call.verb} {call.text()}", call.place, is_call=True)
         frames = list(application_frames()) or self._replay.player.waiting_frames()
         if not self._arguments.step or not self._arguments.bodies:  # else this line has just been shown
             self._print(_line_of(event, self._contents))
-        if frames and sys.stdin.isatty() and not self._terminal.json:
-            self._print(Text("This is pdb: p NAME prints a variable, c continues to the next such call, q quits."))
-            _Debugger(frames[0], self._quit).set_trace()
-        else:
+        if debugger := self._debugger_in(frames, "the next such call"):
+            debugger.set_trace()
+
+    def _stop_at_line(self, frame: FrameType) -> None:
+        if self._replay.player.is_over:  # the line runs only because the replay cancels the application
+            return
+        place = Place(frame.f_code.co_filename, frame.f_lineno)
+        self._stop = Event(self._replay.player.seconds, "reaches the line", place, is_call=True)
+        self._print(_line_of(self._stop, self._contents))
+        if debugger := self._debugger_in(list(application_frames()), "the next time that this line runs"):
+            debugger.break_at(frame)
+
+    def _debugger_in(self, frames: list[FrameType], next_stop: str) -> Debugger | None:
+        """Return a debugger for the innermost frame. Without a terminal, show the frames and end the replay instead."""
+        if not frames or not sys.stdin.isatty() or self._terminal.json:
             self._print(*_frames_with_variables(frames))
             self._replay.stop()
+            return None
+        self._print(Text(f"This is pdb: p NAME prints a variable, c continues to {next_stop}, q quits."))
+        debugger = Debugger(frames[0], self._quit, lambda: self._replay.player.is_over)
+        if self._line:  # all debuggers share their breakpoints, so the next journal would have this one twice
+            self._clean_up.callback(debugger.clear_all_breaks)
+        return debugger
 
     def _quit(self) -> None:
         self.has_quit = True
@@ -246,6 +293,10 @@ class _Run(Observer):
         if self.has_quit or replay.is_stopped:
             show(Text("Stopped."))
             return "stopped"
+        if departure := self._departure():
+            time = contents.time_of(departure.seconds).strip()
+            show(Text(f"The replay first departs from the journal at {time}: {departure.words}.", "yellow"))
+            show(*_source_of(departure.place) if departure.place else ())
         if difference := replay.reader.difference:
             expected, actual = difference.texts()
             place = difference.actual and difference.actual.place
@@ -259,7 +310,7 @@ class _Run(Observer):
             how = ", after the same calls as in the recorded run" if is_as_recorded else ""
             show(Text(f"The application raises an exception{how}:", "bold red"), Text(_traceback_of(failure)))
         if difference or replay.player.departure is not None or contents.is_old:
-            show(*self._causes(is_different=bool(difference or failure)))
+            show(*self._causes())
         if failure and not isinstance(failure, Diverged):
             return "failed"
         if difference or failure:
@@ -273,15 +324,23 @@ class _Run(Observer):
         show(Text(f"Replayed exactly: the application made every call as recorded.{returned}", "green"))
         return "exact"
 
-    def _causes(self, *, is_different: bool) -> Iterator[Text]:
+    def _departure(self) -> Event | None:
+        """Return how the replay has departed from the recorded run, if that was before any call differed."""
+        player, difference = self._replay.player, self._replay.reader.difference
+        if player.departure is None:
+            return None
+        if player.other_timer:
+            return Event(player.departure, *player.other_timer)
+        if difference and difference.seconds <= player.departure:
+            return None
+        return Event(player.departure, "the application's tasks and timers do not run as recorded")
+
+    def _causes(self) -> Iterator[Text]:
         """Say why the replay is not exact."""
         opened, player = self._replay.reader.opened, self._replay.player
         if opened is None:
             yield Text("This older journal lacks the bodies of calls, the order of tasks and the logs of services.")
             return
-        if not is_different and player.departure is not None:
-            time = self._contents.time_of(player.departure).strip()
-            yield Text(f"From {time} on, the application's tasks and timers did not run as recorded.", "yellow")
         if player.disturbance is not None:
             time = self._contents.time_of(player.disturbance).strip()
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
@@ -289,36 +348,6 @@ class _Run(Observer):
             yield Text(f"The journal was written by vsync {opened.release} on Python {opened.python}: try with those.")
         elif player.disturbance is None:
             yield Text("The code has changed, or it depends on what journals lack, such as random numbers or files.")
-
-
-class _Debugger(pdb.Pdb):
-    """A debugger that opens in a frame of the application, although that is in the middle of a call to vsync."""
-
-    def __init__(self, frame: FrameType, on_quit: Callable[[], None]) -> None:
-        super().__init__(nosigint=True)
-        self._first: FrameType | None = frame
-        self._on_quit = on_quit
-
-    def interaction(self, frame: FrameType | None, traceback: Any) -> None:
-        frame, self._first = self._first or frame, None
-        super().interaction(frame, traceback)
-
-    def user_exception(self, frame: FrameType, exc_info: Any) -> None:
-        """Each `await` of vsync's code ends with a `StopIteration`, at which `next` would stop."""
-        if is_application(frame.f_code.co_filename) and exc_info[0] is not StopIteration:
-            super().user_exception(frame, exc_info)
-
-    def set_quit(self) -> None:
-        """End the replay. pdb would raise an exception in vsync's code, which may take it for a failed request."""
-        self.set_continue()
-        self._on_quit()
-
-
-def _is_quit(error: BaseException) -> bool:
-    """Whether the user has quit the debugger of a `breakpoint()`."""
-    if isinstance(error, BaseExceptionGroup):
-        return any(map(_is_quit, error.exceptions))
-    return isinstance(error, bdb.BdbQuit)
 
 
 def _source_of(place: Place) -> Iterator[Text]:

@@ -12,8 +12,10 @@ from vsync.node.values import calls
 from vsync.node.values.bodies import count_of, decoder_of
 from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.testing.players.exact import ExactPlayer
-from vsync.testing.players.made_calls import Place
+from vsync.testing.players.made_calls import MadeCall, Place, replying_place
 from vsync.testing.players.tolerant import SPAWNED, Diverged
+from vsync.tools.request_text import envelope_in
+from vsync.tools.rpc.envelopes import Answer, Answers
 
 
 class ReplayedAccess:
@@ -119,13 +121,15 @@ class _ReplayedLine:
             OWNER.reset(token)
 
     def note_body(self, route: Route, data: bytes) -> None:
-        self._places.append(self._note(calls.Multicast(*route, data)))
+        player = self._player
+        place = replying_place() if isinstance(envelope_in(data), Answer | Answers) else player.place()
+        self._places.append(place)
+        self._tell(player.reader.made_with(calls.Multicast(*route, data), self._spawn, player.seconds, place))
 
-    def _note(self, call: calls.Call) -> Place | None:
-        player, place = self._player, self._player.place()
-        if not player.is_over:
-            player.reader.observer.call_made(player.reader.made_call(call, self._spawn, player.seconds, place))
-        return place
+    def _tell(self, made: list[MadeCall]) -> None:
+        for each in made:
+            if not self._player.is_over:
+                self._player.reader.observer.call_made(each)
 
     def submit(self, call: calls.Call, *, at_once: bool = False) -> None:
         player = self._player
@@ -133,7 +137,8 @@ class _ReplayedLine:
             bodies = count_of(call.bodies)
             places, self._places = self._places[:bodies], self._places[bodies:]
         else:
-            places = [self._note(call)]
+            places = [player.place()]
+            self._tell(player.reader.made_calls(call, self._spawn, player.seconds, places))
         if player.is_over:
             return
         player.reader.compare(call, self._spawn, player.seconds, places)

@@ -30,7 +30,14 @@ from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generato
 from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, TASK, Entry, Resumed, Sample, entries_of, redacted
 from vsync.node.values import calls
 from vsync.node.values.bodies import count_of, decoder_of, encoded
-from vsync.testing.players.made_calls import MadeCall, Place, application_frames, frames_of_task
+from vsync.testing.players.made_calls import (
+    MadeCall,
+    OtherTimer,
+    Place,
+    application_frames,
+    frames_of_task,
+    running_place,
+)
 from vsync.testing.players.reader import Reader
 from vsync.testing.players.tolerant import TolerantPlayer
 from vsync.testing.virtual_loop import VirtualLoop
@@ -84,6 +91,7 @@ class ExactPlayer:
         is_over: Whether the replay has ended, so that whatever the application still does means nothing.
         was_cancelled: Whether the application was cancelled from outside, as by SIGTERM.
         departure: When the replay departed from the recorded run, in seconds; None if it has not.
+        other_timer: The timer in which it departed, if it was in a timer, and before any call differed.
         disturbance: When something that the journal lacks first woke the recorded application, if that has happened.
         listeners: The newest process of the node, and of each spawned node.
     """
@@ -98,6 +106,7 @@ class ExactPlayer:
         self.is_exact = reader.opened is not None
         self.is_over = self.was_cancelled = False
         self.departure: float | None = None
+        self.other_timer: OtherTimer | None = None
         self.disturbance: float | None = None
         self.listeners: dict[int, calls.NoticeListener] = {}
         self.loop: asyncio.AbstractEventLoop = loop
@@ -106,6 +115,7 @@ class ExactPlayer:
         self._samples: dict[str, Any] = {CLOCK: self._began, ABOUT: reader.about}
         self._ready: deque[asyncio.Handle] = deque()
         self._timers: dict[int, asyncio.TimerHandle] = {}  # by number
+        self._timer_places: dict[int, Place | None] = {}  # the line that has set each of those
         self._generators: deque[Any] = deque()  # the coroutines that close those that were collected
         self._work: dict[tuple[str, int], _Work] = {}  # by name and number
         self._results: dict[str, Iterator[Resumed]] = {}  # by name; they are read ahead after a departure
@@ -128,8 +138,8 @@ class ExactPlayer:
 
     def place(self) -> Place | None:
         """Return the line of the application that is running; or else the one that has started the running task."""
-        for frame in application_frames():
-            return Place(frame.f_code.co_filename, frame.f_lineno)
+        if place := running_place():
+            return place
         task = asyncio.current_task()
         return self._origins[task].place if task in self._origins else None
 
@@ -138,6 +148,12 @@ class ExactPlayer:
         task = asyncio.current_task()
         starter = self._origins[task].task() if task in self._origins else None
         return frames_of_task(starter) if starter else []
+
+    def waiting_tasks(self) -> list[list[FrameType]]:
+        """Return the application's frames in each task that has some, the oldest task first."""
+        ages = {task: age for age, task in enumerate(self._origins)}  # the task of `main` has no origin
+        tasks = sorted(asyncio.all_tasks(), key=lambda task: ages.get(task, -1))
+        return [frames for frames in map(frames_of_task, tasks) if frames]
 
     # -- Playing --------------------------------------------------------------------------------
 
@@ -153,7 +169,9 @@ class ExactPlayer:
             for _ in range(LAST_STEPS_MAX):
                 if not self.is_exact or not await self._run_step():
                     break
-        if not self.is_exact and not self.is_over:
+        if self.is_exact and not self.is_over:
+            self.reader.observer.journal_ended()
+        elif not self.is_over:
             await self.tolerant.play(self._began, self.listeners)
 
     def depart(self) -> None:
@@ -202,6 +220,10 @@ class ExactPlayer:
             case entries.Fired(number, when) if self._has_timer(number, when):
                 self.reader.take()
                 await self._run(self._timers.pop(number))
+            case entries.Fired(number, when):
+                if not self.reader.difference:
+                    self.other_timer = self._other_timer(number, when)
+                self.depart()
             case Resumed(name, number) if (name, number) in self._work:
                 self.reader.take()
                 self._work.pop((name, number)).end(what)
@@ -226,6 +248,14 @@ class ExactPlayer:
     def _has_timer(self, number: int, when: float) -> bool:
         timer = self._timers.get(number)
         return timer is not None and timer.when() == when and not timer.cancelled()
+
+    def _other_timer(self, number: int, when: float) -> OtherTimer:
+        """Say what the application has in place of a timer that fires in the journal."""
+        timer, place = self._timers.get(number), self._timer_places.get(number)
+        if timer is None or timer.cancelled() or place is None:
+            return OtherTimer("a timer fires in the journal that the application does not have")
+        direction = "earlier" if timer.when() < when else "later"
+        return OtherTimer(f"a timer is due {abs(timer.when() - when):.3f} s {direction} than in the journal", place)
 
     def _deliver(self) -> None:
         entry: Any = self._take_call_or_notice()
@@ -274,6 +304,8 @@ class ExactPlayer:
         number = next(self._timer_numbers)
         if not number % 1024:  # most timers are timeouts, which are cancelled and never fire
             self._timers = {each: timer for each, timer in self._timers.items() if not timer.cancelled()}
+            self._timer_places = {each: self._timer_places[each] for each in self._timers}
+        self._timer_places[number] = running_place()
         self._timers[number] = timer = asyncio.TimerHandle(when, callback, arguments, self.loop, context)
         return timer
 

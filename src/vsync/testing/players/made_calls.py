@@ -16,8 +16,17 @@ import attrs
 from msgspec.structs import astuple
 
 from vsync.node.values import calls
-from vsync.tools.request_text import CHARACTERS_MAX, body_text, describe_request, envelope_in, group_title, value_text
-from vsync.tools.rpc.envelopes import Ask
+from vsync.tools.request_text import (
+    CHARACTERS_MAX,
+    Call,
+    body_text,
+    describe_request,
+    envelope_in,
+    group_title,
+    value_text,
+)
+from vsync.tools.rpc.envelopes import Answer, Ask
+from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
 _LIBRARIES: Final = (f"{Path(__file__).parents[2]}{os.sep}", "<frozen ")
@@ -46,6 +55,7 @@ class MadeCall:
         place: The line that made it, if that is known.
         local_reply: For a read that a member answers from its own replica, the encoded reply. Such a read sends
             nothing, so the journal does not have it, and ``call`` is the request that a client would have sent.
+        request: For a reply, the request that it answers, if that is known.
     """
 
     call: calls.Call
@@ -54,6 +64,18 @@ class MadeCall:
     to: tuple[str | Address, ...] = attrs.field(eq=False, default=())
     place: Place | None = attrs.field(eq=False, default=None)
     local_reply: bytes | None = None
+    request: Ask | None = attrs.field(eq=False, default=None)
+
+    @property
+    def answer(self) -> Answer | None:
+        """The reply that this call sends, if it is one."""
+        envelope = envelope_in(self.call.bodies) if isinstance(self.call, calls.Multicast) else None
+        return envelope if isinstance(envelope, Answer) else None
+
+    @property
+    def verb(self) -> str:
+        """The word between the process and the ``text``."""
+        return "sends" if self.answer else "calls"
 
     @property
     def is_internal(self) -> bool:
@@ -71,6 +93,8 @@ class MadeCall:
 
     def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
         """Return the call as source code, such as ``stock.put("sold", 3)`` or ``join("shop")``."""
+        if (answer := self.answer) and self.request:
+            return _reply_text(answer, describe_request(self.request), with_bodies, characters_max)
         match call := self.call:
             case calls.Multicast(kind=kind, bodies=body):
                 text = body_text(body, with_bodies=with_bodies, characters_max=characters_max)
@@ -91,6 +115,26 @@ class MadeCall:
         return f"{type(call).__name__.lower()}({', '.join(texts)})"
 
 
+def _reply_text(answer: Answer, request: Call, with_bodies: bool, characters_max: int | None) -> str:
+    """Return words such as ``the reply 8 to total.add(7) from 2.1.1``."""
+    if not with_bodies:
+        reply = "a reply"
+    elif answer.what == "null":
+        reply = "a null reply"
+    elif answer.what == "error":
+        reply = f"the error {Call('').result_text(bytes(answer.body), characters_max)}"
+    else:
+        reply = f"the reply {request.result_text(bytes(answer.body), characters_max)}"
+    return f"{reply} to {request.text(with_bodies=with_bodies, characters_max=characters_max)} from {answer.caller}"
+
+
+class OtherTimer(NamedTuple):
+    """How a timer of the application differs from the journal's, and the line that has set it, if that is known."""
+
+    words: str
+    place: Place | None = None
+
+
 @attrs.frozen
 class Difference:
     """The first call that differs: the journal's, and the application's. None stands for no further call."""
@@ -108,12 +152,20 @@ class Difference:
     def texts(self) -> tuple[str, str]:
         """Return both calls in words, with as much detail as it takes to tell them apart."""
         expected, actual = self.expected, self.actual
+        if expected and expected.answer and actual is None:
+            return expected.text(), "no reply to that"
+        if actual and actual.answer and expected is None:
+            return "no reply to that request", actual.text()
         if expected is None or actual is None:
             return (expected.text() if expected else "no further call", actual.text() if actual else "no call")
         for characters_max in (CHARACTERS_MAX, None):
             texts = expected.text(characters_max=characters_max), actual.text(characters_max=characters_max)
             if texts[0] != texts[1]:
                 return texts
+        if expected.answer and actual.answer and expected.answer.body != actual.answer.body:
+            # A tool's reply has more than the result of the call, such as the id of a job.
+            whole = [Call("").result_text(bytes(each.body), None) for each in (expected.answer, actual.answer)]
+            return f"{expected.text()}, sent as {whole[0]}", f"{actual.text()}, sent as {whole[1]}"
         return f"{expected.text()}, as {expected.call}", f"{actual.text()}, as {actual.call}"
 
     def __str__(self) -> str:
@@ -129,6 +181,24 @@ def application_frames() -> Iterator[FrameType]:
         if is_application(frame.f_code.co_filename):
             yield frame
         frame = frame.f_back
+
+
+def running_place() -> Place | None:
+    """Return the innermost line of the application in the running task or callback, if it has one."""
+    for frame in application_frames():
+        return Place(frame.f_code.co_filename, frame.f_lineno)
+    return None
+
+
+def replying_place() -> Place | None:
+    """Return the line of the application that is calling a method such as ``Request.reply``, if one is.
+
+    Most replies are sent after the entry or the update has returned. Any line that is running then is not their cause.
+    """
+    frame = sys._getframe()
+    while frame.f_back and not is_application(frame.f_back.f_code.co_filename):
+        frame = frame.f_back
+    return running_place() if frame.f_globals.get("__name__") == Request.__module__ else None
 
 
 def frames_of_task(task: asyncio.Task[Any]) -> list[FrameType]:

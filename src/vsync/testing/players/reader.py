@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
@@ -12,12 +12,23 @@ from msgspec.structs import replace
 from vsync.errors import InputError
 from vsync.node.client.journal_format import Closed, Entry, Opened, entries_of, redacted
 from vsync.node.values import calls
-from vsync.node.values.bodies import bodies_in
+from vsync.node.values.bodies import bodies_in, encoded
 from vsync.testing.players.made_calls import Difference, MadeCall, Place
+from vsync.tools.request_text import envelope_in
+from vsync.tools.rpc.envelopes import Answer, Answers, Ask
 from vsync.types import Address
 
 UNANSWERED: Final = calls.State | calls.Unmonitor | calls.Give | calls.Loaded | calls.Stalled
 """The calls on which no notice of the journal depends."""
+
+REQUESTS_MAX: Final = 20_000
+"""How many of the latest requests are kept, to say what a reply answers. Many requests never get one."""
+
+REPLY_SECONDS: Final = 1
+"""A killed process may have been about to send a reply that the replay sends this close to the end of the journal."""
+
+_Subject = tuple[int, Address, int] | None
+"""What a call is compared by: for a reply the process, the caller and the number of the request; else None."""
 
 
 class Observer:
@@ -28,6 +39,9 @@ class Observer:
 
     def notice_read(self, entry: Entry) -> None:
         """The application gets a notice of the journal."""
+
+    def journal_ended(self) -> None:
+        """The application has had the last input of the journal, and is still running."""
 
 
 class Reader:
@@ -63,8 +77,9 @@ class Reader:
         self.names: dict[Address, str] = {}
         self.difference: Difference | None = None
         self._lookups: dict[tuple[int, int], str] = {}  # the group of each unanswered one, by process and id
-        self._expected: deque[MadeCall] = deque()  # calls of the journal that the application has not made yet
-        self._actual: deque[MadeCall] = deque()  # and the reverse
+        self._requests: OrderedDict[tuple[Address, int], Ask] = OrderedDict()  # by caller and number
+        self._expected: dict[_Subject, deque[MadeCall]] = {}  # the journal's calls that the application has not made
+        self._actual: dict[_Subject, deque[MadeCall]] = {}  # and the reverse
 
     def __iter__(self) -> Iterator[Entry]:
         while self.head:
@@ -86,23 +101,38 @@ class Reader:
                 self._lookups[entry.spawn, what.id] = name
             case calls.Done(id, Address() as address) if (entry.spawn, id) in self._lookups:
                 self.names[address] = self._lookups.pop((entry.spawn, id))
+            case calls.Messages():
+                self._note_requests(what)
         if isinstance(what, calls.Notice):
             self.observer.notice_read(entry)
         elif isinstance(what, calls.Call):
             self._compare(self._expected, what, entry.spawn, entry.seconds, [])
         return entry
 
-    def made_call(self, call: calls.Call, spawn: int, seconds: float, place: Place | None = None) -> MadeCall:
-        """Describe a call. That of a multicast has one body."""
-        to = tuple(self.names.get(each, each) for each in call.to) if isinstance(call, calls.Multicast) else ()
-        return MadeCall(replace(redacted(call), id=0), spawn, seconds, to, place)
-
     def made_calls(self, call: calls.Call, spawn: int, seconds: float, places: list[Place | None]) -> list[MadeCall]:
-        """Describe a call, or each body of a batch. ``places`` has the line that made each, or is empty."""
-        each = [call]
-        if isinstance(call, calls.Multicast):
-            each = [replace(call, bodies=body) for body in bodies_in(call.bodies)]
-        return [self.made_call(one, spawn, seconds, places[n] if places else None) for n, one in enumerate(each)]
+        """Describe a call, or each body and reply of a batch. ``places`` has the line of each body, or is empty."""
+        if not isinstance(call, calls.Multicast):
+            return [MadeCall(replace(redacted(call), id=0), spawn, seconds, place=places[0] if places else None)]
+        made = []
+        for index, body in enumerate(bodies_in(call.bodies)):
+            made += self.made_with(replace(call, bodies=body), spawn, seconds, places[index] if places else None)
+        return made
+
+    def made_with(self, call: calls.Multicast, spawn: int, seconds: float, place: Place | None) -> list[MadeCall]:
+        """Describe a multicast that has one body in place of a batch. That body may hold several replies."""
+        call, to = replace(call, id=0), tuple(self.names.get(each, each) for each in call.to)
+        match envelope_in(call.bodies):
+            case Answers(caller=caller, number=first, bodies=bodies):
+                answers = [Answer(caller, number, "reply", body) for number, body in enumerate(bodies, first)]
+            case Answer() as answer:
+                answers = [answer]
+            case _:
+                return [MadeCall(call, spawn, seconds, to, place)]
+        made = []
+        for answer in answers:
+            request = self._requests.get((answer.caller, answer.number))
+            made.append(MadeCall(replace(call, bodies=encoded(answer)), spawn, seconds, to, place, request=request))
+        return made
 
     def compare(self, call: calls.Call, spawn: int, seconds: float, places: list[Place | None]) -> None:
         """Compare a call of the application with the journal's next one, as soon as that has been read."""
@@ -111,14 +141,22 @@ class Reader:
     def compare_the_rest(self) -> None:
         """Note a call that only one of the two has, now that the application has made its last."""
         self.observer = Observer()
-        while self.head and not self.difference and not self._expected:
+        while self.head and (self._actual.keys() - {None} or not (self.difference or self._expected)):
             self.take()
-        if self.difference:
-            return
-        if self._expected:
-            self.difference = Difference(self._expected[0], None)
-        elif self._actual and self.closed and self.closed.by_application:  # a killed process might have made it, too
-            self.difference = Difference(None, self._actual[0])
+        found = [self.difference] if self.difference else []
+        found += [Difference(waiting[0], None) for waiting in self._expected.values()]
+        is_complete = self.closed and self.closed.by_application  # a killed process might have made more calls
+        for subject, waiting in self._actual.items():
+            if is_complete or (subject and waiting[0].seconds < self.seconds - REPLY_SECONDS):
+                found.append(Difference(None, waiting[0]))
+        self.difference = min(found, key=lambda each: each.seconds, default=None)
+
+    def _note_requests(self, messages: calls.Messages) -> None:
+        for body in bodies_in(messages.bodies):
+            if isinstance(ask := envelope_in(body), Ask):
+                self._requests[messages.sender, ask.number] = ask
+                if len(self._requests) > REQUESTS_MAX:
+                    self._requests.popitem(last=False)
 
     def _next(self) -> Entry | None:
         """Entries are also taken inside the application's calls, which must not fail because the file is damaged."""
@@ -129,12 +167,35 @@ class Reader:
             return None
 
     def _compare(
-        self, queue: deque[MadeCall], call: calls.Call, spawn: int, seconds: float, places: list[Place | None]
+        self,
+        waiting: dict[_Subject, deque[MadeCall]],
+        call: calls.Call,
+        spawn: int,
+        seconds: float,
+        places: list[Place | None],
     ) -> None:
-        """Bodies are compared one by one, since how they are batched depends on timing."""
-        if self.difference or not self._compares or isinstance(call, UNANSWERED):
+        """Compare bodies one by one, and a reply with the reply to the same request.
+
+        How bodies are batched depends on timing. So does the order of replies, because some of them wait for a log.
+        """
+        if not self._compares or isinstance(call, UNANSWERED):
             return
-        queue.extend(self.made_calls(call, spawn, seconds, places))
-        while self._expected and self._actual and not self.difference:
-            if (expected := self._expected.popleft()) != (actual := self._actual.popleft()):
-                self.difference = Difference(expected, actual)
+        for made in self.made_calls(call, spawn, seconds, places):
+            answer = made.answer
+            subject = (spawn, answer.caller, answer.number) if answer else None
+            if self.difference and not answer:
+                continue  # replies are still paired, since an earlier one may turn out to be missing
+            waiting.setdefault(subject, deque()).append(made)
+            if subject in self._expected and subject in self._actual:
+                expected, actual = _take_first(self._expected, subject), _take_first(self._actual, subject)
+                if expected != actual and not self.difference:
+                    self.difference = Difference(expected, actual)
+                    self._expected.pop(None, None)
+                    self._actual.pop(None, None)
+
+
+def _take_first(waiting: dict[_Subject, deque[MadeCall]], subject: _Subject) -> MadeCall:
+    first = waiting[subject].popleft()
+    if not waiting[subject]:
+        del waiting[subject]
+    return first

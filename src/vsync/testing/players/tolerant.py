@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import Counter
 from collections.abc import Callable, Container
 from typing import Any, Final
 
@@ -18,8 +19,10 @@ from vsync.node.client.journal_format import Entry, Sample, redacted
 from vsync.node.client.outbox import BATCH_ID
 from vsync.node.host.waiters import Waiters
 from vsync.node.values import calls
-from vsync.node.values.bodies import count_of
+from vsync.node.values.bodies import bodies_in
 from vsync.testing.players.reader import UNANSWERED, Reader
+from vsync.tools.request_text import envelope_in
+from vsync.tools.rpc.envelopes import Answer, Answers
 
 REQUIRED_CALL_SECONDS: Final = 60
 """How much later than in the journal the application may make a call, or come to its end."""
@@ -47,7 +50,7 @@ class TolerantPlayer:
         self._starting: calls.NoticeListener | None = None
         self._made: list[calls.Call] = []  # calls of the application that the journal has not reached
         self._ids: dict[int, int] = {0: 0}  # the id of each call in the journal, and in this run
-        self._owed = 0  # how many more bodies the journal has multicast than the application
+        self._owed: Counter[str] = Counter()  # how many more bodies the journal has sent than the application, by kind
         self._unacknowledged = 0  # batches that the application had sent when this player took over
         self._looking: dict[int, str] = {}
         self._found: dict[str | None, calls.Done] = {}
@@ -80,8 +83,8 @@ class TolerantPlayer:
     def submit(self, call: calls.Call) -> None:
         """Take a call of the application."""
         if isinstance(call, calls.Multicast) and self._listener:
-            self._owed -= count_of(call.bodies)
-            ahead_seconds = 0 if self._owed >= 0 else 0.1  # so time passes while an application floods
+            self._owed.subtract(self._kinds_in(call))
+            ahead_seconds = 0 if self._owed.total() >= 0 else 0.1  # so time passes while an application floods
             self._loop.call_later(ahead_seconds, self._listener.notify, calls.Done(BATCH_ID))
         elif not isinstance(call, UNANSWERED):
             self._made.append(redacted(call))
@@ -109,19 +112,27 @@ class TolerantPlayer:
             elif isinstance(what, calls.Ready):
                 await self._begin(what)
             elif isinstance(what, calls.Multicast):
-                self._owed += count_of(what.bodies)
-                if not await self._wait_until(lambda: self._owed <= 0, OPTIONAL_CALL_SECONDS):
-                    self._owed = 0
+                self._owed.update(self._kinds_in(what))
+                if not await self._wait_until(lambda: max(self._owed.values(), default=0) <= 0, OPTIONAL_CALL_SECONDS):
+                    self._owed = Counter({kind: min(bodies, 0) for kind, bodies in self._owed.items()})
             elif isinstance(what, calls.Notice):
                 await self._notify(what)
             elif isinstance(what, calls.Call) and not isinstance(what, UNANSWERED):
                 await self._await(what, entry.seconds)
+        await asyncio.sleep(1e-6)  # virtual time passes only when the application has done all that it can
+        self._reader.observer.journal_ended()
         await asyncio.sleep(REQUIRED_CALL_SECONDS)
+
+    def _kinds_in(self, call: calls.Multicast) -> list[str]:
+        """Return the kind of each body. If a late reply passed for a request, that could get its answer too early."""
+        has_bodies = self._reader.opened is not None  # older journals do not
+        envelopes = map(envelope_in, bodies_in(call.bodies))
+        return ["reply" if has_bodies and isinstance(each, Answer | Answers) else "other" for each in envelopes]
 
     async def _begin(self, ready: calls.Ready) -> None:
         if not await self._wait_until(lambda: self._starting is not self._listener):
             raise Diverged(f"the journal continues with the process {ready.process}, but the application makes no call")
-        self._listener, self._made, self._ids, self._owed = self._starting, [], {0: 0}, 0
+        self._listener, self._made, self._ids, self._owed = self._starting, [], {0: 0}, Counter()
         await self._notify(ready)
         self._waiters.wake()
 
