@@ -166,6 +166,13 @@ def test_until_crash_tells_a_node_that_was_closed_or_had_returned(vsync):
     assert "until it was closed" in unwrapped(vsync.out)
 
 
+@pytest.mark.parametrize("program", [(), ("--main", "bank.py")])
+def test_only_selects_among_the_steps(vsync, program):
+    vsync("replay", "n.journal", *program, "--step", "--bodies", "--only", "calls", "--only", "update", "--json")
+    steps = vsync.json["journals"][0]["steps"]
+    assert [step["words"] for step in steps] == [f"calls total.update({amount})" for amount in (7, 8, 9)]
+
+
 def test_the_heading_says_how_the_journal_ends(vsync):
     vsync(*REPLAY)
     assert "s until the simulation stopped the node." in unwrapped(vsync.out)

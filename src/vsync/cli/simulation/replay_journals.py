@@ -121,7 +121,8 @@ def _describe(journals: list[Contents], arguments: argparse.Namespace, terminal:
 
     def events_of(contents: Contents) -> Iterator[tuple[Contents, Event]]:
         for event in recorded_events(contents.path, bodies=arguments.bodies, internal=arguments.internal):
-            yield contents, event
+            if _is_selected(event, arguments.only):
+                yield contents, event
 
     for contents in journals:
         terminal.show(*contents.heading())
@@ -142,6 +143,10 @@ def _describe(journals: list[Contents], arguments: argparse.Namespace, terminal:
     terminal.show(suggested(next_steps, terminal.columns))
     fields = {"file": arguments.file, "result": None, "journals": [*reports.values()]}
     return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error="a journal is replayed with its program: add --main")
+
+
+def _is_selected(event: Event, only: list[str] | None) -> bool:
+    return all(Target(words).is_in(event.words) for words in only or ())
 
 
 def _line_of(event: Event, contents: Contents) -> Text:
@@ -229,6 +234,8 @@ class _Run(Observer):
         self._replay.stop()
 
     def _show(self, event: Event) -> None:
+        if not _is_selected(event, self._arguments.only):
+            return
         if self._terminal.json:
             self._steps.append(event)
         self._print(_line_of(event, self._contents))
