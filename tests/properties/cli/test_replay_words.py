@@ -6,6 +6,7 @@ import json
 import re
 import shutil
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
 
@@ -72,6 +73,14 @@ def test_the_readmes_replay_is_short_and_shows_a_flush(vsync, handover):
     assert "At the start: view 3 (alpha, beta, gamma) of group chat." in vsync.out
     assert re.search(r"from alpha arrives at beta: Flush .* with hello .*\n +\* beta delivers hello", vsync.out)
     assert not re.search(r"\d\.\d", vsync.out.replace(str(handover), ""))
+
+
+@pytest.mark.parametrize("packets", [[], ["--packets"]])
+def test_its_picture_has_the_same_names(vsync, handover, tmp_path, packets):
+    assert vsync("show", handover, *packets, "-o", tmp_path / "run.svg") == 0
+    texts = " ".join(ElementTree.parse(tmp_path / "run.svg").getroot().itertext())
+    assert all(name in texts for name in ("alpha", "beta", "gamma", "hello"))
+    assert not re.search(r"(?<!g)\b\d\.1\.1", texts)
 
 
 def test_a_missing_trace_is_answered_with_the_command_that_makes_one(vsync, tmp_path, monkeypatch):

@@ -3,7 +3,8 @@
 `vsync show`, replays, the reports of `vsync conform`, notebooks and the lessons all draw with this package. Begin with
 `model`. A picture is made in four steps:
 
-1. `selection` chooses one group, a part of a long trace, and the step to show first.
+1. `selection` chooses one group, a part of a long trace, and the step to show first. `naming` gives names to
+   the processes of a scenario.
 2. `steps` divides the run into the steps of the slider, and `model` has the state of each process after each of them.
 3. `stage` draws such a state, with `cards` for the processes where `seating` puts them. `history` draws the diagram.
    They share `style` for the colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.

@@ -23,9 +23,11 @@ from rich.text import Text
 from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES
+from vsync.check.narration import Names
 from vsync.check.results import CheckResult, Status
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model
+from vsync.check.show.naming import names_in, renamed
 from vsync.check.show.page import Sheet, as_page
 from vsync.check.show.selection import Part, groups_of, of_group, part_of, still_part_of, without_setup
 from vsync.check.show.svg import as_file
@@ -87,7 +89,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         record, check_result, flushes = loaded.record(whole=True), loaded.check_result, _flushes(str(path))
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         groups = _groups(record, arguments.group, found)
-        mechanisms = [_mechanism(path, loaded.header, record, group) if arguments.packets else None for group in groups]
+        names = Names() if found else names_in(loaded.header, record)  # an explanation speaks of addresses
+        mechanisms = [
+            _mechanism(path, loaded.header, record, group, names) if arguments.packets else None for group in groups
+        ]
+    record = renamed(record, names)
     if not record.events:
         raise InputError(f"{arguments.file}: there are no service events to draw")
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
@@ -188,7 +194,7 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation])
     return [first_of_all, *(group for group in ordered if group != first_of_all)]
 
 
-def _mechanism(path: Path, header: Header, record: Record, group: str | None) -> Mechanism:
+def _mechanism(path: Path, header: Header, record: Record, group: str | None, names: Names) -> Mechanism:
     from vsync.learn import pictures, saved_runs
     from vsync.sim.replaying.recorded_mechanism import NoPackets, mechanism_of
 
@@ -206,7 +212,7 @@ def _mechanism(path: Path, header: Header, record: Record, group: str | None) ->
         if (run := saved_runs.repeated(path)) is None:
             raise NoPackets(f"{path}: the moves in its header do not give its events, so its packets are unknown")
         return pictures.mechanism_of(run)
-    return mechanism_of(path, [*dict.fromkeys(event.process for event in of_group(record, group))])
+    return mechanism_of(path, [*dict.fromkeys(event.process for event in of_group(record, group))], names)
 
 
 def _sheet(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from vsync.check.narration import Names
 from vsync.check.show.mechanism import Mechanism
 from vsync.errors import InputError
 from vsync.sim.replaying.narrator import Narrator
@@ -22,16 +23,19 @@ class NoPackets(InputError):
         self.reason = reason
 
 
-def mechanism_of(path: Path | str, processes: list[str]) -> Mechanism:
+def mechanism_of(path: Path | str, processes: list[str], names: Names | None = None) -> Mechanism:
     """Return the packets and protocol steps of a trace. Those of a site go to the first of its `processes`.
+
+    Processes and messages are called by their `names`, if they have any.
 
     Raises:
         NoPackets: The trace has no moves, or its replay differs from it.
     """
+    called = (names or Names()).of
     number = 0  # of the last line within its move
 
     def name_of(site: Address | str) -> str:
-        return next((name for name in processes if f"{name}.".startswith(f"{site}.")), str(site))
+        return called(next((name for name in processes if f"{name}.".startswith(f"{site}.")), site))
 
     def observe(line: Line) -> None:
         nonlocal number
@@ -43,7 +47,7 @@ def mechanism_of(path: Path | str, processes: list[str]) -> Mechanism:
 
     with open_trace(path) as reader:
         replay = Replay(reader, on_line=observe)
-        narrator = Narrator(replay.world, name_of, lambda m: str(m.id))
+        narrator = Narrator(replay.world, name_of, lambda m: called(m.id))
         for step in _exact_steps(replay, reader.name):
             steps = narrator.mechanism.entries
             for index in range(narrator.move_began, len(steps)):  # count from the move's line in the file
