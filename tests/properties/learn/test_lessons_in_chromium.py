@@ -50,8 +50,12 @@ def test_a_second_click_on_grade_is_not_lost_and_a_listing_can_be_copied():
         assert page.evaluate("navigator.clipboard.readText()").endswith("    vsync.run(main)\n")
 
 
-def test_the_group_on_the_front_page_runs_and_can_be_disturbed():
-    """A crashes when its message has reached one survivor. The network then runs on by itself, to the next view."""
+@pytest.mark.parametrize("by_keys", [False, True])
+def test_the_group_on_the_front_page_runs_and_can_be_disturbed(by_keys):
+    """A crashes when its message has reached one survivor. The network then runs on by itself, to the next view.
+
+    It does so although the pointer or the keyboard's focus stays on the stage.
+    """
 
     def runs_until(text, card):
         for _ in range(60):
@@ -61,14 +65,13 @@ def test_the_group_on_the_front_page_runs_and_can_be_disturbed():
             student.waits()
         raise AssertionError(f"{card} never shows {text}")
 
-    with serving(Server(ALL)) as server, student_at(server.address, motion="no-preference") as student:
+    with serving(Server(ALL)) as server, student_at(server.address, by_keys=by_keys, motion="no-preference") as student:
         page = student.page
         page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 60)
         page.reload()
         student.sees("m1", ".packet >> nth=0")
         runs_until("m1", "B")
         student.makes("crash A", "lose A>C")
-        page.mouse.move(0, 0)
         runs_until("view 2: B, C", "C")
         assert "m1" in page.locator('[data-process="C"]').text_content()
         runs_until("m2", "C")

@@ -4,9 +4,19 @@
 const TICK_MS = 1400, LIVE_MULTICASTS = 12;
 const heading = text => element("h1", { tabIndex: -1 }, text);
 
-// A run whose network works by itself. It waits while the reader points at a packet, chooses a move, or looks at the past.
+// Whether the reader has moved the pointer or the focus since their last move. A move leaves both on the stage, and the
+// network would otherwise stop just when they want to see what their move does.
+let isAiming = false;
+for (const kind of ["pointermove", "keydown"]) addEventListener(kind, () => { isAiming = true; }, { capture: true });
+
+// A run whose network works by itself. It waits while the reader aims at a packet, chooses a move, or looks at the past.
 class LiveRun extends Run {
   isRunning = !prefersStills();
+
+  go(wanted, options = {}) {
+    if (!options.isQuiet) isAiming = false;  // the network's own moves are quiet
+    super.go(wanted, options);
+  }
 
   get title() {
     return "The real protocols, live.";
@@ -19,8 +29,10 @@ class LiveRun extends Run {
 
   tick() {
     const { at, last } = byId("stage").querySelector(".viewer").viewer;
-    const isWatched = document.querySelector(".menu, .packet:hover, .handles button:hover, #stage :focus-visible, #stage :active");
-    if (!this.isRunning || jobsLeft || isWatched || at < last || document.hidden) return;
+    const isAimedAt = isAiming && document.querySelector(".packet:hover, .handles button:hover, #stage :focus-visible");
+    const waits = isAimedAt || at < last || document.querySelector(".menu, #stage :active");
+    byId("waiting").hidden = !(this.isRunning && waits);
+    if (!this.isRunning || jobsLeft || waits || document.hidden) return;
     if (byId("notice").textContent) return this.setRunning(false);  // the last move has failed, and so would the next
     const next = this.nextMoves();
     if (next.length) this.go(() => ({ moves: [...this.frame.moves, ...next] }), { isQuiet: true });
@@ -46,7 +58,8 @@ class LiveRun extends Run {
 
   controls() {
     return row(button(this.isRunning ? "Stop the network" : "Start the network", () => this.setRunning(!this.isRunning), { name: "running" }),
-      !this.isRunning && this.offered("settle", "Let it run"), button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))));
+      !this.isRunning && this.offered("settle", "Let it run"), button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))),
+      element("small", { id: "waiting", hidden: true }, "The network waits while you choose, or look at the past."));
   }
 
   showFrame(options) {
