@@ -14,7 +14,7 @@ import pytest
 
 from vsync.check import check_file
 from vsync.errors import InputError
-from vsync.node.client.journal import HEAD, entries_of
+from vsync.node.client.journal_format import HEAD, entries_of
 from vsync.sim.scenario import read_scenario
 from vsync.testing import History
 from vsync.traces import decoding

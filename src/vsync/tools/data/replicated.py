@@ -324,10 +324,11 @@ class Replicated(Item[Own]):
         if self._reads != "cbcast" or not self._replica.is_readable:
             return await super()._read_one(query, returns)
         await self._member.caught_up()
+        decode = checked_decoder_of(returns, "the result")  # an invalid type is refused before the data is asked
         reply = raw(self._replica.read(encoded_query := raw(query)))
         if inputs := current_inputs():
             inputs.note_read(f"read {self.name}", bytes(encoded_query), bytes(reply))
-        result = checked_decoder_of(returns, "the result")(reply)
+        result = decode(reply)
         await self._member.doubts.settled()
         return result
 
