@@ -740,9 +740,10 @@ ReceiveWelcome(s, m) ==
 (* has to be welcomed first.                                                *)
 MayMulticast(s, p) == p \in Local(s) \ failed /\ waiting[p] = <<>>
 
-(* Processes of s, members or clients, multicast one message or a batch to  *)
-(* these groups and processes. <<p, n>> is the n-th multicast of p. (For a  *)
-(* group without members there is nothing to do.)                           *)
+(* s sends a multicast for its processes. They may be members or clients,   *)
+(* and it may be one message or a batch, to these groups and processes.     *)
+(* <<p, n>> is the n-th multicast of p. (For a group without members there  *)
+(* is nothing to do.)                                                       *)
 Multicast(s, ids, to) ==
     /\ MayBegin(s) /\ Knows(s)
     /\ ids # <<>>
@@ -838,11 +839,11 @@ Crash(s) ==
     /\ UNCHANGED <<agreed, applied, excluded, failed, proposed, sites>>
     /\ Record(AllCrashed(Local(s) \ failed))
 
-(* A multicast of a crashed site is lost. This is possible as long as no    *)
-(* running site has it and no changes have ended the epoch, since an epoch  *)
-(* ends only when all sites know the same of it. The site's GBCAST is then  *)
-(* lost too: a site begins that last in an epoch, and it does not arrive    *)
-(* without its causes.                                                      *)
+(* A multicast of the crashed site `m.from` is lost. This is possible as    *)
+(* long as no running site has it and no changes have ended the epoch,      *)
+(* since an epoch ends only when all sites know the same of it. The site's  *)
+(* GBCAST is then lost too: a site begins that last in an epoch, and it     *)
+(* does not arrive without its causes.                                      *)
 Lose(m) ==
     /\ m \in inflight
     /\ m.from \in crashed

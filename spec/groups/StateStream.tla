@@ -204,7 +204,7 @@ Resume(p) ==
     /\ p \in slow /\ slow' = slow \ {p}
     /\ UNCHANGED <<members, phase, queue, state, transfer, updates, origins, owed>>
 
-(* The group excludes Q for being slow.                                     *)
+(* The group excludes the members Q for being slow.                         *)
 Exclude(Q) == Q # {} /\ Q \subseteq slow /\ MayExclude(Q) /\ Remove(Q, "ended") /\ UNCHANGED owed
 
 (****************************************************************************)

@@ -394,7 +394,8 @@ Decline(p, j) ==
         /\ SendTo(p, {j}, DeclinedPacket(r.view))
     /\ UNCHANGED <<service, heard, joining, snapshots, foundings>>
 
-(* The joiner accepts that once it has been told that the elder has left.   *)
+(* The joiner p hears that its elder q declines. The joiner accepts that    *)
+(* once it has been told that the elder has left.                           *)
 ReceiveDeclined(p, q) ==
     /\ Arrives(p, q, "declined")
     /\ q \notin Members(CurrentView(p))
@@ -421,6 +422,7 @@ ReceiveBlock(p, q) ==
                 /\ UNCHANGED <<blocks, total, origin>>
     /\ UNCHANGED <<service, heard, complete, state, buffered, donor, sources, serving, foundings>>
 
+(* p hears which block the joiner q needs next.                             *)
 ReceiveAcknowledgement(p, q) ==
     /\ Arrives(p, q, "received")
     /\ asked' = [asked EXCEPT ![p] =

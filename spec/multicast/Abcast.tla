@@ -184,7 +184,7 @@ MulticastInOrder(p, n, to, kind) ==
                         ELSE proposals
     /\ UNCHANGED <<noted, released>>
 
-(* A CBCAST carries the sender's clock too.                                 *)
+(* p multicasts a CBCAST. A CBCAST carries the sender's clock too.          *)
 MulticastAtOnce(p, n, to) ==
     /\ ~ Frozen(p)
     /\ MayBegin(p, to)
@@ -206,6 +206,7 @@ Propose(p, m) ==
         /\ SendTo(p, {m.id[1]}, About("proposal", current[p], m.id, number))
     /\ UNCHANGED <<world, flushing, history, ordering, noted, released>>
 
+(* p receives the number that q proposes.                                   *)
 ReceiveProposal(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "proposal")
@@ -250,6 +251,7 @@ Note(p, m) ==
     /\ SendTo(p, {m.id[1]}, About("noted", current[p], m.id, m.time.number))
     /\ UNCHANGED <<world, flushing, history, ordering, clock, proposals, released>>
 
+(* p hears that q has noted a number.                                       *)
 ReceiveNoted(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "noted")
@@ -268,6 +270,7 @@ Release(p, m) ==
     /\ SendTo(p, m.to, About("release", current[p], m.id, m.time.number))
     /\ UNCHANGED <<world, flushing, history, ordering, clock, proposals, noted>>
 
+(* p hears from q that a message is released.                               *)
 ReceiveRelease(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "release")
@@ -279,11 +282,13 @@ ReceiveRelease(p, q) ==
 (* The clock of p when it has delivered m.                                  *)
 After(p, m) == [clock EXCEPT ![p] = Max({@, m.time.clock, Number(p, m.id)})]
 
+(* p delivers m, which waits for no number.                                 *)
 DeliverAtOnce(p, m) ==
     /\ Deliver(p, m)
     /\ clock' = After(p, m)
     /\ UNCHANGED <<proposals, noted, released>>
 
+(* p delivers m, whose turn has come.                                       *)
 DeliverInOrder(p, m) ==
     /\ m \in ReadyInOrder(p)
     /\ \E x \in {[m EXCEPT !.time.number = Number(p, m.id)]} : Complete(p, x)

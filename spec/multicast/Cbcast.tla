@@ -97,6 +97,7 @@ Multicast(p, n) ==
         /\ time' = [time EXCEPT ![p] = stamp]
     /\ UNCHANGED heard
 
+(* p delivers m.                                                            *)
 Deliver(p, m) ==
     /\ m \in Ready(p)
     /\ DeliverHeld(p, m, "cbcast")

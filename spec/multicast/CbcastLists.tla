@@ -237,6 +237,7 @@ Complete(p, m) ==
                 Pending(p, Unforgotten(p, Merged(@, ToldBy(m))), delivered)]
     /\ UNCHANGED <<heard, lent, epoch, closing>>
 
+(* p delivers m.                                                            *)
 Deliver(p, m) == m \in Ready(p) /\ Complete(p, m)
 
 (* p has delivered all that can be delivered, and installs the next view.   *)

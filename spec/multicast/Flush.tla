@@ -250,6 +250,7 @@ Confirm(p, k) ==
     /\ SendTo(p, Members(views[k]), ReadyPacket(k))
     /\ UNCHANGED <<world, known, current, received, flushes, history>>
 
+(* p hears that q is ready for a view.                                      *)
 ReceiveReady(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "ready")

@@ -187,6 +187,7 @@ Gather(p, q, x) ==
     /\ closes' = [closes EXCEPT ![p] = @ \cup {<<q, x.view, x.time[1]>>}]
     /\ UNCHANGED <<Unclosed, closing, history, settles, awaited>>
 
+(* p receives what q holds of an epoch.                                     *)
 ReceiveClose(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "close")
@@ -204,6 +205,7 @@ ReceiveHandover(p, q) ==
 (* The packet is about the epoch that p is in.                              *)
 OfEpoch(p, x) == x.view = current[p] /\ x.time[1] = epoch[p]
 
+(* p hears that q has taken what was handed over.                           *)
 ReceiveTaken(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "taken")
@@ -218,6 +220,7 @@ Settle(p) ==
     /\ SendTo(p, Listeners(p), SettlePacket(current[p], epoch[p]))
     /\ UNCHANGED <<Unclosed, closing, received, history, closes, awaited>>
 
+(* p hears that q has settled an epoch.                                     *)
 ReceiveSettle(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "settle")

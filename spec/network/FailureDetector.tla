@@ -349,7 +349,7 @@ Broken(s, u) ==
         /\ waited' = [waited EXCEPT ![s] = [t \in Site |->
                 IF t \in {u} \cup Excused(s, u) THEN 0 ELSE @[t]]]
 
-(* s hears from a site, and has no suspicion to withdraw.                   *)
+(* s hears from u, and has no suspicion to withdraw.                        *)
 Hear(s, t) ==
     /\ Arrives(s, t)
     /\ \E u \in HeardAs(s, t) :
@@ -357,7 +357,7 @@ Hear(s, t) ==
         /\ Broken(s, u)
     /\ UNCHANGED <<crashed, view, suspected, blamed, withdrawn, since, paused>>
 
-(* s hears from a site, and withdraws its suspicions of that site and of    *)
+(* s hears from u, and trusts the sites `trusted` again. These are u and    *)
 (* the excused ones. The suspicion was its own if the timeout had expired;  *)
 (* otherwise another site had reported it.                                  *)
 Trust(s, t) ==
@@ -371,14 +371,14 @@ Trust(s, t) ==
                 THEN @ + 1 ELSE @]
     /\ UNCHANGED <<crashed, view, blamed, since, paused>>
 
-(* A heartbeat of a site that is not in the view means nothing.             *)
+(* s discards a heartbeat of t, which is not in its view.                   *)
 Discard(s, t) ==
     /\ Arrives(s, t)
     /\ HeardAs(s, t) = {}
     /\ UNCHANGED <<crashed, view, watching, since, paused>>
 
-(* s has heard nothing from the sites Q for their timeouts, and suspects    *)
-(* them all at once.                                                        *)
+(* s suspects the sites Q, having heard nothing for a whole timeout. It     *)
+(* suspects all at once whose timeouts are over.                            *)
 Suspect(s, Q) ==
     /\ Running(s)
     /\ Q # {}
@@ -417,8 +417,8 @@ Longer(measured, n) ==
         IF Measures(s) /\ t \in Watched(s)
         THEN AtMost(measured[s][t] + n, Cap + 1) ELSE measured[s][t]]]
 
-(* n ticks pass, in which no site has anything to do: all due steps have    *)
-(* been taken, and no pause ends.                                           *)
+(* The clock advances by n. No site has anything to do meanwhile: all due   *)
+(* steps have been taken, and no pause ends.                                *)
 Pass(n) ==
     /\ \A s \in Site : /\ Running(s) => Idle(s, n)
                        /\ paused[s] = 0 \/ n <= paused[s]

@@ -79,7 +79,7 @@ HeartbeatsInit ==
 
 Longer(rounds) == IF rounds < Horizon THEN rounds + 1 ELSE Horizon
 
-(* All sites that run take what arrives, and send.                          *)
+(* A round passes: all sites that run take what arrives, and send.          *)
 Round ==
     LET sending == {c \in Pairs : c[1] \in Running}
         probing == {c \in sending : Probes(c[1], c[2])}
@@ -94,10 +94,13 @@ Round ==
         /\ down' = [s \in Site |-> IF s \in Running THEN 0 ELSE Longer(down[s])]
         /\ UNCHANGED cut
 
-(* The environment: s has sent something to t; s crashes; channels fail, or *)
-(* work again.                                                              *)
+(* Of the sites c, the first begins to wait for an answer of the second.    *)
 Wait(c)  == stalled' = stalled \cup {c} /\ UNCHANGED <<silence, net, down, cut>>
+
+(* s crashes.                                                               *)
 Crash(s) == s \in Running /\ down' = [down EXCEPT ![s] = 1] /\ UNCHANGED <<silence, stalled, net, cut>>
+
+(* The channels that fail from now on are C.                                *)
 Cut(C)   == cut' = C /\ UNCHANGED <<silence, stalled, net, down>>
 
 (****************************************************************************)

@@ -195,7 +195,7 @@ LinkInit ==
 
 SendTo(p, q, packet) == net' = Send(net, p[1], {q[1]}, <<packet>>)
 
-(* A site begins, as a new incarnation.                                     *)
+(* Site s begins, as a new incarnation.                                     *)
 Begin(s) ==
     /\ \A p \in up : p[1] # s
     /\ NextIncarnation(s) <= Incarnations
@@ -208,7 +208,8 @@ Dropping(p, Q) ==
     /\ sender'   = [sender   EXCEPT ![p] = [q \in Address |-> IF q \in Q THEN NewSender ELSE @[q]]]
     /\ receiver' = [receiver EXCEPT ![p] = [q \in Address |-> IF q \in Q THEN NewReceiver ELSE @[q]]]
 
-(* A site crashes, at any point; what it has sent stays in flight.          *)
+(* p crashes. That may happen at any point; what it has sent stays in       *)
+(* flight.                                                                  *)
 Crash(p) ==
     /\ p \in up
     /\ up' = up \ {p}
@@ -216,8 +217,8 @@ Crash(p) ==
     /\ Dropping(p, Address)
     /\ UNCHANGED <<begun, oldest, history, net>>
 
-(* p is told of an incarnation that it has no link with, or hears from it:  *)
-(* it is the newest, and older ones are forgotten.                          *)
+(* p opens a link with q. p is told of an incarnation that it has no link   *)
+(* with, or hears from it: it is the newest, and older ones are forgotten.  *)
 Meet(p, q) ==
     /\ p \in up
     /\ q[1] # p[1]
@@ -229,8 +230,8 @@ Meet(p, q) ==
     /\ oldest' = [oldest EXCEPT ![p][q[1]] = q[2]]
     /\ UNCHANGED <<ends, history, net>>
 
-(* p is told, rightly or wrongly, that an end has failed, and from then on  *)
-(* ignores it and all earlier incarnations.                                 *)
+(* p takes q for failed. p is told, rightly or wrongly, that an end has     *)
+(* failed, and from then on ignores it and all earlier incarnations.        *)
 Forget(p, q) ==
     /\ p \in up
     /\ q[1] # p[1]
@@ -241,7 +242,7 @@ Forget(p, q) ==
     /\ oldest' = [oldest EXCEPT ![p][q[1]] = AfterForgetting(q)]
     /\ UNCHANGED <<ends, history, net>>
 
-(* p accepts message m for q.                                               *)
+(* p accepts a message for q. p accepts message m for q.                    *)
 Accept(p, q, m) ==
     /\ p \in up
     /\ q \in linked[p]

@@ -70,7 +70,8 @@ DiscoveryInit ==
     /\ incarnation = [n \in Node |-> 0]
     /\ pledges = {} /\ grants = {} /\ oldest = {}
 
-(* n pledges itself to a system that it proposes, or that another has.      *)
+(* n pledges itself to the system of the attempts S. n pledges itself to a  *)
+(* system that it proposes, or that another has.                            *)
 Pledge(n, S) ==
     /\ Seeks(n)
     /\ Life(n) \in S
@@ -80,12 +81,14 @@ Pledge(n, S) ==
     /\ pledges' = pledges \cup {<<Life(n), S>>}
     /\ UNCHANGED <<life, incarnation, grants, oldest>>
 
+(* n starts the first site of the system that it is pledged to.             *)
 Found(n) ==
     /\ ~ Seeks(n) /\ ~ Runs(n)
     /\ AllPledged(system[n])
     /\ incarnation' = [incarnation EXCEPT ![n] = 1]
     /\ UNCHANGED <<life, system, pledges, grants, oldest>>
 
+(* n grants an incarnation to the attempt x.                                *)
 Grant(n, x) ==
     \E view \in oldest :
         /\ view[1] = Life(n)
@@ -94,6 +97,7 @@ Grant(n, x) ==
         /\ grants' = grants \cup {<<x, system[n], view[3] + 1>>}
         /\ UNCHANGED <<life, system, incarnation, pledges, oldest>>
 
+(* n becomes the site that it was granted.                                  *)
 Join(n) ==
     \E g \in grants :
         /\ Seeks(n) /\ g[1] = Life(n)
@@ -101,7 +105,7 @@ Join(n) ==
         /\ incarnation' = [incarnation EXCEPT ![n] = g[3]]
         /\ UNCHANGED <<life, pledges, grants, oldest>>
 
-(* What SiteViews does: n is the oldest site of the next view.              *)
+(* n becomes the oldest site of the next view, as SiteViews decides.        *)
 Lead(n) ==
     /\ Runs(n)
     /\ oldest' = oldest \cup

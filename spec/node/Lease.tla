@@ -155,18 +155,21 @@ LeaseInit(founders) ==
     /\ grants = [a \in Asker |-> Nothing(Site)] /\ lease = Nothing(Asker)
     /\ net = {}
 
+(* Site `a` asks for a lease.                                               *)
 Request(a) ==
     /\ Works(a)
     /\ net' = net \cup {Packet("request", a, a, installed[a], LeaseOf(a))}
     /\ UNCHANGED <<voting, status, promises, grants, lease>>
 
+(* Site s grants the request of site `m.asker`.                             *)
 Grant(s, m) ==
     /\ m.type = "request" /\ Works(s) /\ MayGrant(s, m.asker, m.view)
     /\ promises' = [promises EXCEPT ![s][m.asker] = Max({@, PromiseTo(m.asker)})]
     /\ net' = net \cup {[m EXCEPT !.type = "grant", !.by = s]}
     /\ UNCHANGED <<voting, status, grants, lease>>
 
-(* The lease lasts as long as the grants of a quorum do.                    *)
+(* Site `a` receives the grant of site `m.by`. The lease lasts as long as   *)
+(* the grants of a quorum do.                                               *)
 ReceiveGrant(a, m) ==
     /\ m.type = "grant" /\ m.asker = a /\ Works(a) /\ m.view = installed[a]
     /\ grants' = [grants EXCEPT ![a][m.by] = Max({@, Lasts(m)})]
@@ -174,8 +177,9 @@ ReceiveGrant(a, m) ==
             {t \in {grants'[a][s] : s \in Site} : IsQuorum({s \in Site : grants'[a][s] >= t}, a)})]
     /\ UNCHANGED <<voting, status, promises, net>>
 
-(* s installs its next view; a joiner, the first that it is in. An excluded *)
-(* site never learns of that here, which is the worst case.                 *)
+(* Site s installs view k. That is its next one or, for a joiner, the first *)
+(* that it is in. An excluded site never learns of that here, which is the  *)
+(* worst case.                                                              *)
 Install(s) ==
     \E k \in DOMAIN views :
         /\ status[s] = "running" /\ k > installed[s] /\ s \in views[k]
@@ -187,6 +191,7 @@ Install(s) ==
         /\ grants' = [a \in Asker |-> IF a = s THEN Nothing(Site) ELSE grants[a]]
         /\ UNCHANGED <<views, status, lease, net>>
 
+(* Site s knows that site `a` has ended, and drops its promise to it.       *)
 Release(s, a) ==
     /\ status[s] # "ended" /\ promises[s][a] > 0 /\ KnownEnded(a)
     /\ promises' = [promises EXCEPT ![s][a] = 0]
@@ -201,52 +206,58 @@ Release(s, a) ==
 Current   == {s \in Site : installed[s] = Len(views)}
 Proposals == UNION {accepted[s] : s \in Current}
 
-(* A site that was excluded never comes back.                               *)
+(* Site s proposes a view with the sites `next`. A site that was excluded   *)
+(* never comes back.                                                        *)
 Propose(s, next) ==
     /\ Works(s) /\ s \in Current /\ MayPropose(s, next)
     /\ next # {} /\ \A k \in DOMAIN views : next \cap views[k] \subseteq Latest
     /\ accepted' = [accepted EXCEPT ![s] = @ \cup {next}]
     /\ UNCHANGED <<views, installed, unwanted, status, promises, grants, lease, net>>
 
+(* Site s accepts the proposed view with the sites `next`.                  *)
 Accept(s, next) ==
     /\ Works(s) /\ s \in Current /\ next \in Proposals /\ MayAccept(s, next)
     /\ accepted' = [accepted EXCEPT ![s] = @ \cup {next}]
     /\ UNCHANGED <<views, installed, unwanted, status, promises, grants, lease, net>>
 
-(* s has a proposal that it may not accept yet. It stops renewing the       *)
-(* promises that are in the way, even if it suspects nobody itself.         *)
+(* Site s defers the proposed view with the sites `next`, which it may not  *)
+(* accept yet. It stops renewing the promises that are in the way, even if  *)
+(* it suspects nobody itself.                                               *)
 Defer(s, next) ==
     /\ Works(s) /\ s \in Current /\ next \in Proposals /\ ~ MayAccept(s, next)
     /\ unwanted' = [unwanted EXCEPT ![s] = @ \cup (Latest \ next)]
     /\ UNCHANGED <<views, installed, accepted, status, promises, grants, lease, net>>
 
-(* A witness accepts a proposal. It takes over a later view without any     *)
-(* promise: the coordinator has installed that view, and has waited.        *)
+(* The witness s accepts the proposed view with the sites `next`. It takes  *)
+(* over a later view without any promise: the coordinator has installed     *)
+(* that view, and has waited.                                               *)
 Testify(s, next) ==
     /\ status[s] = "witness" /\ s \in Latest /\ next \in Proposals /\ MayAccept(s, next)
     /\ installed' = [installed EXCEPT ![s] = Len(views)]
     /\ accepted' = [accepted EXCEPT ![s] = (IF s \in Current THEN @ ELSE {}) \cup {next}]
     /\ UNCHANGED <<views, unwanted, status, promises, grants, lease, net>>
 
+(* The view with the sites `next` is decided.                               *)
 Commit(next) ==
     /\ Majority({s \in Current : next \in accepted[s]}, Voters(Len(views)))
     /\ views' = Append(views, next)
     /\ UNCHANGED <<installed, accepted, unwanted, status, promises, grants, lease, net>>
 
-(* The view and the votes are stored; the promises are not.                 *)
+(* Site s crashes. The view and the votes are stored; the promises are not. *)
 Crash(s) ==
     /\ status[s] # "ended"
     /\ status' = [status EXCEPT ![s] = "ended"]
     /\ promises' = [promises EXCEPT ![s] = Nothing(Asker)]
     /\ UNCHANGED <<voting, grants, lease, net>>
 
+(* The node of site s starts again, as a witness.                           *)
 Start(s) ==
     /\ status[s] = "ended"
     /\ status' = [status EXCEPT ![s] = "witness"]
     /\ promises' = [promises EXCEPT ![s] = PromisesAtStart]
     /\ UNCHANGED <<voting, grants, lease, net>>
 
-(* A unit of time passes, and the clock of each site s advances by rate[s]. *)
+(* A unit of time passes, and the clocks of the sites advance by `rate`.    *)
 Tick(rate) ==
     LET Less(t, s) == IF t > rate[s] THEN t - rate[s] ELSE 0
     IN  /\ promises' = [s \in Site |-> [a \in Asker |-> Less(promises[s][a], s)]]

@@ -9,13 +9,14 @@
 (****************************************************************************)
 EXTENDS LifecycleDefinitions
 
-(* Any site needs a lease, whether it votes or not. A node starts its timer *)
-(* when its site ends.                                                      *)
+(* n acquires a lease. Any site needs a lease, whether it votes or not. A   *)
+(* node starts its timer when its site ends.                                *)
 Acquire(n) ==
     /\ CanLease(n)
     /\ leases' = leases \cup {[holder |-> n, era |-> disk[n].view.list.era, waiting |-> {m \in Node : Runs(m)}]}
     /\ UNCHANGED <<attempt, disk, admission, agreement, raised>>
 
+(* The lease of `lease.holder` expires.                                     *)
 Expire(lease) ==
     /\ leases' = leases \ {lease}
     /\ UNCHANGED <<attempt, disk, admission, agreement, raised>>
@@ -30,6 +31,7 @@ Bind(n) ==
 (* later views, then.                                                       *)
 AreBound(view) == \A m \in NodesOf(view.sites) : IsIn(m, view) /\ IsBound(m)
 
+(* n stores that all sites of its view are bound.                           *)
 Guard(n) ==
     /\ Runs(n) /\ AreBound(disk[n].view)
     /\ disk' = [disk EXCEPT ![n].guarded = TRUE]
@@ -37,8 +39,8 @@ Guard(n) ==
 
 MayRaise(view) == Half(Voters(view), view.list.voters)
 
-(* All sites of a view store the watermark of a logged service. One raise,  *)
-(* at any time, stands for all.                                             *)
+(* All sites of view `view.id` store the watermark of a logged service. One *)
+(* raise, at any time, stands for all.                                      *)
 Raise(view) ==
     /\ raised = {} /\ AreBound(view) /\ MayRaise(view)
     /\ disk' = [n \in Node |-> IF IsIn(n, view) THEN [disk[n] EXCEPT !.marks = @ \cup {"raised"}] ELSE disk[n]]

@@ -12,8 +12,9 @@
 (****************************************************************************)
 EXTENDS LifecycleViews
 
-(* n stores the list of another node's record e, with the disk d. Leases of *)
-(* the previous list may last, whoever has granted them.                    *)
+(* n adopts another node's list. n stores the list of another node's record *)
+(* e, with the disk d. Leases of the previous list may last, whoever has    *)
+(* granted them.                                                            *)
 Adopt(n, d, e) ==
     /\ Precedes(d.list, e.list)
     /\ disk' = [disk EXCEPT ![n] = [d EXCEPT !.list = e.list]]
@@ -28,6 +29,7 @@ MayKeepVotes(n, e) ==
     \/ Seeks(n) /\ ~ IsOverruled(n, e.list)
     \/ Runs(n) /\ SystemOf(n) = e.system /\ (n \in e.list.voters <=> n \in disk[n].list.voters)
 
+(* n learns a list of nodes from another node's record.                     *)
 Learn(n, e) == MayKeepVotes(n, e) /\ Adopt(n, disk[n], e)
 
 (* A list that n has only heard of does not yet let it restart without a    *)
@@ -39,6 +41,7 @@ MayConfirm(d, e) == e.system = d.system /\ e.lastList = d.list
 
 Confirmed(d, e) == [d EXCEPT !.lastList = d.list, !.marks = @ \cup e.marks]
 
+(* n confirms its list with the record of another node.                     *)
 Confirm(n, e) ==
     /\ MayConfirm(disk[n], e) /\ Precedes(disk[n].lastList, disk[n].list)
     /\ disk' = [disk EXCEPT ![n] = Confirmed(@, e)]

@@ -21,9 +21,9 @@ EXTENDS LifecycleDefinitions
 (* old system.                                                              *)
 MayAdmit(n, d) == ~ IsBound(n) \/ IsActive(n) \/ (d.counts /\ Promised(d) <= SystemOf(n).generation)
 
-(* n grants the number of its next view as an incarnation to the seeking    *)
-(* node m, whose record d it has heard. Discovery shows how that is done    *)
-(* only once.                                                               *)
+(* n lets the node m join. n grants the number of its next view as an       *)
+(* incarnation to the seeking node m, whose record d it has heard.          *)
+(* Discovery shows how that is done only once.                              *)
 Grant(n, m, d) ==
     \E view \in {disk[n].view} : \E grant \in {<<view.system, <<m, view.id + 1>>>>} :
         /\ Runs(n) /\ m \in Listed(disk[n].list) /\ ~ Precedes(d.list, view.list)
@@ -38,6 +38,7 @@ Joined(d, system, site) ==
     ELSE [d EXCEPT !.system = system, !.sites = {site}, !.view = NoView, !.accepted = {}, !.position = 0,
                    !.sealed = FALSE, !.counts = @ /\ system.generation > d.system.generation]
 
+(* n accepts the incarnation `offer.incarnation`, and begins to join.       *)
 Join(n, offer) ==
     /\ Seeks(n) /\ offer.incarnation > 1 /\ offer.list.era >= disk[n].list.era
     /\ attempt' = [attempt EXCEPT ![n] = Attempt("joining", offer)]
@@ -70,7 +71,8 @@ MayRelist(view, list) == Listed(list) = Listed(view.list) \/ Half(Node \ Forgetf
 Candidates(view) ==
     view.sites \cup {SiteOf(m) : m \in {k \in Node : SystemOf(k) = view.system /\ SiteOf(k)[2] = view.id + 1}}
 
-(* A proposal that a majority has accepted is never replaced.               *)
+(* n proposes view `next.id`, with the sites `sites`. A proposal that a     *)
+(* majority has accepted is never replaced.                                 *)
 Propose(n, sites, list) ==
     \E view \in {disk[n].view} : \E next \in {View(view.system, view.id + 1, sites, list)} :
     \E earlier \in {{ballot \in ballots : ballot.view = view}} :
@@ -82,7 +84,8 @@ Propose(n, sites, list) ==
         /\ disk' = [disk EXCEPT ![n] = Voted(@, view, next)]
         /\ UNCHANGED <<attempt, admission, decided, leases, raised>>
 
-(* A witness has learned the list of the view from the site that asks it.   *)
+(* n accepts the proposal of view `ballot.next.id`. A witness has learned   *)
+(* the list of the view from the site that asks it.                         *)
 Accept(n, ballot) ==
     /\ Votes(n, ballot.view) /\ ~ Precedes(disk[n].list, ballot.view.list)
     /\ SiteOf(n) \in ballot.view.sites => IsIn(n, ballot.view)
@@ -90,7 +93,8 @@ Accept(n, ballot) ==
     /\ disk' = [disk EXCEPT ![n] = Voted(@, ballot.view, ballot.next)]
     /\ UNCHANGED <<attempt, admission, decided, leases, raised>>
 
-(* A witness that is asked for a promise takes the view, too.               *)
+(* The witness n takes view `view.id`. A witness that is asked for a        *)
+(* promise takes the view, too.                                             *)
 Testify(n, view) ==
     /\ Votes(n, view) /\ SiteOf(n) \notin view.sites /\ view.id > disk[n].view.id
     /\ ~ Precedes(disk[n].list, view.list)
@@ -122,14 +126,16 @@ MayCommit(n, ballot) ==
     IF ballot.next.list = ballot.view.list THEN Majority(ballot.votes, Voters(ballot.view))
     ELSE IsQuorum(n, ballot.votes, ballot.view)
 
-(* Lease shows that no site is excluded while it holds a lease.             *)
+(* n commits view `ballot.next.id`. Lease shows that no site is excluded    *)
+(* while it holds a lease.                                                  *)
 Commit(n, ballot) ==
     /\ IsIn(n, ballot.view) /\ MayCommit(n, ballot)
     /\ \A lease \in leases : SystemOf(lease.holder) = SystemOf(n) => SiteOf(lease.holder) \in ballot.next.sites
     /\ Decide(n, ballot.next)
     /\ ballots' = ballots \ {ballot}
 
-(* A site announces its watermarks before it shows a view (see Watermarks). *)
+(* n installs view `view.id`, with the sites `view.sites`. A site announces *)
+(* its watermarks before it shows a view (see Watermarks).                  *)
 Install(n, view, marks) ==
     /\ HasSite(n) /\ view.system = SystemOf(n)
     /\ Runs(n) => view.id > disk[n].view.id /\ ~ Precedes(view.list, disk[n].view.list)
@@ -157,9 +163,10 @@ Start(n) == Restart(n)
 WithoutVotes(d) == [d EXCEPT !.sites = {}, !.view = NoView, !.accepted = {}]
 IsExcluded(n)   == \E view \in After(disk[n].view) : SiteOf(n) \notin view.sites
 
-(* A site that learns of its exclusion leaves no witness.                   *)
+(* n learns that its site is excluded, and ends it. A site that learns of   *)
+(* its exclusion leaves no witness.                                         *)
 Cease(n) == Runs(n) /\ IsExcluded(n) /\ StartOver(n, WithoutVotes(disk[n]))
 
-(* The disk is lost or damaged, or the node has none.                       *)
+(* The disk of n is lost or damaged, or the node has none.                  *)
 LoseDisk(n) == StartOver(n, EmptyDisk)
 =============================================================================

@@ -61,30 +61,35 @@ NodeRemovalInit ==
     /\ asked = [n \in Node |-> {}]
     /\ logs = [n \in Node |-> 0] /\ value = logs
 
+(* Node n writes to its log.                                                *)
 Write(n) ==
     /\ logs' = [logs EXCEPT ![n] = @ + 1]
     /\ UNCHANGED <<lists, known, asked, value>>
 
+(* Node n raises the watermark to the position of its log.                  *)
 Raise(n) ==
     /\ ~ IsBeingRemoved(n)
     /\ value' = [value EXCEPT ![n] = Max(@, logs[n])]
     /\ UNCHANGED <<lists, known, asked, logs>>
 
+(* Node n hears the watermark of node m.                                    *)
 Hear(n, m) ==
     /\ value' = [value EXCEPT ![n] = Max(@, value[m])]
     /\ UNCHANGED <<lists, known, asked, logs>>
 
-(* n asks for the list without m.                                           *)
+(* Node n asks for the list without node m.                                 *)
 Ask(n, m) ==
     /\ asked[n] = {} /\ m \in Listed(n) /\ MayAsk(n, m)
     /\ asked' = [asked EXCEPT ![n] = {List(Listed(n) \ {m}, value[n])}]
     /\ UNCHANGED <<lists, known, logs, value>>
 
+(* The list that node n has asked for is decided.                           *)
 Decide(n) ==
     /\ known[n] = Len(lists)
     /\ \E list \in asked[n] : lists' = Append(lists, list)
     /\ UNCHANGED <<known, asked, logs, value>>
 
+(* Node n installs the next list.                                           *)
 Install(n) ==
     /\ known[n] < Len(lists)
     /\ known' = [known EXCEPT ![n] = @ + 1]

@@ -111,10 +111,12 @@ Adopt(Q, v) ==
     IN  /\ value' = [n \in Node |-> IF Gains(n) THEN v ELSE value[n]]
         /\ stored' = [n \in Node |-> IF Gains(n) THEN ToStore(n, v) ELSE stored[n]]
 
+(* Node n hears the watermark of node m, and adopts it.                     *)
 Hear(n, m) ==
     /\ value[m] > value[n] /\ Adopt({n}, value[m])
     /\ UNCHANGED <<membership, service, issued>>
 
+(* The service at node n begins to raise the watermark to v.                *)
 Raise(n) ==
     /\ Serves(n) /\ service[n].next > service[n].wanted
     /\ \E v \in {service[n].next + Block - 1} :
@@ -124,12 +126,14 @@ Raise(n) ==
 
 Raises(n) == service[n].limit < service[n].wanted
 
-(* m announces enough. The announcement may arrive at any later time.       *)
+(* Node m announces enough for the raise of node n. The announcement may    *)
+(* arrive at any later time.                                                *)
 Confirm(n, m) ==
     /\ Raises(n) /\ m \in View(n) /\ Counts(n, m) /\ value[m] >= service[n].wanted
     /\ service' = [service EXCEPT ![n].confirmed = @ \cup {m}]
     /\ UNCHANGED <<membership, value, stored, issued>>
 
+(* The service at node n completes its raise.                               *)
 Complete(n) ==
     /\ Raises(n) /\ IsComplete(n)
     /\ service' = [service EXCEPT ![n].limit = service[n].wanted, ![n].confirmed = {n}]
@@ -139,18 +143,21 @@ Complete(n) ==
 (* Actions of the service                                                   *)
 (****************************************************************************)
 
-(* The name is free in the view of n. An excluded service may still run.    *)
+(* Node n begins the service. The name is free in the view of n. An         *)
+(* excluded service may still run.                                          *)
 Begin(n) ==
     /\ Holds(n)
     /\ \A m \in Node : Serves(m) => m \notin View(n) /\ installed[m] < installed[n]
     /\ service' = [service EXCEPT ![n] = Service(FirstToken(n))]
     /\ UNCHANGED <<membership, value, stored, issued>>
 
+(* The service at node n issues a token.                                    *)
 Issue(n) ==
     /\ MayIssue(n)
     /\ issued' = service[n].next /\ service' = [service EXCEPT ![n].next = @ + 1]
     /\ UNCHANGED <<membership, value, stored>>
 
+(* The service at node n ends.                                              *)
 End(n) ==
     /\ Serves(n) /\ service' = [service EXCEPT ![n] = NoService]
     /\ UNCHANGED <<membership, value, stored, issued>>
@@ -162,8 +169,9 @@ Enter(n, k) ==
     /\ installed' = [installed EXCEPT ![n] = k]
     /\ service' = [service EXCEPT ![n].confirmed = @ \cap {n}]
 
-(* The coordinator c commits a view and installs it. A node whose site was  *)
-(* excluded has to restart before it joins again.                           *)
+(* Node c, the coordinator, commits and installs a view with the nodes      *)
+(* `next`. A node whose site was excluded has to restart before it joins    *)
+(* again.                                                                   *)
 Commit(c, next) ==
     /\ Works(c) /\ installed[c] = Len(views) /\ c \in next
     /\ \A n \in next \ Latest : admitted[n] = 0
@@ -172,22 +180,22 @@ Commit(c, next) ==
             IF n \in next /\ admitted[n] = 0 THEN Len(views') ELSE admitted[n]]
     /\ UNCHANGED <<value, stored, issued>>
 
-(* m shows its view to n.                                                   *)
+(* Node m shows its view to node n.                                         *)
 Install(n, m) ==
     /\ Works(m) /\ n \in View(m) /\ installed[m] > installed[n]
     /\ admitted[n] \in 1..installed[m]
     /\ Enter(n, installed[m]) /\ Adopt({n}, ShownWith(m))
     /\ UNCHANGED <<views, admitted, issued>>
 
-(* These nodes crash, and start again with what they have stored.           *)
+(* A crash restarts the nodes Q. They have only what they have stored.      *)
 Restart(Q) ==
     /\ admitted' = [n \in Node |-> IF n \in Q THEN 0 ELSE admitted[n]]
     /\ value' = [n \in Node |-> IF n \in Q THEN stored[n] ELSE value[n]]
     /\ service' = [n \in Node |-> IF n \in Q THEN NoService ELSE service[n]]
     /\ UNCHANGED <<views, installed, stored, issued>>
 
-(* No site is left. These nodes have heard each other, and begin a new      *)
-(* cluster.                                                                 *)
+(* A new cluster begins with the nodes Q. No site is left, and they have    *)
+(* heard each other.                                                        *)
 Bootstrap(Q) ==
     /\ (\A n \in Node : admitted[n] = 0) /\ Remembered(Q)
     /\ views' = Append(views, Q)

@@ -61,7 +61,8 @@ Follows(v, w) == \/ w = v
 (* A join that was in flight may still list one later; it receives nothing. *)
 DropsCleanly(gone, next) == gone \subseteq excluded /\ \A g \in Group : gone \cap Members(next.views[g]) = {}
 
-(* The sites agree on the next directory of groups.                         *)
+(* The sites agree on the next directory of groups, with the processes      *)
+(* `next.processes`.                                                        *)
 Agree(next) == LET last == directories[Len(directories)] IN
     /\ directories' = Append(directories, next)
     /\ \A g \in Group : Follows(last.views[g], next.views[g])
@@ -82,6 +83,8 @@ Advance(p) == \E k \in DOMAIN directories :
 (* only after a member of the previous view has installed it.               *)
 Welcomed(g, k) == \E q \in Listed(g, k) :
     In(q, g, k - 1) /\ (installed[q] > k \/ view[q][g] = directories[k].views[g])
+
+(* p installs the view of g that is due.                                    *)
 Install(p, g) ==
     /\ view[p][g] # Due(p, g)
     /\ view[p][g] = NoView /\ Due(p, g).id > 1 => Welcomed(g, installed[p])
@@ -97,7 +100,8 @@ Lapse(p, g) == \E k \in (installed[p] + 1)..Len(directories) :
     /\ UNCHANGED <<directories, excluded, installed, delivered, view, stable, states>>
     /\ sent' = {[m EXCEPT !.to = Resolved(m.addresses, m.view)'] : m \in sent}
 
-(* Unlike in Service, a sender delivers its own CBCAST in a later step.     *)
+(* p multicasts a message to `addresses`. Unlike in Service, a sender       *)
+(* delivers its own CBCAST in a later step.                                 *)
 Multicast(p, addresses, kind) ==
     /\ UNCHANGED <<directories, excluded, installed, delivered, view, lapsed, stable, states>>
     /\ p \in directories[installed[p]].processes /\ UpToDate(p)
@@ -105,6 +109,7 @@ Multicast(p, addresses, kind) ==
                            addresses |-> addresses, to |-> Resolved(addresses, installed[p]),
                            kind |-> kind, view |-> installed[p], causes |-> Base!Past(p)]}
 
+(* p delivers a pending message.                                            *)
 Deliver(p) == \E m \in Base!Pending(p) :
     /\ delivered' = [delivered EXCEPT ![p] = Append(@, m.id)]
     /\ UpToDate(p)

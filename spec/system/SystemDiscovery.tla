@@ -78,10 +78,13 @@ InViews(n, action) ==
                   ELSE oldest
     /\ UNCHANGED <<nodeVars, became>>
 
-(* It agrees on views, suspects the sites Q, or is asked to let the site of *)
-(* node m join.                                                             *)
+(* The site of n takes a step to agree on views.                            *)
 Agree(n)       == \E s \in {SiteAt(n)} : InViews(n, Views!React(s))
+
+(* The site of n suspects the sites Q.                                      *)
 Suspect(n, Q)  == \E s \in {SiteAt(n)} : InViews(n, Views!Suspect(s, Q))
+
+(* The site of n is asked to let the site of node m join.                   *)
 AskToAdd(n, m) ==
     \E s \in {SiteAt(n)}, t \in {SiteAt(m)} : Search!Runs(m) /\ InViews(n, Views!Ask(s, Views!Join(t)))
 

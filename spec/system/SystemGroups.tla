@@ -177,8 +177,8 @@ AskToJoin(s, p, g, credentials) ==
 AskToKill(s, p, g, credentials) ==
     Sending(s, "abcast", Groups!SitesOf(s, g), At(s)!AskToKill(s, p, g, credentials))
 
-(* Processes of s multicast one message or a batch, by any primitive, to    *)
-(* these groups and processes.                                              *)
+(* s sends a multicast for its processes. That is one message or a batch,   *)
+(* by any primitive, to these groups and processes.                         *)
 Send(s, ids, to, kind) == Sending(s, kind, Groups!Resolved(s, to), At(s)!Multicast(s, ids, to))
 
 (* The first n multicasts of p have been delivered at every site that they  *)
@@ -197,16 +197,20 @@ ReturnFlush(s, p, n) ==
     /\ IF waiting[p] = <<>> THEN InGroups(At(s)!ReturnFlush(s, p, n), <<>>)
        ELSE Groups!Flushed(p, n) /\ Groups!NobodyMissed(p, n) /\ UNCHANGED <<siteVars, groupVars>>
 
-(* What the groups layer of s begins by itself: it decides on a request to  *)
-(* join, asks further sites, sends the directory, or welcomes newcomers.    *)
+(* s decides on the request of p to join g. This and the next three actions *)
+(* are what the groups layer begins by itself.                              *)
 Verify(s, p, g) == Proposing(s, At(s)!Verify(s, p, g))
 
+(* s passes the request of p to join g on to further sites.                 *)
 AskAgain(s, p, g) ==
     \E j \in joinRequests[s] :
         /\ j.request.process = p /\ j.request.group = g
         /\ Sending(s, "cbcast", Groups!SitesOf(s, g) \ j.sites, At(s)!AskAgain(s, p, g))
 
+(* s sends the directory.                                                   *)
 TellDirectory(s) == Sending(s, "cbcast", Members(siteView[s]), At(s)!TellDirectory(s))
+
+(* s welcomes the newcomers of its groups.                                  *)
 Welcome(s, new)  == Sending(s, "cbcast", Members(siteView[s]), At(s)!Welcome(s, new))
 
 (* What s gets at once of a multicast of its own: a CBCAST, if it is a      *)
@@ -223,7 +227,7 @@ Begin(s, kind, content) ==
         /\ effects'  = IF inflight' = {} THEN <<>> ELSE <<ToDeliver(s, id)>>
         /\ UNCHANGED <<directoryVars, agreedAt>>
 
-(* It does so for the packet that the groups layer has just made.           *)
+(* s multicasts the packet that its groups layer has just made.             *)
 Transmit(s) ==
     /\ Due(s, "multicast")
     /\ Begin(s, effects[1].kind, Content(s, effects[1].to, inflight, <<>>))
@@ -278,7 +282,8 @@ Receive(s) ==
                  \/ At(s)!ReceiveRequest(s, m) \/ At(s)!ReceiveWelcome(s, m)
                  \/ At(s)!Inform(s, m.known), Tail(effects))
 
-(* It applies the next element of agreedAt[s].                              *)
+(* The groups layer of s applies the next changes or site view that the     *)
+(* sites have agreed on.                                                    *)
 Apply(s) ==
     /\ Due(s, "apply")
     /\ UNCHANGED <<siteVars, agreedAt, contents, handed>>

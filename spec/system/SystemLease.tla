@@ -102,11 +102,14 @@ Renew(s) ==
     /\ UpToDate(s)
     /\ \/ s \in Asker /\ (Leases!Request(s) \/ \E m \in leaseNet : Leases!ReceiveGrant(s, m))
        \/ \E m \in leaseNet : Leases!Grant(s, m)
+
+(* s drops its promise to a site that has ended.                            *)
 Release(s) == \E x \in Asker : Leases!Release(s, x)
 
-(* The node of a stopped site forgets its promises; or it starts again,     *)
-(* with the stored votes of that site.                                      *)
+(* The node of the stopped site s forgets its promises.                     *)
 NodeStops(s)  == s \in crashed /\ Leases!Crash(s)
+
+(* The node of the stopped site s starts again, with its stored votes.      *)
 NodeStarts(s) == s \in Views!Witnesses /\ Leases!Start(s)
 
 Tick == \E rate \in [Site -> Leases!Rates] : Leases!Tick(rate)

@@ -159,7 +159,7 @@ Deliver(s, m) ==
             \/ Casts!DeliverInOrder(s, m) /\ UNCHANGED gbcastVars
             \/ Casts!DeliverRest(s, m))
 
-(* s ends its epoch, and delivers the GBCASTs Casts!InTurn(s).              *)
+(* s ends its epoch, and delivers the GBCASTs whose turn it is.             *)
 End(s) == InCasts(Casts!End(s))
 
 (* s has completed the flush, and installs the view Casts!NextView(s).      *)
@@ -229,10 +229,13 @@ Overtake(s, q, i) ==
     /\ UNCHANGED <<knownViews, viewHistory, wanted, promised, accepted, found, replies, decided>>
     /\ UNCHANGED <<crashed, lists, agreedViews, flushVars, orderVars>>
 
-(* The failure detector of s suspects the sites Q, rightly or wrongly, or   *)
-(* trusts them again; or t asks s to let it join.                           *)
+(* The failure detector of s suspects the sites Q, rightly or wrongly.      *)
 Suspect(s, Q)  == InViews(s, Views!Suspect(s, Q))
+
+(* The failure detector of s trusts the sites Q again.                      *)
 Trust(s, Q)    == InViews(s, Views!Trust(s, Q))
+
+(* t asks s to let it join.                                                 *)
 AskToAdd(s, t) == InViews(s, Views!Ask(s, Views!Join(t)))
 
 (* An operator, or a learner that has its states, asks s for the next list  *)

@@ -114,8 +114,8 @@ Work(m) ==
         \/ Streams(view)!Apply(n) \/ Streams(view)!Save(n) \/ Streams(view)!Load(n)
         \/ IsLost(m) /\ Streams(view)!BeginEmpty(n)
 
-(* Its stream fails, or will never come. It then leaves the group, by a     *)
-(* call of System.                                                          *)
+(* The joiner m gives up, since its stream fails or will never come. It     *)
+(* then leaves the group, by a call of System.                              *)
 GiveUp(m) ==
     /\ Home(m) \notin crashed /\ phase[NumberOf(m)] = "stream"
     /\ phase' = [phase EXCEPT ![NumberOf(m)] = "again"]

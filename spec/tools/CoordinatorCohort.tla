@@ -69,21 +69,29 @@ Say(kind, p, to) ==
     /\ events' = Append(events, Event(kind, p, to))
     /\ UNCHANGED <<read, crashed, acting>>
 
+(* Member p takes itself for the coordinator, and begins the work.          *)
 Act(p) ==
     /\ p \notin crashed \cup acting
     /\ Coordinates(p)
     /\ acting' = acting \cup {p}
     /\ UNCHANGED <<events, read, crashed>>
 
+(* Member p replies.                                                        *)
 Reply(p)    == p \in acting \ crashed /\ Say("reply", p, ReplyGoesTo)
+
+(* Member p takes no part, and sends a null reply.                          *)
 PassOver(p) == p \notin crashed /\ PassesOver(p) /\ Say("null", p, {Caller})
+
+(* The crashed member p is excluded.                                        *)
 Exclude(p)  == p \in crashed /\ Say("fail", p, Everybody)
 
+(* Process p sees the next reply or failure.                                *)
 Read(p) ==
     /\ p \notin crashed /\ read[p] < Len(events)
     /\ read' = [read EXCEPT ![p] = @ + 1]
     /\ UNCHANGED <<events, crashed, acting>>
 
+(* Member p crashes.                                                        *)
 Crash(p) == crashed' = crashed \cup {p} /\ UNCHANGED <<events, read, acting>>
 
 Work ==

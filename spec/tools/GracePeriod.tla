@@ -57,50 +57,59 @@ GracePeriodInit ==
     /\ mark = [generation |-> 0, ticks |-> 0] /\ phase = "open" /\ wait = 0 /\ holder = Nobody
     /\ covered = [p \in Worker |-> None] /\ confirmed = covered /\ trust = [p \in Worker |-> 0]
 
+(* Worker p raises the watermark to cover its timeout.                      *)
 Cover(p) ==
     /\ mark' = [mark EXCEPT !.ticks = IF @ < Timeout(p) THEN Timeout(p) ELSE @]
     /\ covered' = [covered EXCEPT ![p] = mark.generation]
     /\ UNCHANGED <<service, confirmed, trust>>
 
-(* The members confirm a claim that they know, grant a new one, or take the *)
-(* word of a holder from before their start.                                *)
+(* Worker p claims the lock. The members confirm a claim that they know,    *)
+(* grant a new one, or take the word of a holder from before their start.   *)
 Claim(p) ==
     /\ \/ holder = p
        \/ holder = Nobody /\ phase \in (IF trust[p] = 0 THEN {"open"} ELSE {"grace", "lowered"})
     /\ holder' = p /\ confirmed' = [confirmed EXCEPT ![p] = covered[p]]
     /\ UNCHANGED <<mark, phase, wait, covered, trust>>
 
-(* This needs no members, so a holder outlasts any time without them.       *)
+(* Worker p relies on the lock for another timeout. This needs no members,  *)
+(* so a holder outlasts any time without them.                              *)
 Trust(p) ==
     /\ IsCurrent(p) /\ trust' = [trust EXCEPT ![p] = Timeout(p)]
     /\ UNCHANGED <<mark, service, covered, confirmed>>
 
-(* The holder has stopped: Settle or Reap of Ownership.                     *)
+(* Worker p has stopped, and gives up the lock: Settle or Reap of           *)
+(* Ownership.                                                               *)
 Release(p) ==
     /\ trust' = [trust EXCEPT ![p] = 0] /\ confirmed' = [confirmed EXCEPT ![p] = None]
     /\ holder' = (IF holder = p THEN Nobody ELSE holder)
     /\ UNCHANGED <<mark, phase, wait, covered>>
 
+(* A unit of time passes.                                                   *)
 Tick ==
     /\ trust' = [p \in Worker |-> Less(trust[p])] /\ wait' = Less(wait)
     /\ UNCHANGED <<mark, phase, holder, covered, confirmed>>
 
+(* All members fail, and forget who holds the lock.                         *)
 Crash ==
     /\ phase' = "down" /\ holder' = Nobody
     /\ UNCHANGED <<mark, wait, workers>>
 
-(* A service on whose locks no session relies opens at once.                *)
+(* The service starts again. A service on whose locks no session relies     *)
+(* opens at once.                                                           *)
 Start ==
     /\ phase = "down" /\ wait' = GraceTicks
     /\ mark' = (IF mark.ticks = 0 THEN mark ELSE NextMark(mark.ticks))
     /\ phase' = (IF mark.ticks = 0 THEN "open" ELSE "grace")
     /\ UNCHANGED <<holder, workers>>
 
-(* So a long timeout that is no longer used delays only one start.          *)
+(* The grace period ends, and the service lowers the watermark to the       *)
+(* timeout in use. So a long timeout that is no longer used delays only one *)
+(* start.                                                                   *)
 Lower ==
     /\ phase = "grace" /\ wait = 0 /\ phase' = "lowered" /\ mark' = NextMark(TicksInUse)
     /\ UNCHANGED <<wait, holder, workers>>
 
+(* The service opens, and grants locks again.                               *)
 Open ==
     /\ phase = "lowered" /\ phase' = "open"
     /\ UNCHANGED <<mark, wait, holder, workers>>

@@ -42,17 +42,20 @@ GetsNewPlace(p) == p \notin Range(view) /\ \A c \in successors : c[2] # p
 (****************************************************************************)
 MigrationInit == view = <<>> /\ places = <<>> /\ successors = {}
 
+(* Process `new` announces itself as the successor of member `old`.         *)
 Announce(old, new) ==
     /\ old \in Range(places) /\ new \notin Range(view)
     /\ \A p \in Range(view) : <<old, p>> \notin successors
     /\ successors' = (successors \ Replaced(old, new)) \cup {<<old, new>>}
     /\ UNCHANGED <<view, places>>
 
+(* Member `old` hands its place to its successor.                           *)
 HandOver(old) ==
     /\ places' = Handed({old}, view)
     /\ successors' = {c \in successors : c[1] # old}
     /\ UNCHANGED view
 
+(* The members install the view v.                                          *)
 Install(v) ==
     /\ view' = v
     /\ places' = SelectSeq(Handed(Failing(v), v), LAMBDA p : p \in Range(v))

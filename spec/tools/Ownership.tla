@@ -74,25 +74,28 @@ OwnershipInit ==
     /\ applied = [holder |-> Nobody, attempt |-> 0, isDone |-> FALSE] /\ logged = applied
     /\ reaps = {} /\ begun = {}
 
+(* Worker p takes the job.                                                  *)
 Take(p) ==
     /\ status[p] \in {"leased", "unleased"} /\ work[p] = 0 /\ applied.holder = Nobody /\ ~ applied.isDone
     /\ applied' = [applied EXCEPT !.holder = p, !.attempt = @ + 1]
     /\ UNCHANGED <<holders, logged, absence, reaps, begun>>
 
-(* An interrupted worker does not resume: it releases the job.              *)
+(* Worker p begins to work on the job. An interrupted worker does not       *)
+(* resume: it releases the job.                                             *)
 Begin(p) ==
     /\ status[p] = "leased" /\ applied.holder = p /\ IsAcknowledged
     /\ applied.attempt \notin begun
     /\ work' = [work EXCEPT ![p] = applied.attempt] /\ begun' = begun \cup {applied.attempt}
     /\ UNCHANGED <<status, doubt, missed, members>>
 
-(* The worker has stopped, and says whether it has finished the job.        *)
+(* Worker p stops, and releases the job (finished: `isDone`).               *)
 Settle(p, isDone) ==
     /\ status[p] \in {"leased", "unleased"} /\ applied.holder = p /\ (isDone => work[p] # 0)
     /\ work' = [work EXCEPT ![p] = 0]
     /\ applied' = [Released(p) EXCEPT !.isDone = isDone]
     /\ UNCHANGED <<status, doubt, missed, logged, absence, reaps, begun>>
 
+(* Worker p loses its lease.                                                *)
 LoseLease(p) ==
     /\ status[p] = "leased"
     /\ status' = [status EXCEPT ![p] = "unleased"] /\ work' = [work EXCEPT ![p] = WorkAfter(p, 0)]
@@ -102,30 +105,33 @@ Trust(p) ==
     /\ status' = [status EXCEPT ![p] = "leased"]
     /\ doubt' = [doubt EXCEPT ![p] = 0] /\ missed' = [missed EXCEPT ![p] = 0]
 
+(* Worker p regains its lease.                                              *)
 RegainLease(p) ==
     /\ status[p] = "unleased" /\ Trust(p)
     /\ UNCHANGED <<work, members, begun>>
 
-(* The others exclude a process, which may still run. A crash is the same.  *)
+(* The others exclude worker p, which may still run. A crash is the same.   *)
 Fail(p) ==
     /\ status[p] \in {"unleased", "rejoined"} /\ status' = [status EXCEPT ![p] = "gone"]
     /\ UNCHANGED <<work, doubt, missed, members, begun>>
 
-(* The oldest member may not see this before the process fails again. So    *)
-(* the worker's doubt ends only with the renewal.                           *)
+(* Worker p joins again. The oldest member may not see this before the      *)
+(* process fails again. So the worker's doubt ends only with the renewal.   *)
 Rejoin(p) ==
     /\ IsGone(p) /\ p \in Patient /\ status' = [status EXCEPT ![p] = "rejoined"]
     /\ UNCHANGED <<work, doubt, missed, members, begun>>
 
-(* After its timeout, a session continues only if it has not been reaped.   *)
+(* Worker p renews its session. After its timeout, a session continues only *)
+(* if it has not been reaped.                                               *)
 Renew(p) ==
     /\ status[p] = "rejoined"
     /\ doubt[p] < Timeout(p) \/ (applied.holder = p /\ p \notin reaps)
     /\ Trust(p) /\ absence' = Renewed(p)
     /\ UNCHANGED <<work, applied, logged, reaps, begun>>
 
-(* Time passes. A worker counts all of it, and the members only that in     *)
-(* which the service serves: no member hangs, and there is a majority.      *)
+(* A unit of time passes (the service serves: `serves`). A worker counts    *)
+(* all of it, and the members only that in which the service serves: no     *)
+(* member hangs, and there is a majority.                                   *)
 Tick(serves) ==
     /\ doubt' = [p \in Worker |-> IF status[p] = "leased" THEN 0 ELSE Later(p, doubt[p])]
     /\ work' = [p \in Worker |-> IF status[p] = "leased" THEN work[p] ELSE WorkAfter(p, doubt'[p])]
@@ -134,20 +140,25 @@ Tick(serves) ==
     /\ missed' = [p \in Worker |-> IF status[p] # "leased" /\ serves THEN Later(p, missed[p]) ELSE missed[p]]
     /\ UNCHANGED <<status, applied, logged, reaps, begun>>
 
-(* Whoever is the oldest member does this, from the state alone.            *)
+(* The oldest member notices that worker p is gone, and begins to time its  *)
+(* absence. Whoever is the oldest member does this, from the state alone.   *)
 Notice(p) ==
     /\ Watches(p) /\ IsGone(p) /\ absence[p] = Untimed /\ absence' = [absence EXCEPT ![p] = 0]
     /\ UNCHANGED <<holders, applied, logged, reaps, begun>>
 
+(* The oldest member finds that the timeout of worker p is over, and asks   *)
+(* to reap its session.                                                     *)
 Expire(p) ==
     /\ absence[p] = Timeout(p) /\ reaps' = reaps \cup {p} /\ absence' = [absence EXCEPT ![p] = Untimed]
     /\ UNCHANGED <<holders, applied, logged, begun>>
 
-(* Two members that were the oldest in turn may both have sent one.         *)
+(* The members apply a request to reap the session of worker p. Two members *)
+(* that were the oldest in turn may both have sent one.                     *)
 Reap(p) ==
     /\ p \in reaps /\ reaps' \in {reaps \ {p}, reaps} /\ applied' = Released(p)
     /\ UNCHANGED <<holders, logged, absence, begun>>
 
+(* The members log the state of the job.                                    *)
 Write ==
     /\ logged' = applied
     /\ UNCHANGED <<holders, applied, absence, reaps, begun>>

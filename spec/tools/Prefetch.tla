@@ -58,13 +58,15 @@ PrefetchInit ==
     /\ state = <<>> /\ kept = [m \in Member |-> Nothing]
     /\ phase = "out" /\ ticket = 0 /\ pieces = <<>> /\ copy = NoCopy /\ replica = <<>>
 
+(* The members apply update u.                                              *)
 Update(u) ==
     /\ state' = Append(state, u)
     /\ kept' = [m \in Member |-> IF KeepsChanges(m) THEN [kept[m] EXCEPT !.tail = Append(@, u)] ELSE kept[m]]
     /\ replica' = IF phase = "member" THEN Append(replica, u) ELSE replica
     /\ UNCHANGED <<phase, ticket, pieces, copy>>
 
-(* The member takes its snapshot and begins its tail in one step.           *)
+(* The joiner asks member m for a snapshot. The member takes its snapshot   *)
+(* and begins its tail in one step.                                         *)
 Begin(m) ==
     /\ phase = "out"
     /\ phase' = "fetching" /\ ticket' = ticket + 1
@@ -73,13 +75,15 @@ Begin(m) ==
     /\ copy' = [NoCopy EXCEPT !.ticket = ticket + 1]
     /\ UNCHANGED <<state, replica>>
 
-(* It sends the changes since the last piece, until few are left.           *)
+(* Member m sends the next piece (the last one: `last`). A piece has the    *)
+(* changes since the one before, until few are left.                        *)
 Send(m, last) ==
     /\ IsSending(m)
     /\ kept' = [kept EXCEPT ![m].tail = IF last THEN @ ELSE <<>>, ![m].complete = last]
     /\ pieces' = IF IsAwaited(m) THEN Append(pieces, Piece(IF last THEN <<>> ELSE kept[m].tail, last)) ELSE pieces
     /\ UNCHANGED <<state, phase, ticket, copy, replica>>
 
+(* The joiner receives the next piece.                                      *)
 Receive ==
     /\ pieces # <<>>
     /\ pieces' = Tail(pieces)
@@ -87,18 +91,21 @@ Receive ==
     /\ phase' = IF Head(pieces).last THEN "joining" ELSE phase
     /\ UNCHANGED <<state, kept, ticket, replica>>
 
-(* An answer is late or refused, or a change ends otherwise at the copy.    *)
+(* The joiner gives up fetching. An answer is late or refused, or a change  *)
+(* ends otherwise at the copy.                                              *)
 GiveUp ==
     /\ phase = "fetching"
     /\ phase' = "joining" /\ pieces' = <<>> /\ copy' = CopyAfterGiveUp
     /\ UNCHANGED <<state, kept, ticket, replica>>
 
-(* The joiner has been silent for long, or others have displaced it.        *)
+(* Member m forgets what it keeps for the joiner. The joiner has been       *)
+(* silent for long, or others have displaced it.                            *)
 Forget(m) ==
     /\ kept' = [kept EXCEPT ![m] = Nothing]
     /\ UNCHANGED <<state, phase, ticket, pieces, copy, replica>>
 
-(* A tail that does not fit the copy leaves the process to join again.      *)
+(* The joiner tries to join, with member `donor` as its donor. A tail that  *)
+(* does not fit the copy leaves the process to join again.                  *)
 Join(donor) ==
     /\ phase = "joining"
     /\ IF kept[donor].complete /\ ~ Fits(donor)
@@ -108,6 +115,7 @@ Join(donor) ==
     /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy
     /\ UNCHANGED <<state, ticket, pieces>>
 
+(* The joiner leaves, or abandons its attempt.                              *)
 Leave ==
     /\ phase' = "out" /\ pieces' = <<>> /\ copy' = NoCopy /\ replica' = <<>>
     /\ UNCHANGED <<state, kept, ticket>>

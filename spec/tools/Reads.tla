@@ -62,6 +62,7 @@ ReadsInit ==
     /\ applied = [m \in Member |-> 0] /\ everywhere = applied /\ returned = 0
     /\ read = [m \in Member |-> Read("done", 0, 0, {}, {})]
 
+(* Member m begins a read.                                                  *)
 Begin(m) ==
     /\ read' = [read EXCEPT ![m] = Read("waiting", applied[m], returned, view[m], EarlierAnswers(m))]
     /\ UNCHANGED <<views, applied, everywhere, returned>>
@@ -72,37 +73,46 @@ Return(m) ==
     /\ returned' = Max(returned, read[m].seen)
     /\ UNCHANGED <<views, applied>>
 
+(* Member m returns its read after a barrier.                               *)
 Barrier(m) ==
     /\ m \in members /\ AllHave(read[m].seen)
     /\ Return(m) /\ everywhere' = [everywhere EXCEPT ![m] = read[m].seen]
 
+(* Site s confirms the view in which member m reads.                        *)
 Confirm(s, m) ==
     /\ MayConfirm(s, read[m].view)
     /\ read' = [read EXCEPT ![m].confirmed = @ \cup {s}]
     /\ UNCHANGED <<views, applied, everywhere, returned>>
 
+(* The read at member m passes its check, and returns.                      *)
 PassCheck(m) == IsEverywhere(m) /\ IsConfirmed(m) /\ Return(m) /\ UNCHANGED everywhere
 
 (****************************************************************************)
 (* The environment: updates, and the agreement on views                     *)
 (****************************************************************************)
+
+(* Member m applies the next update.                                        *)
 Apply(m) ==
     /\ applied' = [applied EXCEPT ![m] = @ + 1]
     /\ UNCHANGED <<views, everywhere, read, returned>>
 
+(* The next update is acknowledged to its caller.                           *)
 Acknowledge ==
     /\ AllHave(returned + 1) /\ returned' = returned + 1
     /\ UNCHANGED <<views, applied, everywhere, read>>
 
+(* Site s accepts the proposal of a next view.                              *)
 Accept(s) ==
     /\ accepted' = accepted \cup {s}
     /\ UNCHANGED <<members, view, applied, everywhere, read, returned>>
 
+(* Member m is excluded from the view.                                      *)
 Exclude(m) ==
     /\ Majority({s \in accepted \ {m} : view[s] = members}, members)
     /\ members' = members \ {m}
     /\ UNCHANGED <<view, accepted, applied, everywhere, read, returned>>
 
+(* Site s installs the latest view.                                         *)
 Install(s) ==
     /\ view[s] # members
     /\ view' = [view EXCEPT ![s] = members] /\ accepted' = accepted \ {s}

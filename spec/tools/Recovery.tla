@@ -184,16 +184,19 @@ Reload(n) ==
 
 MayRestart(n) == \E Q \in SUBSET Node : Restarts(n, Q) /\ ~ MayBeBehind(n, Q)
 
+(* Node n restarts the group from its log.                                  *)
 Restart(n) == MayRestart(n) /\ Reload(n)
 
 (* Assumption. The log was not put back within the view of the watermark.   *)
 (* Only the log of another member could show that.                          *)
 NotPutBack(n) == n \notin putBack \/ ViewOf(Log(n)) # watermark
 
+(* Node n restarts the group from its log, without waiting for the others.  *)
 RestartWithoutOthers(n) == Suffices(n) /\ NotPutBack(n) /\ Reload(n)
 
-(* A forced recovery or a restore: the operator restarts the group from any *)
-(* log, and gives up what it lacks. That begins an era, with new holders.   *)
+(* In a forced recovery or a restore, the operator restarts the group from  *)
+(* the log of node n, and gives up what it lacks. That begins an era, with  *)
+(* new holders.                                                             *)
 Force(n) ==
     /\ ReloadWith(n, NextStarts(n, TRUE), {}, {})
     /\ acknowledged' = acknowledged \cap Log(n).updates
@@ -206,34 +209,40 @@ ForceQuorum ==
     /\ started' = Era
     /\ UNCHANGED <<disks, joined, watermark, doubted, acknowledged>>
 
+(* Node n joins the group.                                                  *)
 Join(n) ==
     /\ Now.members # <<>> /\ n \notin Members(Now)
     /\ Enter(n, [Now EXCEPT !.view = @ + 1, !.members = Append(@, n), !.holders = @ \cup {n}])
     /\ UNCHANGED <<marks, acknowledged>>
 
+(* The members apply an update.                                             *)
 Update ==
     /\ Now.members # <<>>
     /\ history' = Append(history, [Now EXCEPT !.updates = @ \cup {Len(history)}])
     /\ UNCHANGED <<disks, joined, marks, acknowledged>>
 
+(* Node n writes its log, up to state i of the group.                       *)
 Write(n) ==
     /\ joined[n] > 0 /\ MayWrite(n) /\ ~ Refused(n)
     /\ \E i \in joined[n]..Len(history) : i > logged[n] /\ logged' = [logged EXCEPT ![n] = i]
     /\ damaged' = damaged \ {n} /\ putBack' = putBack \ {n}
     /\ UNCHANGED <<history, joined, marks, acknowledged>>
 
+(* Node n raises the watermark to the view in its log.                      *)
 Raise(n) ==
     /\ joined[n] > 0 /\ logged[n] >= joined[n] /\ Before(watermark, ViewOf(Log(n)))
     /\ HasHalf(Log(n)) /\ ViewLogged(Log(n))
     /\ watermark' = ViewOf(Log(n)) /\ doubted' = FALSE
     /\ UNCHANGED <<history, disks, joined, started, acknowledged>>
 
+(* The updates so far are acknowledged.                                     *)
 Acknowledge ==
     /\ Now.members # <<>> /\ AllLogged(Len(history)) /\ Covered(Now)
     /\ acknowledged' = acknowledged \cup Now.updates
     /\ UNCHANGED <<history, disks, joined, marks>>
 
-(* Members crash, stop, or leave because their disks hang.                  *)
+(* The group loses the members Q. They crash, stop, or leave because their  *)
+(* disks hang.                                                              *)
 Fail(Q) ==
     /\ Q # {} /\ Q \subseteq Members(Now)
     /\ history' = Append(history,
@@ -268,7 +277,10 @@ Positions(n) == {i \in DOMAIN history : n \in Members(history[i])}
 (* What a damaged or truncated log is read as: it is noticed and set aside. *)
 Remains(n) == {0}
 
+(* The log of node n is lost or damaged.                                    *)
 Lose(n)    == putBack' = putBack \ {n} /\ \E i \in Remains(n) : Damage(n, i)
+
+(* The log of node n is replaced by a copy with state i of the group.       *)
 PutBack(n) == putBack' = putBack \cup {n} /\ \E i \in Positions(n) : Damage(n, i)
 
 (* A cluster without data directories restarts.                             *)

@@ -92,6 +92,7 @@ ReplicasInit(founders) ==
     /\ applied = [p \in Member |-> {}] /\ raised = applied /\ inherited = applied
     /\ place = [p \in Member |-> 0] /\ doubts = [p \in Member |-> {}]
 
+(* Member p applies update u (it raises an exception: `raises`).            *)
 Apply(p, u, raises) ==
     /\ p \in In /\ u \notin applied[p]
     /\ Ordered => \A w \in Update : w < u => w \in applied[p]
@@ -103,6 +104,7 @@ Apply(p, u, raises) ==
        ELSE UNCHANGED <<raised, doubts>>
     /\ UNCHANGED <<status, inherited>>
 
+(* Member q tells member p whether update `d.update` has raised there, too. *)
 Answer(q, p, d) ==
     /\ MayAnswer(q, p, d)
     /\ place' = [place EXCEPT ![q] = PlaceAfterAnswer(q, d)]
@@ -110,6 +112,7 @@ Answer(q, p, d) ==
             {[d EXCEPT !.answered = @ \cup {q}, !.refuted = @ \/ d.update \notin raised[q]]}]
     /\ UNCHANGED <<status, replica>>
 
+(* Member p resolves its doubt about update `d.update`, and stays.          *)
 Settle(p, d) ==
     /\ AllAnswered(p, d) /\ ~ d.refuted
     /\ doubts' = [doubts EXCEPT ![p] = @ \ {d}]
@@ -121,11 +124,14 @@ End(p, how) ==
     /\ inherited' = [inherited EXCEPT ![p] = {}]
     /\ place' = [place EXCEPT ![p] = 0] /\ doubts' = [doubts EXCEPT ![p] = {}]
 
+(* Member p leaves, because update `d.update` has succeeded at another.     *)
 Leave(p, d) == d.refuted /\ End(p, "left")
+
+(* Member p crashes.                                                        *)
 Crash(p)    == End(p, "crashed")
 
-(* p joins with the state of q, which has come to the view that admits p.   *)
-(* Other members may be behind.                                             *)
+(* Member p joins with the state of member q, which has come to the view    *)
+(* that admits it. Other members may be behind.                             *)
 Join(p, q) ==
     /\ status[p] = "out" /\ q \in In /\ MayDonate(q)
     /\ \A r \in In : applied[r] \subseteq applied[q]

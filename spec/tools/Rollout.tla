@@ -45,7 +45,8 @@ RolloutInit(first) ==
     /\ view = <<first>> /\ number = 1 /\ proposals = {}
     /\ tool = [p \in Member |-> "absent"] /\ copy = [p \in Member |-> 0]
 
-(* The oldest member hands on the state of the tool only if it is enabled.  *)
+(* Member p joins (it has the tool: `hasIt`). The oldest member hands on    *)
+(* the state of the tool only if it is enabled.                             *)
 Join(p, hasIt) ==
     /\ p \notin In /\ MayJoin(hasIt)
     /\ view' = Append(view, p) /\ number' = number + 1
@@ -54,23 +55,28 @@ Join(p, hasIt) ==
     /\ copy' = [copy EXCEPT ![p] = IF IsEnabled THEN copy[view[1]] ELSE 0]
     /\ UNCHANGED proposals
 
+(* Member p leaves.                                                         *)
 Leave(p) ==
     /\ p \in In /\ Len(view) > 1
     /\ view' = SelectSeq(view, LAMBDA q : q # p) /\ number' = number + 1
     /\ tool' = [tool EXCEPT ![p] = "absent"] /\ copy' = [copy EXCEPT ![p] = 0]
     /\ UNCHANGED proposals
 
+(* The oldest member sends a GBCAST to enable the tool.                     *)
 Propose ==
     /\ tool[view[1]] = "pending" /\ AllHaveIt
     /\ proposals' = proposals \cup {number}
     /\ UNCHANGED <<view, number, tool, copy>>
 
+(* The members deliver the GBCAST that was sent in view n to enable the     *)
+(* tool.                                                                    *)
 Enable(n) ==
     /\ n \in proposals
     /\ proposals' = proposals \ {n}
     /\ tool' = [p \in Member |-> IF Counts(n) /\ tool[p] = "pending" THEN "enabled" ELSE tool[p]]
     /\ UNCHANGED <<view, number, copy>>
 
+(* The members get an update of the tool.                                   *)
 Update ==
     /\ copy' = [p \in Member |-> IF Accepts(p) THEN copy[p] + 1 ELSE copy[p]]
     /\ UNCHANGED <<view, number, tool, proposals>>

@@ -82,12 +82,13 @@ Settle(L) ==
         /\ told' = Deadlocked(M)
         /\ lines' = Without(M, LAMBDA s, i : i > Permits[s] /\ M[s][i].owner \in told')
 
+(* Owner o asks for semaphore s (to be freed if it fails: `frees`).         *)
 P(o, s, frees) ==
     /\ o \notin failed \cup Holders(lines, s) /\ Awaited(lines, o) = {}
     /\ UNCHANGED failed
     /\ Settle([lines EXCEPT ![s] = Queued(@, [owner |-> o, frees |-> frees, blocks |-> {}])])
 
-(* o waits, and from now on these other tasks await it.                     *)
+(* Owner o waits, and from now on it is awaited by the tasks Q.             *)
 Await(o, Q) ==
     /\ UNCHANGED failed
     /\ \E s \in Name : \E i \in DOMAIN lines[s] :
@@ -99,6 +100,7 @@ V(o, s) ==
     /\ UNCHANGED failed
     /\ Settle(Without(lines, LAMBDA t, i : t = s /\ lines[t][i].owner = o))
 
+(* A failure ends the owners Q.                                             *)
 Fail(Q) ==
     /\ failed' = failed \cup Q
     /\ Settle(Without(lines, LAMBDA s, i : lines[s][i].owner \in Q /\ EndsWith(s, i)))

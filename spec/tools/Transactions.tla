@@ -96,14 +96,20 @@ Settle(H, W) ==
 
 Keep(H, Stays(_)) == Settle({x \in H : Stays(x)}, SelectSeq(waiting, Stays))
 
+(* Transaction `x.of` asks to lock the key `x.key` (to write: `x.writes`;   *)
+(* to scan: `x.scans`).                                                     *)
 Ask(x)    == Settle(held, Append(waiting, x))
+
+(* Transaction t commits.                                                   *)
 Commit(t) == Keep(held \cup Inherited(t), LAMBDA x : ~ Within(x.of, t))
+
+(* Transaction t aborts.                                                    *)
 Abort(t)  == Keep(held, LAMBDA x : ~ Within(x.of, t))
 
 (* The transaction of request i stops waiting, and keeps its locks.         *)
 Withdraw(i) == Settle(held, Without(waiting, i))
 
-(* A process fails, with the outermost transactions of these names.         *)
+(* A process fails, with the outermost transactions `names`.                *)
 Fail(names) == Keep(held, LAMBDA x : x.of[1] \notin names)
 
 (****************************************************************************)

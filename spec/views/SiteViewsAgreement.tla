@@ -178,6 +178,7 @@ Respond(s, q) ==
                              Response(known[s], b, accepted[s]))
             /\ UNCHANGED <<crashed, known, wanted, accepted, decided, history>>
 
+(* s receives the promise of q.                                             *)
 ReceiveResponse(s, q) ==
     \E i \in DOMAIN net[q][s] :
         /\ Arrives(s, q, i, "response")
@@ -246,6 +247,7 @@ Acknowledge(s, q) ==
                              Acknowledgement(known[s], b))
             /\ UNCHANGED <<crashed, known, wanted, decided, history>>
 
+(* s hears that q has accepted its proposal.                                *)
 ReceiveAcknowledgement(s, q) ==
     \E i \in DOMAIN net[q][s] :
         /\ Arrives(s, q, i, "acknowledgement")

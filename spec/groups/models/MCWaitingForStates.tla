@@ -41,7 +41,8 @@ Ready(n) == Taken(n) /\ Before(joins[n].joiner, n) \subseteq has
 
 Init == joins = <<>> /\ has = {}
 
-(* p joins the group of q, however many states both of them wait for.       *)
+(* p joins the group of process q. It does so however many states both of   *)
+(* them wait for.                                                           *)
 Join(p, q) ==
     /\ p # q
     /\ Len(joins) < MaxJoins

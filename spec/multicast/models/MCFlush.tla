@@ -17,11 +17,14 @@ Waiting(p) ==
     LET done == {history[p][i].message : i \in Places(p, "deliver")}
     IN  {m \in received[p] : m.view = current[p] /\ m.id \notin done}
 
+(* p multicasts a message.                                                  *)
 Multicast(p) ==
     \E n \in NextNumber(p) : DisseminateToAll(p, Message(<<p, n>>, current[p], Members(CurrentView(p)), <<>>))
 
+(* p delivers m.                                                            *)
 Deliver(p, m) == m \in Waiting(p) /\ DeliverHeld(p, m, "cbcast")
 
+(* p installs its next view.                                                *)
 Install(p) == Waiting(p) = {} /\ Advance(p)
 
 Next ==

@@ -35,7 +35,8 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-(* Defer only takes grants away, so the models of safety leave it out.      *)
+(* Site s defers a proposal that it may not accept yet. Defer only takes    *)
+(* grants away, so the models of safety leave it out.                       *)
 Defers(s) == \E next \in Proposals : Defer(s, next)
 
 FairSpec ==
