@@ -36,8 +36,9 @@ def in_columns(rows: Iterable[tuple[str, Text | str]]) -> Iterator[Hanging]:
 
 
 def of_models(results: Sequence[ModelResult]) -> Iterator[Hanging]:
-    """Yield a line for each model."""
-    return in_columns((result.model.name, _of_model(result)) for result in results)
+    """Yield a line for each model, beginning with those whose result is not the expected one."""
+    in_order = sorted(results, key=lambda result: result.as_expected)
+    return in_columns((result.model.name, _of_model(result)) for result in in_order)
 
 
 def of_modules(results: Sequence[ModelResult]) -> Iterator[Hanging]:
@@ -104,14 +105,19 @@ def _files_line(place: str, names: Sequence[str], number: int) -> Text:
     return Text(f"Read from {place}: {', '.join([*names, *rest])}", style="dim")
 
 
-def summary(results: Sequence[ModelResult]) -> Text:
-    """Return a sentence that sums up the results."""
+def summary(results: Sequence[ModelResult]) -> Iterator[Text]:
+    """Yield the answer on several models: whether the guarantees hold, and whether all results are as expected."""
     wrong = [result.model.name for result in results if not result.as_expected]
-    sentences = [models_as_expected(wrong, len(results))]
+    expectation = models_as_expected(wrong, len(results))
     meant_to_hold = [result for result in results if result.model.verdict == "holds"]
-    if wrong and meant_to_hold and all(map(_holds, meant_to_hold)):
-        sentences.insert(0, "The guarantees hold in every model without a planted bug.")
-    return Text(" ".join(sentences), style="bold red" if wrong else "green")
+    violated = [result for result in meant_to_hold if result.tlc and result.tlc.verdict.violated]
+    has_bugs = any(result.model.kind == "planted bug" for result in results)
+    if violated:
+        violations = "; ".join(f"{result.model.name} {verdict_of(result)}" for result in violated)
+        yield Text(f"The guarantees do not hold: {violations}.", style="bold red")
+    elif (wrong or has_bugs) and meant_to_hold and all(map(_holds, meant_to_hold)):
+        yield Text("The guarantees hold in every model without a planted bug.", style="green")
+    yield Text(expectation, style="bold red" if wrong else "green")
 
 
 def models_as_expected(wrong: Sequence[str], number: int) -> str:

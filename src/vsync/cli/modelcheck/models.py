@@ -180,6 +180,8 @@ def _check(
         verbose=len(models) > LONG_RUN_MODELS,
         on_result=pin,
     )
+    if len(results) != 1:
+        terminal.show(*model_report.summary(results))
     if arguments.all:
         terminal.show(results_table(results))
     elif len(results) == 1:
@@ -187,7 +189,8 @@ def _check(
     else:
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
         terminal.show(*(model_report.of_modules if many else model_report.of_models)(results))
-    terminal.show(*([model_report.summary(results)] if len(results) != 1 else []), *([more] if more else []))
+    if more:
+        terminal.show(more)
     if arguments.distributed:
         terminal.show(Text(_how_distributed(results)))
     fields: dict[str, Any] = {
