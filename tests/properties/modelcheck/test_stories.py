@@ -9,11 +9,21 @@ from support.command_line import CommandLine
 from vsync.check.narration import Names
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.stories.conclusion import FormulaArgument
 from vsync.modelcheck.stories.sentences import StepTeller
 from vsync.modelcheck.stories.value_words import ValueWords
-from vsync.modelcheck.tla.comments import filled, meanings_of_variables, rule_of, sentences_on, statement_of
-from vsync.modelcheck.tla.tla_source import modules_used, read_module
+from vsync.modelcheck.tla.actions import Actions
+from vsync.modelcheck.tla.comments import (
+    filled,
+    meanings_of_variables,
+    rule_of,
+    sentence_for_step,
+    sentences_on,
+    statement_of,
+)
+from vsync.modelcheck.tla.tla_source import Definition, modules_used, read_module
 from vsync.modelcheck.tla.values import read_state
+from vsync.modelcheck.tlc.facts import Call, Fact, Term
 from vsync.modelcheck.tlc.steps import Taken
 
 TANKS = r"""
@@ -36,6 +46,15 @@ Next == Pour \/ Turn
 Init == level = [t \in Tank |-> 0] /\ open = FALSE
 Spec == Init /\ [][Next]_vars /\ WF_vars(Turn)
 Once == Init /\ [][Pour]_vars
+
+(* The gauge of t shows n. *)
+Gauge(t, n) == level' = [level EXCEPT ![t] = n]
+
+(* Nothing is spilled. *)
+Top(t) == Gauge(t, 2) /\ open' = TRUE
+
+Topped == Init /\ [][\E t \in Tank : Top(t)]_vars
+Calm == Topped /\ <>[][~ Turn]_vars
 
 (* t has at most one litre. *)
 Low(t) == level[t] <= 1
@@ -72,7 +91,7 @@ def words(vsync: CommandLine) -> str:
                 "`level`: how many litres each tank has",
             ],
         ),
-        ("PROPERTY Gentle", ["However, in step 2, `level'[a] <= level[a] + 1` is false: `level'[a]` is 2;"]),
+        ("PROPERTY Gentle", ["- In step 2, `level'[a] <= level[a] + 1` is false: `level'[a]` is 2;"]),
         (
             "PROPERTY Filled",
             [
@@ -109,7 +128,7 @@ def test_a_deadlock_is_concluded_and_the_variables_come_with_an_option(vsync: Co
     assert vsync("models", "Tanks", "--spec-directory", tmp_path, "--variables") == 0
     assert words(vsync).startswith("Tanks reaches a deadlock, as expected The planted bug: the valve is stuck.")
     assert "2 a is filled with 2 litres. Fill(a): level[a] = 2" in words(vsync)
-    assert "However, no action is possible after the last step." in words(vsync)
+    assert "- No action is possible after the last step." in words(vsync)
 
 
 @pytest.mark.java
@@ -124,6 +143,117 @@ def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: C
     assert verdict.startswith("MCFlushService holds in all ")
     assert verdict.endswith("states, but never reaches a view change or a crash")
     assert "Not as expected: TLC found" in rest
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_neither_a_helpers_comment_nor_a_remark_tells_a_step(vsync: CommandLine, tmp_path: Path) -> None:
+    """The action is found although the specification also has an assumption of the form `<>[][A]_vars`."""
+    (tmp_path / "Tanks.tla").write_text(TANKS)
+    (tmp_path / "Tanks.cfg").write_text("CONSTANT Tank = {a}\nSPECIFICATION Calm\nINVARIANT Safe\n")
+    assert vsync("models", tmp_path / "Tanks.cfg", "--cores", "1") == 1
+    assert " 2 Top(a): " in words(vsync)
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_the_answer_on_several_models_comes_first(vsync: CommandLine, tmp_path: Path) -> None:
+    """The violation that nobody has planted is in the first line, and in the first row of the table."""
+    (tmp_path / "Tanks.tla").write_text(TANKS)
+    tables = []
+    for name, expected in (
+        ("Leaky", 'kind = "planted bug"\nverdict = "violated"\nby = "Safe"'),
+        ("Tanks", 'kind = "safety"\nverdict = "holds"'),
+    ):
+        (tmp_path / f"{name}.cfg").write_text("CONSTANT Tank = {a}\nSPECIFICATION Spec\nINVARIANT Safe\n")
+        tables.append(f'[{name}]\nmodule = "Tanks"\nchecks = "Tanks"\ntier = "quick"\nnote = "1 tank"\n{expected}\n')
+    (tmp_path / "models.toml").write_text("".join(tables))
+    assert vsync("models", "--spec-directory", tmp_path) == 1
+    assert words(vsync).startswith(
+        "The guarantees do not hold: Tanks violates Safe. Not as expected: Tanks (1 of 2 models). Tanks violates Safe."
+    )
+
+
+def steps_of(actions: Actions, specification: str) -> dict[Definition, list[Definition]]:
+    """Returns the actions that a step can be named after, each with those that it uses."""
+    next_state = actions.next_of(specification)
+    actions.reached(next_state)
+    steps = {}
+    for definition in (waiting := [each for each in actions.outermost(next_state) if actions.changes(each)]):
+        used = [each for each in actions.used_by(definition) if actions.changes(each)]
+        if any(actions.dispatches(definition, each) for each in used):
+            waiting += [each for each in used if each not in waiting]
+        else:
+            steps[definition] = used
+    return steps
+
+
+@pytest.mark.slow
+def test_each_action_in_the_story_of_a_planted_bug_has_a_sentence_that_names_who_acts() -> None:
+    """The sentence is the first of its comment, or of that on the action of the same name that it wraps."""
+    planted = [model for model in load_models(spec_directory()) if model.kind == "planted bug"]
+    sections = [(model.module, model.configuration.sections) for model in planted]
+    specifications = {(path, "".join(each.get("SPECIFICATION") or each["NEXT"])) for path, each in sections}
+    folders = module_folders()
+    modules_of = {path: modules_used(path, folders) for path in {path for path, _ in specifications}}
+    checked, untold = set(), set()
+    for path, specification in specifications:
+        modules = modules_of[path]
+        actions = Actions(modules, path.stem, {})
+        for action, used in steps_of(actions, specification).items():
+            if actions.stands_in_protocols(action.module) and action not in checked:
+                checked.add(action)
+                namesakes = [action, *(each for each in used if each.name == action.name)]
+                if not any(sentence_for_step(each, modules[each.module]) for each in namesakes):
+                    untold.add(f"{action.module}!{action.name}")
+    assert {"Semaphores!P", "Recovery!Restart"} <= {f"{each.module}!{each.name}" for each in checked}
+    by_events = {"Service!Install", "Service!Multicast", "Service!Deliver"}  # each step has an event of that name
+    assert untold == by_events, "the first sentence of the comment must say who does what, and name a parameter"
+
+
+@pytest.mark.parametrize(
+    ("sentence", "names", "told"),
+    [
+        ("It loses the nodes Q.", {"Q": "{1, 2}"}, "It loses the nodes 1 and 2."),
+        ("It loses the nodes Q.", {"Q": "{1}"}, "It loses node 1."),
+        ("It loses the nodes `rest`.", {"rest": "{}"}, "It loses no nodes."),
+        ("It has the status `now`.", {"now": "3"}, "It has the status 3."),
+        ("p crashes.", {"p": "<<s1, 2>>"}, "<<s1, 2>> crashes."),
+        ("View `b.next.id` (last: `b.last`).", {"b": "[next |-> [id |-> 2], last |-> TRUE]"}, "View 2 (last: yes)."),
+    ],
+)
+def test_sets_tuples_and_fields_fit_into_a_sentence(sentence: str, names: dict[str, str], told: str) -> None:
+    assert filled(sentence, ValueWords(Names({})).for_comment(names)) == told
+
+
+@pytest.mark.parametrize(("names", "told"), [({"t": "a", "n": "2"}, ["a is filled with 2 litres."]), ({"t": "a"}, [])])
+def test_a_sentence_is_used_only_if_its_names_have_values(
+    tmp_path: Path, names: dict[str, str], told: list[str]
+) -> None:
+    (tmp_path / "Tanks.tla").write_text(TANKS)
+    teller = StepTeller({"Tanks": read_module(tmp_path / "Tanks.tla")}, ValueWords(Names({})))
+    call = Call(module="Tanks", name="Fill", arguments=["a"], names=names, within=[])
+    assert teller.step(Taken(label="Fill(a)", calls=(call,)), {}, {}, ()) == told
+
+
+def test_an_argument_introduces_the_parameters_that_it_quotes(tmp_path: Path) -> None:
+    (tmp_path / "Tanks.tla").write_text(TANKS)
+    call = Call(module="Tanks", name="Low", arguments=["<<1>>"], names={"t": "<<1>>"}, within=[])
+    facts = [
+        Fact(role="definition", text="Low(x.of)", module="Tanks", truth=False, state=1, call=call),
+        Fact(
+            role="failure",
+            text="level[t] <= 1",
+            module="Tanks",
+            truth=False,
+            state=1,
+            terms=[Term(text="t", value="<<1>>")],
+        ),
+    ]
+    modules = {"Tanks": read_module(tmp_path / "Tanks.tla")}
+    argument = FormulaArgument(modules, ValueWords(Names({})), 1, None, False).conclusion("Safe", facts).argument
+    assert argument[0].endswith("In that definition, `t` is <<1>>.")
+    assert argument[1] == "However, after step 1, `level[t] <= 1` is false."
 
 
 @pytest.mark.slow

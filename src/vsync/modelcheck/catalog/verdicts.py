@@ -25,10 +25,10 @@ def verdict_of(result: ModelResult) -> str:
     if model.random:
         extent = f"{model.random.runs} random runs, with {tlc.generated} states"
     elif tlc.distinct == 1:
-        extent = "its only state: no step changes it"
+        extent = "its only state, which no step changes"
     else:
         extent = f"all {tlc.distinct} states"
-    if not result.never_reached:
+    if not result.never_reached or tlc.distinct == 1:  # where nothing happens, a list of what does not says no more
         return f"holds in {extent}"
     *others, last = result.never_reached
     return f"holds in {extent}, but never reaches {', '.join(others) + ' or ' if others else ''}{last}"

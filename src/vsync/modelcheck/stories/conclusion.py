@@ -29,6 +29,7 @@ FAILURES_MAX: Final = 6
 OF_THE_SERVICE: Final = ("VSProperties", "VSGroups", "ListProperties", "ServiceMapping", "GroupServiceMapping")
 """The modules whose formulas are about the events that processes see, as the guarantees of the trace checker are."""
 
+_SIMPLE: Final = re.compile(r'[\w"-]+')
 _TWO_VALUES: Final = re.compile(r"(\w+) (=|#) (\w+)")
 _LINES: Final = re.compile(r"\blines? (\d+(?:(?:, | and )\d+)*)")
 
@@ -60,7 +61,7 @@ class Conclusion:
 DEADLOCK: Final = Conclusion(
     finding="The check for deadlocks fails.",
     rule="Some action must be possible in every state.",
-    argument=("However, no action is possible after the last step.",),
+    argument=("No action is possible after the last step.",),
     source="formula",
 )
 
@@ -88,12 +89,26 @@ def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequ
         numbers = list(dict.fromkeys(str(steps[int(line)]) for line in re.findall(r"\d+", lines[1])))
         return f"{'steps' if len(numbers) > 1 else 'step'} {listed(numbers)}"
 
-    sentences = (*(f"{each}." for each in found.because), f"However, {found.however}.")
+    sentences = _without_opening_however([*(f"{each}." for each in found.because), f"However, {found.however}."])
     finding = f"{violated} is violated."
     if violated.removesuffix("Inv") != found.guarantee:
         finding = f"{violated} is violated: the run breaks {found.guarantee}."
     argument = tuple(_LINES.sub(as_steps, each) for each in sentences)
     return Conclusion(finding=finding, rule=found.rule, argument=argument, source="trace")
+
+
+def _free_names(formula: str) -> set[str]:
+    """Returns the names in a formula, without fields and the variables that it binds itself."""
+    bound = " ".join(re.findall(r"(?:\\[AE] |\{|\[|CHOOSE )([\w, ]+) \\in\b", formula))
+    return set(re.findall(r'(?<![.\w"\\])\w+', formula)) - set(re.findall(r"\w+", bound))
+
+
+def _without_opening_however(argument: Sequence[str]) -> tuple[str, ...]:
+    """Returns an argument whose first sentence objects to nothing, since nothing has been said yet."""
+    first = [each.removeprefix("However, ") for each in argument[:1]]
+    # Only a word gets a capital letter, and no name such as p1.
+    first = [re.sub(r"^(?:after|in|the)\b", lambda word: word[0].capitalize(), each) for each in first]
+    return (*first, *argument[1:])
 
 
 @attrs.define
@@ -119,7 +134,7 @@ class FormulaArgument:
     def conclusion(self, violated: str, facts: Sequence[Fact]) -> Conclusion:
         """Returns the conclusion for the formula of this name."""
         rule = rule_of(self.modules, violated) or self._text_of(violated)
-        argument = tuple(self._argument(facts, rule))
+        argument = _without_opening_however(list(self._argument(facts, rule)))
         finding = f"{violated} is violated{', so the case is reached' if self.is_wanted else ''}."
         legend = tuple(self._legend(facts, argument))
         return Conclusion(finding=finding, rule=rule, argument=argument, source="formula", legend=legend)
@@ -135,10 +150,7 @@ class FormulaArgument:
                 yield f"Further parts that fail, too: {sum(each.role == 'failure' for each in facts[place:])}."
                 return
             if fact.role == "definition":
-                statement = self._statement(fact.call)
-                if statement and statement != rule:
-                    subject = "Otherwise it" if failures else "It"
-                    yield f"{subject} {'forbids' if fact.truth else 'requires'} `{fact.text}`, which says: {statement}"
+                yield from self._definition(fact, facts[place + 1 :], rule, "Otherwise it" if failures else "It")
             elif fact.role == "element":
                 yield from self._element(fact)
             elif fact.role == "premise":
@@ -149,12 +161,35 @@ class FormulaArgument:
                 yield self._failure(fact, is_first=not failures)
                 failures += 1
 
+    def _definition(self, fact: Fact, later: Sequence[Fact], rule: str, subject: str) -> Iterator[str]:
+        """Yields that the formula fails within a definition, if that has a comment or its parameters come up later."""
+        demand = f"{subject} {'forbids' if fact.truth else 'requires'} `{fact.text}`"
+        quoted = {name for each in later for name in _free_names(each.text)}
+        # The later facts quote its body, whose parameters the reader has not met. A parameter that is passed on under
+        # its own name needs no introduction.
+        passed = re.findall(r"(?<=[(,]) ?(\w+)(?=[,)])", fact.text)
+        names = fact.call.names if fact.call else {}
+        parameters = []
+        for name, text in names.items():
+            if name in quoted and name not in passed:
+                value = self.words.of_text(text)
+                parameters.append(
+                    f"`{name}` is {value}" if len(value) <= VALUE_LENGTH_MAX else f"`{name}` is its argument"
+                )
+                self._said.add((name, value))
+        statement = self._statement(fact.call)
+        says = f", which says: {statement}" if statement and statement != rule else "."
+        if parameters:
+            yield f"{demand}{says} In that definition, {listed(parameters)}."
+        elif says != ".":
+            yield f"{demand}{says}"
+
     def _element(self, fact: Fact) -> Iterator[str]:
         elements = []
         for term in fact.terms:
             value = self.words.of_text(term.value)
             # A name or a number stands in the text of the later facts. Any other value needs its variable.
-            is_simple = re.fullmatch(r'[\w"-]+', term.value)
+            is_simple = _SIMPLE.fullmatch(term.value)
             if len(value) <= VALUE_LENGTH_MAX:
                 elements.append(value if is_simple else f"{term.text} = {value}")
                 self._said.add((term.text, value))
@@ -213,7 +248,7 @@ class FormulaArgument:
         module = self.modules[call.module]
         if not has_own_comment(module.definitions[call.name], module):
             return ""
-        values = {name: self.words.in_sentence(value) for name, value in call.names.items() if len(value) < 40}
+        values = self.words.for_comment({name: value for name, value in call.names.items() if len(value) < 40})
         return filled(statement_of(module.definitions[call.name], module), values)
 
     def _legend(self, facts: Sequence[Fact], argument: Sequence[str]) -> Iterator[str]:

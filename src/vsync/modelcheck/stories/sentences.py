@@ -19,7 +19,7 @@ import attrs
 from vsync.check.narration import listed, merged, sentence_of
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.behaviours import named
-from vsync.modelcheck.tla.comments import filled, sentences_on
+from vsync.modelcheck.tla.comments import choices_in, filled, sentence_for_step
 from vsync.modelcheck.tla.tla_source import Module
 from vsync.modelcheck.tla.values import Function
 from vsync.modelcheck.tlc.steps import Taken
@@ -74,11 +74,13 @@ class StepTeller:
         """Returns the first sentence on the action, with its values filled in."""
         for call in taken.calls:
             module = self.modules[call.module]
-            if sentences := sentences_on(module.definitions[call.name], module):
-                values = {name: self.words.in_sentence(value) for name, value in call.names.items()}
-                sentence = filled(sentences[0], values)
+            action = module.definitions[call.name]
+            comment = sentence_for_step(action, module)
+            # A replacement of the action need not make the same choices, so their names would stay in the sentence.
+            if comment and choices_in(comment, action) <= call.names.keys():
+                sentence = filled(comment, self.words.for_comment(call.names))
                 # Where processes are numbers, "2 joins" would run into the number of the step.
-                return [f"Process {sentence}" if sentence[0].isdecimal() and sentences[0][:2] == "p " else sentence]
+                return [f"Process {sentence}" if sentence[0].isdecimal() and comment.startswith("p ") else sentence]
         return []
 
     def _sent(self, packets: InFlight) -> Iterator[str]:

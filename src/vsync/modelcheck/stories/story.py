@@ -28,7 +28,7 @@ FIRST = "at first"
 FOREVER = "for ever"
 """Stands in place of an action for the way in which an infinite run continues."""
 FIRST_VARIABLES_MAX = 80
-"""If a run begins without events, its first variables are part of the story, unless they take more characters."""
+"""If a run begins without events, its first variables are told, unless they are nested or take more characters."""
 
 
 @attrs.frozen(kw_only=True)
@@ -97,7 +97,8 @@ class Counterexample:
         teller = StepTeller(evaluation.modules, ValueWords(self.names))
         variables = describe_initial(self.states[0])
         beginning = " ".join(teller.events(self.events[0])) or f"{'; '.join(variables)}."
-        if not self.events[0] and not 0 < len("".join(variables)) <= FIRST_VARIABLES_MAX:
+        is_plain = 0 < len("".join(variables)) <= FIRST_VARIABLES_MAX and not re.search(r"<<|\[", beginning)
+        if not self.events[0] and not is_plain:
             beginning = "the model is in its initial state."
         steps = [self._step(1, FIRST, variables, f"At first, {beginning}")]
         for index, taken in enumerate(evaluation.steps, 1):

@@ -3,7 +3,7 @@
 Spec: any; the shapes of views, messages and packets are those of VSTypes, Flush, SiteViews and StateTransfer.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 import attrs
@@ -33,18 +33,36 @@ class ValueWords:
         except InputError:
             return " ".join(text.split())
 
-    def in_sentence(self, text: str) -> str:
-        """Like `of_text`, but a set or a sequence is a list such as "p1 and p2", and a record has no empty fields."""
-        try:
-            value = read_value(text)
-        except InputError:
-            return self.of_text(text)
+    def for_comment(self, names: Mapping[str, str]) -> dict[str, str | list[str]]:
+        """Returns the words for the names that a comment may use, and for their fields, such as `lease.holder`."""
+        words: dict[str, str | list[str]] = {}
+        for name, text in names.items():
+            try:
+                words |= self._with_fields(name, read_value(text))
+            except InputError:
+                words[name] = self.of_text(text)
+        return words
+
+    def _with_fields(self, name: str, value: Any) -> dict[str, str | list[str]]:
+        is_path = "." in name and isinstance(value, tuple)  # a field such as a key, whose parts are one thing
+        words = {name: self.of(value) if is_path else self._in_sentence(value)}
+        if isinstance(value, Function):
+            for field, part in value.items():
+                words |= self._with_fields(f"{name}.{self.of(field)}", part)
+        return words
+
+    def _in_sentence(self, value: Any) -> str | list[str]:
+        """Like `of`, but a set is a list of words, and a record has no empty fields."""
+        if isinstance(value, bool):
+            return "yes" if value else "no"
         if isinstance(value, Function) and self.of(value).startswith("["):
             return self.of(Function({key: part for key, part in value.items() if not is_empty(part)}))
-        if not isinstance(value, frozenset | tuple):
-            return self.of(value)
-        parts = list(map(self.of, value))
-        return listed(sorted(parts) if isinstance(value, frozenset) else parts) or "none"
+        if isinstance(value, frozenset):
+            return sorted(map(self.of, value))
+        # A tuple with a number may be one thing, such as the incarnation <<s1, 2>>, which is not "s1 and 2".
+        if isinstance(value, tuple) and not any(isinstance(part, int) for part in value):
+            return list(map(self.of, value))
+        return self.of(value)
 
     def of(self, value: Any) -> str:
         """Returns the words for a value."""

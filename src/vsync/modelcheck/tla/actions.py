@@ -24,7 +24,8 @@ _VALUE: Final = re.compile(r"\s*(?:\{|\[|<<|CHOOSE\b)")
 _TEMPORAL: Final = re.compile(r"\[\]\s*[\[(<]|(?<!<)<>(?!>)|~>|\b[WS]F_")
 _CHOICE: Final = re.compile(r"\\/|\\lor\b|\bELSE\b|\bCASE\b")
 _BRACKETS: Final = re.compile(r"<<|>>|[][(){},:]|\\[EA]\b")
-_NEXT: Final = re.compile(r"\[\]\s*\[(.*?)\]_", re.DOTALL)
+_NEXT: Final = re.compile(r"(?<!<>)\[\]\s*\[(.*?)\]_", re.DOTALL)
+"""The next-state relation of a specification. `<>[][A]_v` is only an assumption about its late steps."""
 
 
 @cache

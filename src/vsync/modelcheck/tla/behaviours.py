@@ -119,6 +119,8 @@ def events_by_state(behaviour: Behaviour, *, name: str) -> Iterator[list[dict[st
 
 def named(value: Any) -> str:
     """Returns the name of a process, without the type that Apalache's constants carry: p1 for p1_OF_PROCESS."""
+    if isinstance(value, tuple):  # an incarnation of a site
+        return f"<<{', '.join(map(named, value))}>>"
     return re.sub(r"_OF_[A-Z_0-9]+$", "", str(value))
 
 

@@ -13,12 +13,13 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+from vsync.check.narration import listed
 from vsync.modelcheck.tla.tla_source import Definition, Module, resolve
 
 TITLE_WORDS_MAX: Final = 4
 """A first sentence of at most this many words is only the title of a formula, such as "Genuine Senders."."""
 
-_MARKS: Final = re.compile(r"\(\*+|\*+\)|\\\*")
+_MARKS: Final = re.compile(r"\(\*+\)?|\*+\)|\\\*")
 _ANNOTATION: Final = re.compile(r"\s*(?:\\\*|\(\*)\s*@")
 _CITATION: Final = re.compile(r"\s*\([^()]*\b(?:19|20)\d\d\b[^()]*\)")
 _SENTENCE_END: Final = re.compile(r"(?<=[.?])\s+")
@@ -26,8 +27,10 @@ _APPLIED: Final = re.compile(
     r"(?:\\A[^:]*:\s*)*(?:\[\]\[)?((?:\w+(?:\(\w*\))?!)?\w+)(?:\((?:[^()]|\([^()]*\))*\))?(?:\]_\w+)?"
 )
 """A formula that applies one definition, perhaps to all elements of some sets, or to each step."""
-_NAME: Final = re.compile(r"`(\w+)`|(?<![\w'!])([A-Za-z]\d?)\b(?!!)")
+_NAME: Final = re.compile(r"`([\w.]+)`|(?<![\w'!])([A-Za-z]\d?)\b(?!!)")
 """A name of one letter, or one in backticks. A longer name such as `view` is also an ordinary word."""
+_PLURAL: Final = re.compile(r"\bthe (\w+)s (`[\w.]+`|[A-Z]\b)")
+"""A set with a noun before it, such as "the nodes Q"."""
 
 
 def sentences_on(definition: Definition, module: Module) -> list[str]:
@@ -43,6 +46,27 @@ def sentences_on(definition: Definition, module: Module) -> list[str]:
             comment.insert(0, _MARKS.sub(" ", line))
     text = " ".join(_CITATION.sub("", " ".join(comment)).split())
     return [each if each.endswith((".", "?")) else f"{each}." for each in _SENTENCE_END.split(text) if each]
+
+
+def sentence_for_step(action: Definition, module: Module) -> str:
+    """Returns the first sentence of the comment on an action, if it can tell a step; otherwise an empty string.
+
+    A sentence that names no parameter does not say who acts, and is mostly a remark. And a comment above several
+    definitions may be about any of them, unless the next one only uses this action, as `Next` does.
+    """
+    sentence = "".join(sentences_on(action, module)[:1])
+    if not has_own_comment(action, module):
+        later = (each for each in module.definitions.values() if each.start > action.start)
+        following = min(later, key=lambda each: each.start, default=None)
+        if following and not re.search(rf"(?<!!)\b{action.name}\b", following.body):
+            return ""
+    return sentence if _names_in(sentence).intersection(action.parameters) or not action.parameters else ""
+
+
+def choices_in(sentence: str, action: Definition) -> set[str]:
+    """Returns the names in a sentence that the action binds with `\\E`."""
+    bound = " ".join(re.findall(r"\\E ([\w, ]+) \\in\b", action.body))
+    return _names_in(sentence).intersection(re.findall(r"\w+", bound))
 
 
 def statement_of(definition: Definition, module: Module) -> str:
@@ -84,11 +108,30 @@ def meanings_of_variables(module: Module) -> dict[str, str]:
     return meanings
 
 
-def filled(sentence: str, values: Mapping[str, str]) -> str:
-    """Returns a sentence with values in place of the names in it."""
+def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
+    """Returns a sentence with values in place of the names in it.
+
+    A list has the elements of a set. "The nodes Q" becomes "the nodes 1 and 2", "node 1" or "no nodes".
+    """
+
+    def in_number(plural: re.Match[str]) -> str:
+        elements = values.get(plural[2].strip("`"), "")
+        if isinstance(elements, str) or len(elements) > 1:
+            return plural[0]
+        return f"{plural[1]} {plural[2]}" if elements else f"no {plural[1]}s"
 
     def value(name: re.Match[str]) -> str:
-        is_english = name[2] in ("a", "A", "I") and re.match(r" [a-zA-Z]", sentence[name.end() :])
-        return name[0] if is_english else values.get(name[1] or name[2], name[0])
+        words = values.get(_name_in(name), name[0])
+        return words if isinstance(words, str) else listed(words) or "none"
 
-    return _NAME.sub(value, sentence)
+    return _NAME.sub(value, _PLURAL.sub(in_number, sentence))
+
+
+def _names_in(sentence: str) -> set[str]:
+    return {_name_in(found).partition(".")[0] for found in _NAME.finditer(sentence)}
+
+
+def _name_in(found: re.Match[str]) -> str:
+    """Returns the name in a match of `_NAME`; empty if it is an English word."""
+    is_english = found[2] in ("a", "A", "I") and re.match(r" [a-zA-Z]", found.string[found.end() :])
+    return "" if is_english else found[1] or found[2]

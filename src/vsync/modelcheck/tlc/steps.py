@@ -45,8 +45,8 @@ class Taken:
 
     Attributes:
         label: Its name with its arguments, such as `Forward(p1)`.
-        calls: Its definition, and then the action to which that one leaves the work, and so on. Those of the
-            protocols come first, because one of a model mostly says when the step is allowed.
+        calls: Its definition, and those of the same name to which it leaves the work. Those of the protocols come
+            first, because one of a model mostly says when the step is allowed.
         replaced_by: The name of the definition that the configuration has put in place of the action, if any.
     """
 
@@ -180,7 +180,9 @@ class _Chooser:
             if any(self.actions.dispatches(definition, each) for each in used):
                 return self.taken(call.within, below)
             original = self.actions.original(definition)
-            chain = sorted(self._chain(call), key=lambda each: not self.actions.stands_in_protocols(each.module))
+            # A definition of another name is a helper, whose comment is about some part of the step.
+            namesakes = (each for each in self._chain(call) if each.name == original.name)
+            chain = sorted(namesakes, key=lambda each: not self.actions.stands_in_protocols(each.module))
             replaced_by = None if original == definition else definition.name
             return Taken(label=original.name + _given(call.arguments), calls=tuple(chain), replaced_by=replaced_by)
         return None
