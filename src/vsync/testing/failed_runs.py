@@ -13,14 +13,14 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from vsync.errors import InputError
 from vsync.jobs.progress import SearchProgress
 from vsync.testing.failures import TRACES, file_names, numbered, with_failure
 from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, line_of, rows_of, short_lines
-from vsync.traces.format import Header, TraceReader
+from vsync.traces.format import SHUT_DOWN, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
 
 
@@ -136,6 +136,7 @@ def _write_traces(run: FailedRun, path: Path, copy: Path) -> list[str]:
         stale.unlink(missing_ok=True)
     *earlier, latest = run.traces or [encoded(header_fields(Header()))]
     header = TraceReader(io.BytesIO(latest), path.name).header
+    header = evolve(header, configuration={**header.configuration, SHUT_DOWN: sorted({*run.timeline.shut_down})})
     steps = [line.strip() for line in run.timeline_lines(is_short=True, with_bodies=False)]
     latest = encoded(header_fields(with_failure(header, run.error, steps))) + latest.partition(b"\n")[2]
     others = {path.with_suffix(f".before-{number}.jsonl"): trace for number, trace in enumerate(earlier, start=1)}

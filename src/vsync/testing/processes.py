@@ -220,6 +220,8 @@ class NodeProcesses(Hosts):
     def _kill(self, numbers: Iterable[int], *, power: bool = True, only: Part | None = None) -> None:
         for key in self._parts(numbers, only):
             number, part = key
+            if (site := self.sites.get(number)) and (driver := site.supervisor.driver):
+                self._timeline.killed(driver.clients)
             running = self._running.pop(key)
             if part == "application":
                 del self.nodes[number]

@@ -66,11 +66,13 @@ class Timeline:
 
     Attributes:
         systems: The names of the bootstraps of the cluster, in their order. Each has a trace of its own.
+        shut_down: The addresses of the processes that were killed after the record had stopped.
         is_complete: False once the beginning of a long run has been dropped.
     """
 
     def __init__(self) -> None:
         self.systems: list[str] = []
+        self.shut_down: list[str] = []
         self.is_complete = True
         self._faults: deque[Entry] = deque()
         self._changes: deque[Entry] = deque()
@@ -98,6 +100,11 @@ class Timeline:
     def stop(self) -> None:
         """Record nothing more. What follows a failure, or belongs to the shutdown, would only distract."""
         self._stopped_at = self.seconds
+
+    def killed(self, processes: Iterable[Address]) -> None:
+        """Note which processes end now, if that is no longer part of the run."""
+        if self._stopped_at is not None:
+            self.shut_down += map(str, processes)
 
     def fault(self, nodes: Iterable[int] | str, verb: str, rest: str = "", *, only: str | None = None) -> None:
         """Record what happens to these nodes, or ``only`` to one part of each; or what somebody else does."""

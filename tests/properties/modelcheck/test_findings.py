@@ -7,7 +7,7 @@ import pytest
 from rich.text import Text
 
 from support.command_line import CommandLine
-from support.pictures import all_words, playbacks_in, steps_in
+from support.pictures import all_words, cards_at, playbacks_in, steps_in
 from vsync.cli.modelcheck.counterexamples import shortened
 from vsync.modelcheck.tla.changes import describe, describe_changes
 from vsync.modelcheck.tla.values import read_state, read_value
@@ -87,6 +87,9 @@ def test_what_is_found_can_be_read_and_checked(vsync: CommandLine, tmp_path: Pat
     assert [step["caption"] for step in steps_in(playback)] == told, "the page has the steps of the story"
     assert all(words in all_words(playback) for words in ("Flush 2: empty", "flushing for view 2", "m1"))
     assert playback["marked"]
+    waiting = [cards_at(playback, step)["p3"] for step in range(playback["count"])]
+    delivers = next(step for step, caption in enumerate(told) if "p3 delivers m1" in caption)
+    assert ["waiting m1" in card for card in waiting[delivers - 1 : delivers + 1]] == [True, False]
     assert vsync("models", "Clock", "--spec-directory", clock, "--counterexamples", kept / "clock") == 0
     assert [path.name for path in (kept / "clock").iterdir()] == ["Clock.txt"], "no process sees anything there"
 

@@ -6,6 +6,7 @@
 1. `selection` chooses one group, a part of a long trace, and the step to show first. `naming` gives names to
    the processes of a scenario.
 2. `steps` divides the run into the steps of the slider, and `model` has the state of each process after each of them.
+   `flushes` finds in a trace when each process was flushing.
 3. `stage` draws such a state, with `cards` for the processes where `seating` puts them. `history` draws the diagram.
    They share `style` for the colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.
 4. `svg` puts both into a file, and `notebook` has `vsync.Trace`, which displays that file. `playback` collects the
@@ -14,9 +15,11 @@
 All drawing is done here, in Python. The script of a page only chooses the pieces of a step and moves the packets, so
 pages, slides and notebooks cannot come to look different.
 
-A trace of service events has no packets. Its steps are `moments` of logical time, not lines or timestamps: if p
-multicasts m at 10:00:05 by its own clock, and q delivers it at 10:00:03 by a slower one, the arrow would otherwise
-point into the past. A caller that knows more passes a `Mechanism` (`mechanism`), with the packets and the state of the
+A trace of service events has no packets. Its steps are `moments`. They follow its lines if one program has recorded
+the whole run, and logical time otherwise, never timestamps: if p multicasts m at 10:00:05 by its own clock, and q
+delivers it at 10:00:03 by a slower one, the arrow would point into the past.
+
+A caller that knows more passes a `Mechanism` (`mechanism`), with the packets and the state of the
 protocols, and the steps then follow its real order. Mechanisms are built where runs are made, for instance in
 `vsync.sim.replaying.narrator` and `vsync.conform.packets`.
 

@@ -8,7 +8,7 @@ from collections import defaultdict
 from vsync.check import narration
 from vsync.check.narration import Sentence, listed, merged
 from vsync.check.show.cards import view_text
-from vsync.check.show.mechanism import Note, Packet
+from vsync.check.show.mechanism import Inside, Note, Packet
 from vsync.check.show.model import Model, ProcessState
 from vsync.check.show.steps import Exclusion, Sending, Step
 from vsync.traces.format import (
@@ -118,6 +118,8 @@ def _end_of(packet: Packet) -> str:
 def row_of(state: ProcessState, model: Model) -> list[str]:
     """Returns what a card shows as a row of a table: the process, its view, deliveries, waiting messages, and more."""
     inside, earlier = state.inside, state.count - len(state.delivered)
+    if state.has_ended:  # as on its card: it waits for nothing any more
+        inside = Inside(facts=inside.facts)
     waiting = (" ".join(filter(None, (each.message, each.number, each.reason))) for each in inside.waiting)
     more = [f"{name} {value}" for name, value in (*state.facts, *inside.facts)]
     more += [f"suspects {listed(inside.suspects)}"] * bool(inside.suspects) + ["flushing"] * state.is_flushing

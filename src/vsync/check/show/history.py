@@ -82,7 +82,7 @@ class History:
         self._spans: dict[tuple[int, str], tuple[int, str]] = {}  # by seat and kind: where it began, and its classes
         self._cuts: defaultdict[Hashable, list[tuple[int, int]]] = defaultdict(list)  # by view: each seat, and its x
         self._taken: dict[int, int] = {}  # by seat: the x of its last mark, or of that mark's number
-        self._ended: set[str] = set()
+        self._ends: dict[str, int] = {}  # by process: the x of its crash
         self._named: Delivered | None = None  # the last delivery that the label of its packet names
         left_out = 0
         for index, present in enumerate(model.presents()):
@@ -202,7 +202,7 @@ class History:
         if packet.fate == "lost":
             # It may never have left a sender that has crashed. To a crashed receiver, it goes nearly all the way.
             part = 0.5 / max(1, abs(to - source))
-            self._arrow(packet, sent, x, 1 - part if packet.to in self._ended else part)
+            self._arrow(packet, sent, x, 1 - part if packet.to in self._ends else part)
             return x
         side = self._side(to, packet)
         text = ""  # the label of the mark that will stand at the tip of the arrow
@@ -260,7 +260,7 @@ class History:
             x = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4)
             self._install(item, seat, x)
         if isinstance(item, Crashed | Exclusion):
-            self._ended.add(item.process)
+            self._ends[item.process] = x
         svg = (
             tooltip(f"line {line}: " * bool(line) + str(sentence_of(item, model))) + _shape(item, x, y, colour) + label
         )
@@ -337,6 +337,7 @@ class History:
         for seat in sorted(present.changed):
             x = self._last.get(seat, (self._now, None))[0]
             self.begins.setdefault(present.processes[seat].name, x)
+            x = self._ends.get(present.processes[seat].name, x)  # packets to it may be lost further to the right
             wanted = dict(self._spans_of(present.processes[seat]))
             for kind in ("life", "flush", "hold"):
                 if (seat, kind) in self._spans and self._spans[seat, kind][1] != wanted.get(kind):

@@ -6,6 +6,7 @@ from typing import Final, Literal
 
 import attrs
 
+from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Inside, Link, Mechanism, Packet
 from vsync.check.show.steps import (
     Exclusion,
@@ -13,8 +14,8 @@ from vsync.check.show.steps import (
     Sending,
     Step,
     process_of,
-    steps_in_logical_time,
     steps_in_real_time,
+    steps_of_events,
 )
 from vsync.traces.format import (
     DEFAULT_GROUP,
@@ -83,7 +84,8 @@ class Model:
         events: Those of its events that are drawn.
         group: The group whose views are drawn; None for all.
         marked: The lines of the events of a violation, in the order of their numbers.
-        flushes: Without a mechanism: each process or site that began to flush, with the line at which it did.
+        flushes: Without a mechanism: when the processes were flushing.
+        in_line_order: Without a mechanism: whether the events have happened in the order of their lines.
         mechanism: The packets and the states of the protocols, if they are known.
 
     Attributes:
@@ -98,7 +100,8 @@ class Model:
         *,
         group: str | None = DEFAULT_GROUP,
         marked: Sequence[int] = (),
-        flushes: Sequence[tuple[str, int]] = (),
+        flushes: Sequence[Flush] = (),
+        in_line_order: bool = False,
         mechanism: Mechanism | None = None,
     ) -> None:
         self.record, self.group = record, group
@@ -106,13 +109,13 @@ class Model:
         if mechanism:
             self.steps = steps_in_real_time(events, mechanism)
         else:
-            self.steps = steps_in_logical_time(record, events, group)
+            flushes = [flush for flush in flushes if group in (None, flush.group)]
+            self.steps = steps_of_events(record, events, group, flushes, in_line_order=in_line_order)
         self.steps = self.steps or [Step(items=[])]
         self.step_of = {event.line: index for index, step in enumerate(self.steps) for event in step.events}
         self.marks = {line: number for number, line in enumerate(marked, start=1)}
         self.seats = self._seats(events)
         self.seat_count = max(self.seats.values(), default=0) + 1
-        self._flushes_after = set() if mechanism else self._last_lines_before(flushes, events)
         self._colours: dict[str, int] = {}
         for event in events:
             if isinstance(event, Multicasted):
@@ -143,10 +146,12 @@ class Model:
                 if (after := self._after(item, before)) is not before:
                     processes[self.seats[name]] = after
                     changed.add(self.seats[name])
-            for name, inside in step.insides.items():
+            for name in (*step.insides, *step.flushing):
                 seat = self.seats.get(name, -1)
-                if (before_or_none := processes.get(seat)) and before_or_none.name == name:
-                    processes[seat] = attrs.evolve(before_or_none, inside=inside, is_flushing=inside.flushes_for > 0)
+                if (state := processes.get(seat)) and state.name == name:
+                    inside = step.insides.get(name, state.inside)
+                    is_flushing = step.flushing.get(name, inside.flushes_for > 0) and not state.has_ended
+                    processes[seat] = attrs.evolve(state, inside=inside, is_flushing=is_flushing)
                     changed.add(seat)
             yield Present(step=step, processes=processes, changed=changed, in_flight=in_flight)
 
@@ -182,7 +187,7 @@ class Model:
         line = getattr(item, "line", 0)
         if line in self.mechanism.facts:
             state = _with_facts(state, self.mechanism.facts[line])
-        return attrs.evolve(state, is_flushing=True) if line in self._flushes_after else state
+        return state
 
     def _seats(self, events: Sequence[ServiceEvent]) -> dict[str, int]:
         """Seats the first members by age, and the others as they appear."""
@@ -210,25 +215,6 @@ class Model:
             occupants[seat : seat + 1] = [name]
             seats[name] = seat
         return seats
-
-    def _last_lines_before(self, flushes: Sequence[tuple[str, int]], events: Sequence[ServiceEvent]) -> set[int]:
-        """Returns the events after which their process flushes until it installs its next view."""
-        found: set[int] = set()
-        began: dict[str, int] = {}  # the last line at which each process or site began to flush
-        previous: dict[str, int] = {}
-        candidates: dict[str, int] = {}
-        waiting = sorted(flushes, key=lambda flush: -flush[1])
-        for event in events if flushes else ():
-            while waiting and waiting[-1][1] < event.line:
-                actor, began[actor] = waiting.pop()
-            name = event.process
-            latest = max(began.get(name, 0), began.get(name.rpartition(".")[0], 0))
-            if latest > previous.get(name, latest):
-                candidates.setdefault(name, previous[name])
-            if isinstance(event, Installed) and (line := candidates.pop(name, 0)) and self.is_drawn_group(event):
-                found.add(line)
-            previous[name] = event.line
-        return found
 
 
 def _with_facts(state: ProcessState, facts: dict[str, str]) -> ProcessState:

@@ -1,6 +1,7 @@
-"""Logical time: assigns each event of a trace to a step of the viewer.
+"""Assigns each event of a trace to a step of the viewer, by giving it a number: its moment.
 
-Each event gets a number, its moment. It is greater than that of the previous event of the process and, for a delivery,
+If one program has recorded the whole run, as a simulator does, the moments follow the lines. Otherwise they are logical
+time. The moment of an event is then greater than that of the previous event of the process and, for a delivery,
 greater than that of the multicast. Time stamps are ignored. All installs of a view share one moment, because virtual
 synchrony makes them appear simultaneous. If a wrong trace makes that impossible, as a message would go back in time,
 the installs get separate moments. Views follow each other in order where possible, and multicasts and states come as
@@ -9,8 +10,9 @@ late as possible. If the events form a cycle, its deliveries may come before the
 Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
 
+from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, Stated, ToldSafe
 from vsync.traces.groups import key_of
@@ -20,8 +22,31 @@ _Node = tuple[str, int]
 """An event, or all installs of a view, with the line of the event or of the first install."""
 
 
+def moments_by_line(events: Sequence[ServiceEvent], breaks: Sequence[int] = ()) -> dict[int, int]:
+    """Returns the moment of each event, from 0, in the order of the lines.
+
+    Installs of one view that follow each other share a moment, and so do deliveries of one message, unless one of the
+    ascending lines `breaks` lies between them.
+    """
+    found: dict[int, int] = {}
+    moment, present = -1, set[str]()
+    shared: Hashable = None
+    for event in events:
+        what: Hashable = event.line
+        if isinstance(event, Installed):
+            what = "install", event.group, event.view
+        elif isinstance(event, Delivered):
+            what = "deliver", key_of(event)
+        what = what, bisect_left(breaks, event.line)
+        if what != shared or event.process in present:
+            moment, present, shared = moment + 1, set(), what
+        present.add(event.process)
+        found[event.line] = moment
+    return found
+
+
 def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
-    """Returns the moment of each event, from 0, by the line of the event."""
+    """Returns the moment of each event in logical time, from 0, by the line of the event."""
     separate: set[tuple[str, int]] = set()
     unconstrained: set[int] = set()
     in_succession = True

@@ -6,7 +6,7 @@ from vsync.check.explanations.explain import explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.show.model import Model
-from vsync.check.show.selection import Part, groups_of, of_group, still_part_of
+from vsync.check.show.selection import Part, groups_of, is_in_line_order, of_group, still_part_of, without_shutdown
 from vsync.check.show.svg import as_file
 from vsync.traces.format import DEFAULT_GROUP
 
@@ -30,7 +30,7 @@ class Trace:
     def __init__(self, path: Path | str, *, profile: str | None = None, group: str | None = None) -> None:
         checked = FileCheck(path, CheckOptions(profile=profile))
         self.name, self.check_result, self.record = Path(path).name, checked.check_result, checked.record(whole=True)
-        self.events = self.record.events
+        self.events, self._header = self.record.events, checked.header
         self._found = next(iter(explanations(checked.record(), self.check_result)), None)
         groups = groups_of(self.record) or [DEFAULT_GROUP]
         self._group = group or (self._found.group or None if self._found and groups[1:] else groups[0])
@@ -39,9 +39,10 @@ class Trace:
         return f"<Trace {self.name}: {len(self.events)} events>"
 
     def _repr_html_(self) -> str:
-        events = of_group(self.record, self._group)
         marked = [event.line for event in self._found.events] if self._found else []
-        model = Model(self.record, events, group=self._group, marked=marked)
+        record = without_shutdown(self.record, self._header, marked)
+        events, in_line_order = of_group(record, self._group), is_in_line_order(self._header)
+        model = Model(record, events, group=self._group, marked=marked, in_line_order=in_line_order)
         shown, note = still_part_of(model, Part())
         picture = as_file(model, f"{self.name}: {note}".removesuffix(": "), self._found, shown=shown)
         return f'<div style="overflow: auto">{picture}</div>'

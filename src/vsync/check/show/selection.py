@@ -17,8 +17,9 @@ from vsync.check.show.mechanism import Mechanism, Note, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.steps import Exclusion
 from vsync.errors import InputError
-from vsync.traces.format import Crashed, Installed, JoinAsked, Marked, ServiceEvent, Stated
+from vsync.traces.format import SHUT_DOWN, Crashed, Header, Installed, JoinAsked, Marked, ServiceEvent, Stated
 from vsync.traces.groups import AboutMessage, Groups, key_of, named_groups
+from vsync.traces.joined import JOINED
 from vsync.traces.record import Record, causally_sorted
 
 STEPS_AROUND: Final = 12
@@ -28,6 +29,8 @@ EVENTS_MAX: Final = 600
 """By default, an SVG file has no more events than about this."""
 SHORT_STEPS: Final = 30
 """The history of so many steps fits a screen."""
+_SOURCES_IN_ORDER: Final = ("vsync simulate", "vsync scenario", "vsync learn", "vsync.testing", "TLC", "Apalache")
+"""The programs that record a whole run, each event as it happens."""
 
 
 @attrs.frozen(kw_only=True)
@@ -42,6 +45,36 @@ class Part:
     def whole(self) -> bool:
         """Whether no part was chosen."""
         return self.first is None and self.last is None and self.around is None
+
+
+def is_in_line_order(header: Header) -> bool:
+    """Whether the events of a trace have happened in the order of their lines, which is not so for joined logs."""
+    return header.source.partition(",")[0] in _SOURCES_IN_ORDER and JOINED not in header.configuration
+
+
+def without_shutdown(record: Record, header: Header, marked: Collection[int]) -> Record:
+    """Returns a run without the crashes by which a simulation was ended, except for those on `marked` lines."""
+    names = header.configuration.get(SHUT_DOWN)
+    if not isinstance(names, list):
+        return record
+    shutdown = {e.line for e in record.events if isinstance(e, Crashed) and e.process in names}.difference(marked)
+    return Record([event for event in record.events if event.line not in shutdown], record.fields)
+
+
+def with_crashes(events: Sequence[ServiceEvent], record: Record, mechanism: Mechanism) -> list[ServiceEvent]:
+    """Returns the events of a group, and the crash of each process or site that is drawn with it.
+
+    A site without a member takes part in the protocols, so it has a card. That must not outlive it.
+    """
+    drawn = {event.process for event in events}
+    for entry in mechanism.entries:
+        if isinstance(entry, Packet):
+            drawn |= {entry.source, entry.to}
+        elif isinstance(entry, Note):
+            drawn.add(entry.process)
+    crashes = [event for event in record.events if isinstance(event, Crashed) and event.process in drawn]
+    by_line = {event.line: event for event in (*events, *crashes)}
+    return [by_line[line] for line in sorted(by_line)]
 
 
 def groups_of(record: Record) -> list[str]:

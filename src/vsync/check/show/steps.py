@@ -1,16 +1,18 @@
 """Divides a run into the steps of the viewer's slider.
 
-With a mechanism, a step is one input to one process and all that it causes. Without, it is one moment of logical time
+With a mechanism, a step is one input to one process and all that it causes. Without, it is one moment
 (`vsync.check.show.moments`), and a packet is made up for the way from each multicast to each of its deliveries.
 """
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 import attrs
 
+from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Inside, Link, Mechanism, Move, Note, Packet
-from vsync.check.show.moments import moments
+from vsync.check.show.moments import moments, moments_by_line
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
@@ -44,6 +46,8 @@ class Step:
     caption: str = ""
     end: int = 0
     """The index after its last entry in the mechanism."""
+    flushing: dict[str, bool] = attrs.field(factory=dict)
+    """Without a mechanism: the processes that begin to flush (True), and those that end it (False)."""
 
     @property
     def events(self) -> list[ServiceEvent]:
@@ -93,9 +97,12 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
     return steps
 
 
-def steps_in_logical_time(record: Record, events: Sequence[ServiceEvent], group: str | None) -> list[Step]:
-    """Returns a step for each moment of these events."""
-    moment, last_line = moments(record, events), {event.process: event.line for event in events}
+def steps_of_events(
+    record: Record, events: Sequence[ServiceEvent], group: str | None, flushes: Sequence[Flush], *, in_line_order: bool
+) -> list[Step]:
+    """Returns a step for each moment of these events, and one between two moments if flushes begin there."""
+    moment = moments_by_line(events, [each.begins for each in flushes]) if in_line_order else moments(record, events)
+    last_line = {event.process: event.line for event in events}
     at: defaultdict[int, list[Item]] = defaultdict(list)
     sendings: defaultdict[int, list[Item]] = defaultdict(list)
     for event in events:
@@ -111,7 +118,46 @@ def steps_in_logical_time(record: Record, events: Sequence[ServiceEvent], group:
     for name, install in _exclusions(events, group).items():
         end = max(moment[install.line], moment[last_line[name]] + 1)
         at[end].append(Exclusion(process=name, view=install.view.id))
-    return [Step(items=[*at[each], *sendings.get(each, ())]) for each in sorted(at)]
+    steps: dict[float, Step] = {each: Step(items=[*at[each], *sendings.get(each, ())]) for each in at}
+    _add_flushes(steps, flushes, events, moment, in_line_order)
+    return [steps[each] for each in sorted(steps)]
+
+
+def _add_flushes(
+    steps: dict[float, Step],
+    flushes: Sequence[Flush],
+    events: Sequence[ServiceEvent],
+    moment: Mapping[int, int],
+    in_line_order: bool,
+) -> None:
+    """Lets each flush begin just before the next event, so that no earlier step shows it.
+
+    In logical time, that is the next event of its own process: the lines of the others say nothing about the order.
+    """
+    lines_of: defaultdict[str, list[int]] = defaultdict(list)
+    for event in events if flushes else ():
+        lines_of[event.process].append(event.line)
+    all_lines, after_all = sorted(moment), max(steps, default=0) + 1
+
+    def next_moment(process: str, line: int) -> float:
+        lines = all_lines if in_line_order else lines_of[process]
+        index = bisect_left(lines, line)
+        return moment[lines[index]] if index < len(lines) else after_all
+
+    for flush in flushes:
+        begins = next_moment(flush.process, flush.begins)
+        ends = None if flush.ends is None else next_moment(flush.process, flush.ends)
+        if begins == ends == after_all:  # it has come and gone after the last event that is drawn
+            continue
+        step = steps.setdefault(begins - 0.5, Step(items=[]))
+        if not step.flushing.get(flush.process):
+            step.items.append(Note(process=flush.process, text="begins to flush", label=""))
+            step.flushing[flush.process] = True
+        if ends is not None:
+            step = steps.setdefault(ends, Step(items=[]))
+            step.flushing[flush.process] = False
+            if ends == after_all:
+                step.items.append(Note(process=flush.process, text="has flushed", label=""))
 
 
 def _way(multicast: Multicasted, delivery: Delivered) -> Packet:

@@ -25,11 +25,22 @@ from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.narration import Names
 from vsync.check.results import CheckResult, Status
+from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model
 from vsync.check.show.naming import names_in, renamed
 from vsync.check.show.page import Sheet, as_page
-from vsync.check.show.selection import Part, groups_of, of_group, part_of, still_part_of, without_setup
+from vsync.check.show.selection import (
+    Part,
+    groups_of,
+    is_in_line_order,
+    of_group,
+    part_of,
+    still_part_of,
+    with_crashes,
+    without_setup,
+    without_shutdown,
+)
 from vsync.check.show.svg import as_file
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_check_options, check_options, output_file, positive, repeat_options
@@ -38,7 +49,7 @@ from vsync.cli.terminal import Terminal
 from vsync.cli.traces.unused import show_unused
 from vsync.errors import InputError
 from vsync.traces.files import rereadable, whole_text
-from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, Stepped, failure_of, open_trace
+from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, failure_of, open_trace
 from vsync.traces.record import Record
 
 DESCRIPTION = (
@@ -86,18 +97,24 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     is_itf = arguments.file.lower().endswith(".itf.json")
     with (_from_itf if is_itf else rereadable)(arguments.file) as path:
         loaded = FileCheck(path, check_options(arguments, None, requested))
-        record, check_result, flushes = loaded.record(whole=True), loaded.check_result, _flushes(str(path))
+        record, check_result = loaded.record(whole=True), loaded.check_result
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         groups = _groups(record, arguments.group, found)
         names = Names() if found else names_in(loaded.header, record)  # an explanation speaks of addresses
+        flushes = _flushes(path, names)
         mechanisms = [
             _mechanism(path, loaded.header, record, group, names) if arguments.packets else None for group in groups
         ]
-    record = renamed(record, names)
+    marked = [event.line for event in found[0].events] if found else []
+    record = renamed(without_shutdown(record, loaded.header, marked), names)
     if not record.events:
         raise InputError(f"{arguments.file}: there are no service events to draw")
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
-    sheets = [_sheet(record, group, part, found, flushes, each) for group, each in zip(groups, mechanisms, strict=True)]
+    in_line_order = is_in_line_order(loaded.header)
+    sheets = [
+        _sheet(record, group, part, found, flushes, each, in_line_order)
+        for group, each in zip(groups, mechanisms, strict=True)
+    ]
     failure = failure_of(loaded.header)
     rule = _broken_rule(loaded.header)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
@@ -220,8 +237,9 @@ def _sheet(
     group: str | None,
     part: Part,
     found: Sequence[Explanation],
-    flushes: Sequence[tuple[str, int]],
+    flushes: Sequence[Flush],
     mechanism: Mechanism | None,
+    in_line_order: bool,
 ) -> Sheet:
     events = of_group(record, group)
     marked = [event.line for event in found[0].events] if found else []
@@ -229,7 +247,11 @@ def _sheet(
     if found and group == found[0].group:
         events = sorted([*events, *record.only(missing)], key=lambda event: event.line)
     mechanism, setup = without_setup(mechanism, events) if mechanism and part.whole else (mechanism, "")
-    model = Model(record, events, group=group, marked=marked, flushes=flushes, mechanism=mechanism)
+    if mechanism:
+        events = with_crashes(events, record, mechanism)
+    model = Model(
+        record, events, group=group, marked=marked, flushes=flushes, in_line_order=in_line_order, mechanism=mechanism
+    )
     steps, which = part_of(model, part)
     name = ALL_GROUPS if group is None else group or "the group"
     return Sheet(name=name, model=model, steps=steps, note=". ".join(filter(None, (_note(model, steps, which), setup))))
@@ -243,14 +265,9 @@ def _events_in(model: Model, steps: Collection[int]) -> int:
     return sum(len(model.steps[step].events) for step in steps)
 
 
-def _flushes(path: str) -> list[tuple[str, int]]:
-    """Return when processes began to flush, as far as the trace has protocol events: a process, or a site."""
+def _flushes(path: Path, names: Names) -> list[Flush]:
     with open_trace(path) as reader:
-        return [
-            (event.process or event.site or "", event.line)
-            for event in reader
-            if isinstance(event, Stepped) and event.action == "Flush!Forward"
-        ]
+        return [attrs.evolve(flush, process=names.of(flush.process)) for flush in flushes_in(reader)]
 
 
 def _broken_rule(header: Header) -> str:

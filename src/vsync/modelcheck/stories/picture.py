@@ -17,7 +17,7 @@ import attrs
 from vsync.check.checker import check_file
 from vsync.check.explanations.explain import explanations
 from vsync.check.narration import Names
-from vsync.check.show.mechanism import Entry, Inside, Mechanism, Move, Note, Packet, Round
+from vsync.check.show.mechanism import Entry, Inside, Mechanism, Move, Note, Packet, Round, Waiting
 from vsync.check.show.model import Model
 from vsync.check.show.page import Sheet, as_page
 from vsync.modelcheck.stories.story import Counterexample, Story
@@ -36,7 +36,7 @@ _LABELS: Final = {"interrogation": "Take-over", "response": "Promise", "settle":
 def page_of(run: Counterexample, story: Story, trace: Path, title: str) -> str:
     """Returns a page with one step for each state, whose captions are those of the story. `trace` has its events."""
     try:
-        mechanism = mechanism_of(run.states, run.events)
+        mechanism = _with_held_back(mechanism_of(run.states, run.events), run)
     except (AttributeError, LookupError, TypeError, ValueError):
         # A user's model may give other shapes to variables such as `net`. Its events can be drawn all the same.
         ends = [*accumulate(map(len, run.events))]
@@ -52,6 +52,23 @@ def page_of(run: Counterexample, story: Story, trace: Path, title: str) -> str:
     verdict = f"{conclusion.finding} {conclusion.stated}"
     sheet = Sheet(name=title, model=model, note="" if found else " ".join(conclusion.argument), opens_at_end=True)
     return as_page([sheet], title, verdict, found)
+
+
+def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:
+    """Returns a mechanism whose cards show the multicasts that a process has received but not delivered."""
+    multicast: set[str] = set()
+    delivered: set[tuple[str, str]] = set()
+    moves = []
+    for move, state, events in zip(mechanism.moves, run.states, run.events, strict=True):
+        multicast |= {run.names.of(e["message"]) for e in events if e["event"] == "multicast"}
+        delivered |= {(e["process"], run.names.of(e["message"])) for e in events if e["event"] == "deliver"}
+        insides = dict(move.insides)
+        for p in insides if "received" in state else ():
+            received = multicast & {run.names.of(_name(m["id"])) for m in state["received"][p]}
+            waiting = tuple(Waiting(message=name) for name in sorted(received) if (p, name) not in delivered)
+            insides[p] = attrs.evolve(insides[p], waiting=waiting)
+        moves.append(attrs.evolve(move, insides=insides))
+    return attrs.evolve(mechanism, moves=moves)
 
 
 def _renamed(entry: Entry, names: Names) -> Entry:

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from support.pictures import cards_at, having, history_in, overlapping, playbacks_in, stage_at, steps_in, words
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
 from vsync.check.explanations.order_constraints import contradiction, merging
+from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Mechanism, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.moments import moments
@@ -275,7 +276,7 @@ def test_the_sides_of_a_partition_do_not_end() -> None:
 def test_a_recorded_flush_is_drawn_until_the_next_view() -> None:
     events = five_processes()
     installs = [e.line for e in events if isinstance(e, Installed) and e.process == "beta"]
-    playback = played(events, flushes=[("beta", installs[1] - 1)])
+    playback = played(events, flushes=[Flush(process="beta", group="", begins=installs[1] - 1, ends=installs[1])])
     flushing = [k for k in range(playback["count"]) if "flushing" in cards_at(playback, k)["beta"]]
     assert "install view 2" in steps_in(playback)[flushing[-1] + 1]["caption"]
     assert len(having(history_in(playback), "flush")) == 1

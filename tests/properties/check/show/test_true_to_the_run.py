@@ -1,0 +1,114 @@
+"""The page shows what has happened in a run, in its order, and nothing else."""
+
+import asyncio
+import json
+from pathlib import Path
+
+import pytest
+
+from support.pictures import cards_at, having, history_in, playbacks_in, steps_in
+from vsync import Trace
+from vsync.check.show.mechanism import Inside, Mechanism, Move, Packet, Waiting
+from vsync.check.show.model import Model
+from vsync.check.show.playback import playback_of
+from vsync.testing import simulate
+from vsync.traces.format import Crashed, Installed, View
+from vsync.traces.record import Record
+
+
+def page_of(vsync, trace: Path, *options: str):
+    """Returns the playback that `vsync show` opens with, and its captions."""
+    vsync("show", trace, "-o", page := trace.with_suffix(".html"), *options)
+    playback = playbacks_in(page)[0]
+    return playback, [step["caption"] for step in steps_in(playback)]
+
+
+def steps_that_say(playback, process: str, word: str) -> list[int]:
+    return [step for step in range(playback["count"]) if word in cards_at(playback, step).get(process, "")]
+
+
+@pytest.mark.slow
+def test_a_scenario_is_shown_in_its_order(vsync, tmp_path: Path) -> None:
+    """The sender crashes, the survivors flush, and only then does the second of them get the message."""
+    vsync("scenario", "handover", "-o", trace := tmp_path / "run.jsonl")
+    playback, captions = page_of(vsync, trace)
+    delivers, crash = steps_that_say(playback, "beta", "hello")[0], steps_that_say(playback, "gamma", "crashed")[0]
+    flushing = steps_that_say(playback, "beta", "flushing")
+    assert steps_that_say(playback, "alpha", "hello")[0] < crash < delivers
+    assert crash < flushing[0] < delivers <= flushing[-1]
+    assert "install view 4" in captions[flushing[-1] + 1]
+
+
+@pytest.mark.parametrize("source", ["vsync simulate", "vsync node"])
+def test_a_flush_is_shown_from_its_beginning_to_its_end(vsync, tmp_path: Path, source: str) -> None:
+    """This one does not change the group's view. It ends when the site installs its own."""
+    member, site = {"process": "1.1.1", "group": "g"}, {"process": "1.1", "group": "sites"}
+    lines = [
+        {"format": "vsync-trace", "version": 1, "source": source},
+        {"event": "install", **member, "view": {"id": 1, "members": ["1.1.1"]}},
+        {"action": "Flush!Forward", "site": "1.1", "arguments": {}, "variables": {}},
+        {"event": "install", **site, "view": {"id": 2, "members": ["1.1"]}},
+        {"event": "multicast", **member, "message": "m"},
+        {"event": "deliver", **member, "message": "m"},
+        {"event": "install", **member, "view": {"id": 2, "members": ["1.1.1"]}},
+    ]
+    (trace := tmp_path / "run.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    playback, captions = page_of(vsync, trace, "--group", "g")
+    assert [captions[step] for step in steps_that_say(playback, "1.1.1", "flushing")] == ["1.1.1 begins to flush."]
+
+
+@pytest.mark.slow
+def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, tmp_path: Path) -> None:
+    options = ["--seed", "3", "--groups", "1", "--clients", "0", "--multicasts", "6"]
+    vsync("simulate", *options, "-o", trace := tmp_path / "run.jsonl")
+    playback, captions = page_of(vsync, trace, "--packets")
+    cards = cards_at(playback)
+    assert ("crashed" in cards["1.1"], "crashed" in cards["4.1"]) == (True, True)
+    assert "1.1 crashes" in [words for _, kind, words in playback["landmarks"] if kind == "failure"]
+    assert "1.1 crashes" in captions[playback["opens_at"]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("daemons", [False, True])
+def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeypatch, daemons: bool) -> None:
+    """Node 3 crashes in the run. The other two are only killed after it has failed."""
+
+    async def member(node):
+        async with node.join("cars") as group:
+            async for _ in group:
+                pass
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        await cluster.stop(3)
+        await asyncio.sleep(1)
+        raise AssertionError("the run fails here")
+
+    monkeypatch.setattr("vsync.testing.failed_runs.TRACES", tmp_path)
+    with pytest.raises(AssertionError, match="the run fails here"):
+        simulate(member, faults=faults, daemons=daemons)
+    trace = tmp_path / "member.jsonl"
+    playback, captions = page_of(vsync, trace)
+    assert [name for name, card in cards_at(playback).items() if "crashed" in card] == ["3.1.1"]
+    assert "install view 4" in captions[playback["opens_at"]]
+    assert "1.1.1 crashes" not in Trace(trace)._repr_html_()
+    assert trace.read_text().count('"crash"') == 3, "the checker needs them all"
+    assert vsync("check", trace) == 0
+
+
+def test_nothing_of_a_process_outlasts_its_crash() -> None:
+    """It holds a message back when it crashes, and a packet to it is lost in the same step."""
+    view = View(id=1, members=("p", "q"))
+    record = Record([*(Installed(line=n, process=p, view=view) for n, p in ((2, "p"), (3, "q"))),
+                     Crashed(line=4, process="p")])  # fmt: skip
+    lost = Packet(source="q", to="p", label="n", sent=1, fate="lost")
+    moves = [Move(end=2, insides={"p": Inside(waiting=(Waiting(message="held"),))}), Move(end=4)]
+    playback = playback_of(Model(record, record.events, mechanism=Mechanism(entries=[2, 3, 4, lost], moves=moves)))
+    first, last = (step["changes"]["rows"][0] for step in steps_in(playback))
+    assert ("held" in first, "held" in last) == (True, False)
+    history = history_in(playback)
+    (band,) = having(history, "hold")
+    (crash,) = (each for each in having(history, "event") if each.get("data-line") == "4")
+    (label,) = (each for each in crash.iter("text") if each.text == "crash")
+    assert int(band.get("x")) + int(band.get("width")) == int(label.get("x"))
+    assert any(each.get("d").endswith(f"H{label.get('x')}") for each in having(history, "life"))
