@@ -19,8 +19,9 @@ from typing import Any, Final
 import attrs
 
 from vsync.actions import ACTIONS
+from vsync.check.show.legend import legend
 from vsync.check.show.markup import escape
-from vsync.check.show.page import ASSETS, legend, viewer_style
+from vsync.check.show.page import ASSETS, viewer_style
 from vsync.check.show.svg import as_file
 from vsync.errors import InputError
 from vsync.learn.counterexamples import with_playback

@@ -92,9 +92,8 @@ def mechanism_of(run: LessonRun) -> Mechanism:
     facts = _values(run)
     for line, event in enumerate(run.events, start=FIRST_LINE):
         if {"vectors", "counters"}.intersection(shows):
-            clock = clocks.after[line]
-            by_sender = ", ".join(f"{name} {clock.vector[name]}" for name in clocks.last)
-            facts[line]["clock"] = by_sender if "vectors" in shows else _reading(clock, event["process"], clocks, shows)
+            reading = _reading(clocks.after[line], event["process"], clocks, shows)
+            facts[line]["clock"] = f"{reading} for {', '.join(clocks.last)}" if "vectors" in shows else reading
     return Mechanism(
         entries=[stamped(each) if isinstance(each, Packet) else each for each in entries],
         moves=moves,
@@ -173,7 +172,7 @@ def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
                 yield step, (f"number {numbers[message]}", *tie)
             case {"event": "install", "process": who, "view": view} if "flushes" in shows:
                 others = {*view["members"]} - {who}
-                if others and all((other, who, f"Ready {view['id']}") in arrived for other in others):
+                if others and all((other, who, f"Ready for view {view['id']}") in arrived for other in others):
                     yield step, ("has every Ready",)
             case {"event": "crash", "process": who} if not {f"crash {who.rstrip(digits)}", f"kill {who}"} & {*run.made}:
                 yield step, ("it is excluded, so it stops",)

@@ -35,7 +35,8 @@ def figure() -> str:
         for index, step in enumerate(model.steps)
         if any(isinstance(item, Sending) and item.packet.label.startswith("Flush") for item in step.items)
     ]
-    return as_file(model, TITLE, step=flushing[0])
+    # A front page may cut the picture off after its upper half, and the history tells the whole story.
+    return as_file(model, TITLE, step=flushing[0], history_first=True)
 
 
 def _is_about_agreement(entry: object) -> bool:

@@ -102,4 +102,4 @@ def test_troubleshooting_quotes_real_messages() -> None:
 def test_the_figure_is_that_of_a_run_of_the_protocols() -> None:
     """If not, draw it again with `python -m vsync_dev.manual.figure`."""
     assert figure() == (DOCS / "images" / "virtual-synchrony.svg").read_text(encoding="utf-8")
-    assert "Flush 2: update" in figure()
+    assert "Flush for view 2: update" in figure()

@@ -6,7 +6,9 @@ from functools import cache
 import pytest
 
 from support.lessons import ALL, solution_of
-from support.pictures import all_words, cards_at, having, history_in, overlapping, stage_at
+from support.pictures import all_words, cards_at, having, history_in, overlapping, stage_at, words
+from vsync.check.show.legend import protocol_rules
+from vsync.check.show.playback import playback_of
 from vsync.errors import InputError
 from vsync.learn.answers import answer
 from vsync.learn.mistakes import right
@@ -28,13 +30,13 @@ def words_in(frame):
 
 
 @pytest.mark.parametrize(("lesson", "step", "present", "absent"), [
-    (4, -1, ["answer [1,1,0]", "C holds back answer (waits for question)", "clock A 1, B 1, C 0"], []),
+    (4, -1, ["answer [1,1,0]", "C holds back answer (waits for question)", "clock [1,1,0] for A, B, C"], []),
     (5, 4, ["propose 2 for add", "gives add the final number max(1,2)=2", "double final 2 waits behind add",
              "add (number 2; tie: A before B)", "account 220"], []),
     (5, -1, ["max(1,2,3)=3", "final 3 waits behind double", "double (number 2)"], ["tie"]),
     (5, 5, ["abcast add"], ["uniform"]),
-    (8, -1, ["update (lost)", "Vote", "flushes for view 2 (stops sending)", "Flush 2: update", "has every Flush",
-             "view 2 (B, C): has every Ready", "stock 4"], []),
+    (8, -1, ["update (lost)", "Vote", "flushes for view 2 (stops sending)", "Flush for view 2: update",
+             "has every Flush", "view 2 (B, C): has every Ready", "stock 4"], []),
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
     (10, 3, ["starts again"], ["Flush"]),
     (10, -1, ["asks to join", "State", "state {old}"], ["Close"]),
@@ -44,13 +46,13 @@ def words_in(frame):
 ])  # fmt: skip
 def test_a_picture_shows_the_mechanism_and_nothing_that_distracts(lesson, step, present, absent):
     shown = steps(lesson)[step]
-    words = words_in(shown.get("then", shown["frame"]))
-    assert [each for each in present if each not in words] == []
-    assert [each for each in absent if each in words] == []
+    said = words_in(shown.get("then", shown["frame"]))
+    assert [each for each in present if each not in said] == []
+    assert [each for each in absent if each in said] == []
 
 
 @pytest.mark.parametrize(("lesson", "step", "process", "ending"), [
-    (4, 3, "C", "clock A 0, B 0, C 0 delivered nothing waiting answer [1,1,0] waits for question"),
+    (4, 3, "C", "clock [0,0,0] for A, B, C delivered nothing waiting answer [1,1,0] waits for question"),
     (5, 4, "A", "add proposed 1 proposals: A 1, B ? double proposed 2 waits for B's final number"),
     (5, 5, "B", "waiting add proposed 2 waits for A's final number double final 2 waits behind add"),
     (6, 3, "A", "suspects C Vote from A B ? C ?"),
@@ -81,6 +83,46 @@ def test_no_card_packet_or_label_hides_another(lesson):
             assert overlapping(picture) == [], number
 
 
+def model_after(moves):
+    return model_of(played(Setting(shows=("packets", "flushes")), right, moves.split(", "), recording=True))[0]
+
+
+TWO_ABCASTS = "A abcasts x, B abcasts y, arrive A>B, arrive A>C, arrive B>C, arrive B>A, arrive A>B, arrive C>B"
+A_LOSS = "A multicasts x, arrive A>B, crash A, lose A>C, B suspects A, settle"
+
+
+def test_the_label_of_a_packet_names_its_ends_and_stands_clear_of_the_arrival_before():
+    history = history_in(playback_of(model_after(TWO_ABCASTS)))
+    backings = {words(group): group.find("rect") for group in history.iter("g")}
+    first, second = backings["A→B propose 2 for y"], backings["C→B propose 3 for y"]
+    assert int(first.get("x")) + int(first.get("width")) < int(second.get("x"))
+
+
+def test_a_loss_names_its_destination_and_touches_no_label():
+    history = history_in(playback_of(model_after(A_LOSS)))
+    assert "A→C lost" in words(history)
+    assert overlapping(history) == []
+
+
+def test_each_message_that_waits_has_one_stripe_of_its_own():
+    """At B, the final number of y puts it behind x."""
+    stripes = having(history_in(playback_of(model_after(TWO_ABCASTS))), "hold")
+    assert sorted(stripe[0].text for stripe in stripes) == ["x is held back"] * 3 + ["y is held back"] * 3
+    assert len({stripe.get("y") for stripe in stripes}) == 6
+
+
+def test_a_packet_counts_those_behind_it_that_find_no_room():
+    stage = stage_at(playback_of(model_after(", ".join(f"A multicasts m{number}" for number in range(5)))))
+    on_link = [words(packet) for packet in having(stage, "packet") if packet.get("data-link") == "A>B"]
+    assert on_link[-1].endswith(f" {5 - len(on_link)} more")
+
+
+def test_a_page_gives_the_rules_of_only_the_protocols_that_it_shows():
+    of_abcast, of_flush = (protocol_rules([model_after(moves)]) for moves in (TWO_ABCASTS, A_LOSS))
+    assert ("lowest number" in of_abcast, "every Ready" in of_abcast) == (True, False)
+    assert ("lowest number" in of_flush, "every Ready" in of_flush) == (False, True)
+
+
 def test_look_names_an_event_or_a_note():
     run = played(Setting(), right, ["A abcasts x", "crash C", "A suspects C", "settle"], recording=True)
     model = model_of(run)[0]
@@ -97,9 +139,9 @@ def lab_after(lesson, moves):
 
 
 def test_the_wrong_decision_of_a_broken_protocol_is_drawn():
-    words = words_in(lab_after(5, solution_of(ALL[4])))
-    assert "propose 3 for add" in words
-    assert words.count("gives add the final number 2") == 1
+    said = words_in(lab_after(5, solution_of(ALL[4])))
+    assert "propose 3 for add" in said
+    assert said.count("gives add the final number 2") == 1
 
 
 def test_a_multicast_that_has_to_wait_says_so():

@@ -47,8 +47,8 @@ def test_each_suggested_counterexample_is_explained(lesson):
 
 @pytest.mark.parametrize(("name", "words"), [
     ("05-total", ["propose 2 for p1-1", "number 4", "marked"]),
-    ("08-flush", ["Flush 2: p1-1 from p1 to p3: in flight", "flushing for view 2"]),
-    ("09-crashes", ["says Ready 2", "Ready 2 from p3 to p1: arrived"]),
+    ("08-flush", ["Flush for view 2: p1-1 from p1 to p3: in flight", "flushing for view 2"]),
+    ("09-crashes", ["says Ready for view 2", "Ready for view 2 from p3 to p1: arrived"]),
 ])  # fmt: skip
 def test_a_counterexample_is_drawn_with_its_mechanism(name, words):
     rule, recorded = RULES[name]
@@ -72,7 +72,7 @@ def test_tlc_still_finds_the_recorded_counterexample(name):
     found, expected = model_checked(rule.name, rule.model, rule.texts[1], None), recorded[rule.texts[1]]
     assert (found["violated"], len(found["steps"])) == (expected["violated"], len(expected["steps"]))
     assert found["violations"][0]["guarantee"] == found["violated"]
-    assert "Flush 2" in all_words(with_playback(found)["playback"])
+    assert "Flush for view 2" in all_words(with_playback(found)["playback"])
 
 
 @pytest.mark.java

@@ -85,7 +85,7 @@ def test_what_is_found_can_be_read_and_checked(vsync: CommandLine, tmp_path: Pat
     (playback,) = playbacks_in(kept / "MCFlush_ForwardsNothing.html")
     told = re.findall(r"(?m)^\d+  (.*)", (kept / "MCFlush_ForwardsNothing.txt").read_text())
     assert [step["caption"] for step in steps_in(playback)] == told, "the page has the steps of the story"
-    assert all(words in all_words(playback) for words in ("Flush 2: empty", "flushing for view 2", "m1"))
+    assert all(words in all_words(playback) for words in ("Flush for view 2: empty", "flushing for view 2", "m1"))
     assert playback["marked"]
     waiting = [cards_at(playback, step)["p3"] for step in range(playback["count"])]
     delivers = next(step for step, caption in enumerate(told) if "p3 delivers m1" in caption)

@@ -10,7 +10,7 @@
 3. `stage` draws such a state, with `cards` for the processes where `seating` puts them. `history` draws the diagram.
    They share `style` for the colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.
 4. `svg` puts both into a file, and `notebook` has `vsync.Trace`, which displays that file. `playback` collects the
-   pictures of all steps, and `page` embeds them in one HTML file, with the viewer in `assets/`.
+   pictures of all steps, and `page` embeds them in one HTML file, with the `legend` and the viewer in `assets/`.
 
 All drawing is done here, in Python. The script of a page only chooses the pieces of a step and moves the packets, so
 pages, slides and notebooks cannot come to look different.

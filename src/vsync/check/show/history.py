@@ -3,11 +3,14 @@
 A packet is a straight arrow from its sending to its arrival, and a view is a cut across the lines of its members. Each
 thing stands as far to the left as it can: after the step before, after the sending of its packet, and where its label
 meets no other. Since the result is a list of shapes with their extents, any window of a long run can be cut out of it.
+
+Arrows cross and pass behind labels, so the label of a packet names both ends, as in `C→B Vote`, and points at the
+arrival.
 """
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterator
+from collections.abc import Collection, Hashable
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -19,7 +22,7 @@ from vsync.check.show.stage import arrowhead
 from vsync.check.show.steps import Exclusion, Item, Sending, process_of
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent
 
-TOP: Final = 44
+TOP: Final = 46
 """The height of the first line. Above it are its labels, and those of the views."""
 LEFT: Final = 16
 STEP: Final = 22
@@ -28,11 +31,17 @@ NEXT: Final = 17
 """The distance between two things that happen at one process in one step."""
 SLANT: Final = 44
 """The least horizontal length of an arrow between neighbours."""
-PITCHES: Final = {2: 76, 3: 60, 4: 48}
+PITCHES: Final = {2: 76, 3: 62, 4: 52}
 """The distance between two lines, by their number."""
 FILLED: Final = 800
 """A shorter history is stretched to about this width."""
-LABEL_WIDTH: Final = 170
+LABEL_WIDTH: Final = 180
+PACKET_LABEL_WIDTH: Final = 250
+NAME_WIDTH: Final = 60
+"""The room for the name of a process in the label of a packet."""
+FONT_SIZE: Final = 14
+STRIPES: Final = {"stripe 1": -5, "stripe 2": 1, "stripe 3": -9, "stripe 4": 5}
+"""Where the stripes of held-back messages lie, relative to the line. Only the card tells of further messages."""
 OVERHANG: Final = 70
 """How far the lines run on after the last step. The packets that are still in flight end there."""
 FLUSHES, HOLDS, LINES, ARROWS, MARKS = range(5)
@@ -69,7 +78,7 @@ class History:
 
     def __init__(self, model: Model, shown: Collection[int] | None, stretch: float = 1) -> None:
         self._model, self._stretch = model, stretch
-        self.pitch = PITCHES.get(model.seat_count, 46)
+        self.pitch = PITCHES.get(model.seat_count, 50)
         self.height = self.y_of(model.seat_count - 1) + 28
         self.shapes: list[Shape] = []
         self.times: list[int] = []
@@ -79,7 +88,7 @@ class History:
         self._last: dict[int, tuple[int, Item]] = {}  # by seat: the x of the last item of this step, and that item
         self._free: defaultdict[tuple[int, int], int] = defaultdict(int)  # by seat and side: where the labels end
         self._sent: dict[Packet, int] = {}
-        self._spans: dict[tuple[int, str], tuple[int, str]] = {}  # by seat and kind: where it began, and its classes
+        self._spans: dict[tuple[int, str], tuple[int, str]] = {}  # by seat and kind: where it began, and its message
         self._cuts: defaultdict[Hashable, list[tuple[int, int]]] = defaultdict(list)  # by view: each seat, and its x
         self._taken: dict[int, int] = {}  # by seat: the x of its last mark, or of that mark's number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
@@ -200,10 +209,7 @@ class History:
         slant = round((SLANT + 10 * (abs(to - source) - 1)) * self._stretch)
         x = max(x, sent + (NEXT if packet.is_acknowledgement else slant))
         if packet.fate == "lost":
-            # It may never have left a sender that has crashed. To a crashed receiver, it goes nearly all the way.
-            part = 0.5 / max(1, abs(to - source))
-            self._arrow(packet, sent, x, 1 - part if packet.to in self._ends else part)
-            return x
+            return self._loss(packet, sent, x)
         side = self._side(to, packet)
         text = ""  # the label of the mark that will stand at the tip of the arrow
         if isinstance(following, ServiceEvent | Note) and not isinstance(following, Installed):
@@ -212,13 +218,48 @@ class History:
         if text and packet.has_message and packet.label.startswith(_message_of(following) or "\0"):
             x = self._room(to, side, x, text)[0]
         elif not packet.is_acknowledgement:
-            colour = f"f{self._model.colour_of(packet.messages[0])}" if packet.messages else "muted"
             if isinstance(following, Delivered) and following.message in packet.messages:
-                self._named, colour, text = following, f"bold {colour}", ""
+                self._named, text = following, ""
             x = self._room(to, -side, x, text)[0] if text else x
-            x, svg, left, right = self._label(to, side, x, packet.label.removesuffix(": empty"), f"small {colour}")
-            self.shapes.append(Shape(MARKS, left, right, f'<g data-step="{self._index}">{svg}</g>'))
+            x = self._arrival_label(packet, side, x)
         self._arrow(packet, sent, x, 1)
+        return x
+
+    def _arrival_label(self, packet: Packet, side: int, x: int) -> int:
+        """Places the label of a packet no further left than x, and returns where the packet arrives.
+
+        Unlike other labels, it never changes sides: there it would hide its own arrow.
+        """
+        seat = self._model.seats[packet.to]
+        colour = f"f{self._model.colour_of(packet.messages[0])}" if packet.messages else "muted"
+        ends = _ends_of(packet)
+        room = PACKET_LABEL_WIDTH - width_of(ends, FONT_SIZE)
+        text = f"{ends} {cut(packet.label.removesuffix(': empty'), room, FONT_SIZE)}"
+        half = width_of(text, FONT_SIZE) // 2 + 2
+        # Opposite an earlier label, it would stand at the tip of that label's arrow.
+        x = max(x, *(self._free[seat, each] + half + 8 for each in (-1, 1)))
+        pointer = f'<path class="{colour}" d="M{x} {self.y_of(seat) + 2 * side}l4 {7 * side}h-8z"/>'
+        svg = pointer + self._written(seat, side, x, half, text, colour)
+        self.shapes.append(Shape(MARKS, x - half, x + half, f'<g data-step="{self._index}">{svg}</g>'))
+        return x
+
+    def _loss(self, packet: Packet, sent: int, x: int) -> int:
+        """Draws a lost packet, which ends between two lines and no further left than x. Returns where."""
+        source, to = self._model.seats[packet.source], self._model.seats[packet.to]
+        # It may never have left a sender that has crashed. To a crashed receiver, it goes nearly all the way.
+        part = 0.5 / max(1, abs(to - source))
+        if packet.to in self._ends:
+            part = 1 - part
+        if not packet.is_acknowledgement:
+            # The labels of both lines keep their distance, or the eye would read two labels as one phrase.
+            above = int(source + part * (to - source))
+            x = max(x, self._free[above, 1] + 8, self._free[above + 1, -1] + 8)
+            text = f"{_ends_of(packet)} lost"
+            half = width_of(text, FONT_SIZE) // 2 + 2
+            self._free[above, 1] = self._free[above + 1, -1] = right = x + 2 * half + 16
+            svg = _backed(x + half + 8, self.y_of(above) + self.pitch // 2 - 8, half, text, "bad")
+            self.shapes.append(Shape(MARKS, x, right, f'<g data-step="{self._index}">{svg}</g>'))
+        self._arrow(packet, sent, x, part)
         return x
 
     def _arrow(self, packet: Packet, x1: int, x2: int, part: float) -> None:
@@ -233,11 +274,9 @@ class History:
         tip = round(x2 - gap * (x2 - x1)), round(y2 - gap * (y2 - y1))
         svg = tooltip(f"{packet.content or packet.label} from {packet.source} to {packet.to}: {packet.fate}")
         svg += f'<path class="{line}{" dashed" * (packet.fate == "in flight")}" d="M{x1} {y1}L{tip[0]} {tip[1]}"/>'
-        svg += cross(x2, y2, 5) if packet.fate == "lost" else arrowhead((x1, y1), tip, head, 10)
-        if packet.fate == "lost" and not packet.is_acknowledgement:
-            svg += text_at(x2 + 9, y2 + 4, "lost", "small bad")
+        svg += cross(x2, y2, 5) if packet.fate == "lost" else arrowhead((x1, y1), tip, head, 13)
         classes = f"arrow {packet.fate.replace(' ', '-')}{' ack' * packet.is_acknowledgement}"
-        self.shapes.append(Shape(ARROWS, x1, x2 + 40, f'<g class="{classes}">{svg}</g>'))
+        self.shapes.append(Shape(ARROWS, x1, x2 + 8, f'<g class="{classes}">{svg}</g>'))
 
     # -- Marks and labels -----------------------------------------------------------------------
 
@@ -252,9 +291,9 @@ class History:
             text = ""
         label, left, right = "", x - 12, x + 12
         if text:
-            classes = "small muted" if colour is None else f"small bold f{colour}"
+            classes = "muted" if colour is None else f"bold f{colour}"
             if isinstance(item, Crashed | Exclusion):
-                classes = "small bold bad"
+                classes = "bold bad"
             x, label, left, right = self._label(seat, self._side(seat, before), x, text, classes)
         if isinstance(item, Installed) and is_cut:
             x = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4)
@@ -281,7 +320,7 @@ class History:
 
     def _room(self, seat: int, side: int, x: int, text: str) -> tuple[int, int]:
         """Returns the first position from x on at which a label fits, and on which side of the line."""
-        half = min(LABEL_WIDTH, width_of(text, 13, bold=True)) // 2 + 5
+        half = min(LABEL_WIDTH, width_of(text, FONT_SIZE, bold=True)) // 2 + 5
         wanted, other = (max(x, self._free[seat, each] + half) for each in (side, -side))
         # Outside the first and the last line there are no arrows, so that side is worth a longer wait.
         patience = 110 if (seat, side) in ((0, -1), (self._model.seat_count - 1, 1)) else 36
@@ -290,11 +329,14 @@ class History:
     def _label(self, seat: int, side: int, x: int, text: str, classes: str) -> tuple[int, str, int, int]:
         """Places a label no further left than x. Returns its middle, its SVG, and its two ends."""
         x, side = self._room(seat, side, x, text)
-        text = cut(text, LABEL_WIDTH, 13, "bold" in classes)
-        half, top = width_of(text, 13, "bold" in classes) // 2 + 2, self.y_of(seat) + (9 if side > 0 else -24)
+        text = cut(text, LABEL_WIDTH, FONT_SIZE, "bold" in classes)
+        half = width_of(text, FONT_SIZE, "bold" in classes) // 2 + 2
+        return x, self._written(seat, side, x, half, text, classes), x - half, x + half
+
+    def _written(self, seat: int, side: int, x: int, half: int, text: str, classes: str) -> str:
+        """Takes the room from `x - half` to `x + half` on one side of a line, and returns a label that fills it."""
         self._free[seat, side] = x + half
-        backing = f'<rect class="paper" opacity=".85" x="{x - half}" y="{top}" width="{2 * half}" height="15" rx="4"/>'
-        return x, backing + text_at(x, top + 12, text, f"label middle {classes}"), x - half, x + half
+        return _backed(x, self.y_of(seat) + (9 if side > 0 else -25), half, text, classes)
 
     # -- Views ----------------------------------------------------------------------------------
 
@@ -338,32 +380,48 @@ class History:
             x = self._last.get(seat, (self._now, None))[0]
             self.begins.setdefault(present.processes[seat].name, x)
             x = self._ends.get(present.processes[seat].name, x)  # packets to it may be lost further to the right
-            wanted = dict(self._spans_of(present.processes[seat]))
-            for kind in ("life", "flush", "hold"):
+            wanted = self._spans_of(seat, present.processes[seat])
+            for kind in ("life", "flush", *STRIPES):
                 if (seat, kind) in self._spans and self._spans[seat, kind][1] != wanted.get(kind):
                     self._end_span(seat, kind, x)
                 if kind in wanted:
                     self._spans.setdefault((seat, kind), (x, wanted[kind]))
 
-    def _spans_of(self, state: ProcessState) -> Iterator[tuple[str, str]]:
+    def _spans_of(self, seat: int, state: ProcessState) -> dict[str, str]:
+        """Returns the kinds of spans that a process has now; a stripe with its message."""
         if state.has_ended or state.status == "has left":
-            return
-        yield "life", "life"
-        if state.is_flushing:
-            yield "flush", "flush"
-        if state.inside.waiting:
-            colour = self._model.colour_of(state.inside.waiting[0].message)
-            yield "hold", f"hold t{colour} s{colour} dashed"
+            return {}
+        spans = {"life": "", "flush": ""} if state.is_flushing else {"life": ""}
+        waiting = dict.fromkeys(each.message for each in state.inside.waiting)
+        for stripe in STRIPES:  # a message keeps its stripe, also if the queue is sorted anew
+            if (span := self._spans.get((seat, stripe))) and span[1] in waiting:
+                spans[stripe] = span[1]
+                del waiting[span[1]]
+        free = [stripe for stripe in STRIPES if stripe not in spans]
+        return spans | dict(zip(free, waiting, strict=False))
 
     def _end_span(self, seat: int, kind: str, right: int) -> None:
-        (left, classes), y = self._spans.pop((seat, kind)), self.y_of(seat)
+        (left, message), y = self._spans.pop((seat, kind)), self.y_of(seat)
         if kind == "life":
             self.shapes.append(Shape(LINES, left, right, f'<path class="life" d="M{left} {y}H{right}"/>'))
+        elif right > left and kind == "flush":
+            box = f'x="{left}" y="{y - 8}" width="{right - left}" height="16" rx="4"'
+            self.shapes.append(Shape(FLUSHES, left, right, f'<rect class="flush" {box}>{tooltip("flushing")}</rect>'))
         elif right > left:
-            half, title = (8, "flushing") if kind == "flush" else (5, "a message is held back")
-            box = f'x="{left}" y="{y - half}" width="{right - left}" height="{2 * half}" rx="4"'
-            svg = f'<rect class="{classes}" {box}>{tooltip(title)}</rect>'
-            self.shapes.append(Shape(FLUSHES if kind == "flush" else HOLDS, left, right, svg))
+            box = f'x="{left}" y="{y + STRIPES[kind]}" width="{right - left}" height="4"'
+            title = tooltip(f"{message} is held back")
+            svg = f'<rect class="hold f{self._model.colour_of(message)}" {box}>{title}</rect>'
+            self.shapes.append(Shape(HOLDS, left, right, svg))
+
+
+def _backed(x: int, top: int, half: int, text: str, classes: str) -> str:
+    """Returns a label on a patch of paper, which keeps it legible where arrows pass."""
+    backing = f'<rect class="paper" opacity=".85" x="{x - half}" y="{top}" width="{2 * half}" height="16" rx="4"/>'
+    return backing + text_at(x, top + 13, text, f"label middle {classes}")
+
+
+def _ends_of(packet: Packet) -> str:
+    return "→".join(cut(name, NAME_WIDTH, FONT_SIZE) for name in (packet.source, packet.to))
 
 
 def _view_of(install: Installed) -> Hashable:

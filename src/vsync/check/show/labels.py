@@ -1,6 +1,7 @@
 """Measures, cuts and wraps text without a browser, and writes it as SVG."""
 
 import math
+import re
 import unicodedata
 from functools import lru_cache
 from typing import Final
@@ -22,6 +23,8 @@ _WIDTHS: Final = {
 }
 """The widths of letters, as parts of the font size, in the widest of the fonts that `style` names."""
 _BOLD: Final = 1.12
+_WORD: Final = re.compile(r"view \d\S*|\S+")
+"""What is kept on one line. A number that is parted from `view` could be taken for another kind of number."""
 
 
 @lru_cache(maxsize=8192)
@@ -42,7 +45,7 @@ def cut(text: str, width: int, size: int, bold: bool = False) -> str:
 def wrapped(text: str, width: int, size: int, *, bold: bool = False, lines_max: int = 1000) -> list[str]:
     """Returns a text in lines of at most this width. What does not fit is replaced by an ellipsis."""
     lines: list[str] = []
-    for word in text.split():
+    for word in _WORD.findall(text):
         if lines and width_of(f"{lines[-1]} {word}", size, bold) <= width:
             lines[-1] += f" {word}"
         elif len(lines) == lines_max:

@@ -11,7 +11,7 @@ from typing import Final
 import attrs
 
 from vsync.check.explanations.explain import Explanation
-from vsync.check.show.labels import cross, tick
+from vsync.check.show.legend import legend, protocol_rules
 from vsync.check.show.markup import escape, quoteattr
 from vsync.check.show.model import Model
 from vsync.check.show.playback import playback_of
@@ -19,19 +19,6 @@ from vsync.check.show.style import page_rules
 from vsync.traces.format import Failure
 
 ASSETS: Final = Path(__file__).with_name("assets")
-_KEYS: Final = (
-    ('<circle class="f0" cx="17" cy="10" r="7"/>', "multicast; the message keeps its colour"),
-    ('<circle class="t0 s0 outlined" cx="17" cy="10" r="7.5"/>' + tick(17, 10, "s0"), "delivery"),
-    ('<path class="wire carries s0" d="M4 17L30 3"/>', "a message, from sending to arrival"),
-    ('<path class="wire" d="M4 17L30 3"/>', "another packet"),
-    ('<path class="wire dashed" d="M4 17L30 3"/>', "a packet that is still in flight"),
-    ('<path class="cut" d="M17 2V18"/>', "a view is installed"),
-    ('<rect class="t0 s0 dashed" x="2" y="5" width="30" height="10" rx="4"/>', "a message is held back"),
-    ('<rect class="flush" x="2" y="2" width="30" height="16" rx="4"/>', "flush, until the next view"),
-    (cross(17, 10, 6), "a crash, or a lost packet"),
-    ('<path class="plain" d="M17 3l7 7l-7 7l-7 -7z"/>', "any other event"),
-    ('<circle class="violation" cx="17" cy="10" r="8"/>', "an event of the violation"),
-)
 
 
 @attrs.frozen(kw_only=True)
@@ -49,12 +36,6 @@ class Sheet:
 def viewer_style() -> str:
     """Returns the style sheet of the viewer and its pictures."""
     return page_rules() + _asset("viewer.css")
-
-
-def legend() -> str:
-    """Returns the meaning of the history's marks, as HTML."""
-    shape = '<svg class="vsync" width="34" height="20" aria-hidden="true">{}</svg><span>{}</span>'
-    return f'<div class="legend">{"".join(shape.format(*key) for key in _KEYS)}</div>'
 
 
 def as_page(
@@ -81,9 +62,10 @@ def as_page(
             _failure(failure) if failure else "",
             *(_contradiction(each, numbered=each is explanations[0]) for each in explanations),
             '<p id="note"></p><section><h2>This step in the trace</h2><dl id="sources"></dl></section>',
+            protocol_rules(sheet.model for sheet in sheets),
             f"<details{' open' * (not explanations and not failure)}><summary>Legend and keys</summary>{legend()}",
             "<p><kbd>←</kbd> <kbd>→</kbd> one step; <kbd>Page Up</kbd> <kbd>Page Down</kbd> to the next view or "
-            "failure; <kbd>Home</kbd> <kbd>End</kbd>. Click the history or the overview to go there.</p>",
+            "failure; <kbd>Home</kbd> <kbd>End</kbd>. Click the history, or a mark above the slider, to go there.</p>",
             "</details></aside></main>",
             *map(_data, sheets),
             f"<script>{_asset('viewer.js')}{_asset('page.js')}</script></body></html>\n",

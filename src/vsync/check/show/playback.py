@@ -119,7 +119,7 @@ def _landmarks(model: Model, steps: range) -> list[tuple[int, str, str]]:
                 verb = "crashes" if isinstance(item, Crashed) else "is excluded"
                 found["failure"].append((place, "failure", f"{item.process} {verb}"))
             if number := model.marks.get(getattr(item, "line", 0)):
-                found["violation"].append((place, "violation", f"event {number} of the violation"))
+                found["violation"].append((place, "violation", f"event {number} of those that break the guarantee"))
     return [each for of_kind in found.values() for each in _thinned(of_kind)]
 
 

@@ -124,7 +124,8 @@ class Stage:
 
     def _pill(self, packet: Packet, place: int, *, is_tight: bool = False) -> _Pill:
         room = TIGHT_LABEL_WIDTH if is_tight or self.seating.width == NARROW else LABEL_WIDTH
-        lines = wrapped(packet.label + " (lost)" * (place < 0), room, 14, bold=True, lines_max=2) or [""]
+        lines_max = 3 if packet.topic == "flush" else 2  # a Flush names its view before its messages
+        lines = wrapped(packet.label + " (lost)" * (place < 0), room, 14, bold=True, lines_max=lines_max) or [""]
         if self.seating.width == NARROW:  # the arcs lie too close together to tell on which of them a packet is
             lines.append(cut(f"{packet.source} → {packet.to}", room, 14, bold=True))
         width = max(width_of(line, 14, bold=True) for line in lines) + 20
@@ -206,8 +207,10 @@ class Stage:
         if pill.place < 0:
             parts.append(cross(half - 3, top + 2, 5))
         if more:
-            parts.append(f'<rect class="ink" x="{half - 24}" y="{top - 11}" width="28" height="16" rx="8"/>')
-            parts.append(text_at(half - 10, top + 2, f"+{min(more, 99)}", "small middle paper"))
+            text = f"{more:,} more"
+            badge = width_of(text, 13) + 12
+            parts.append(f'<rect class="ink" x="{half - badge}" y="{top - 12}" width="{badge}" height="16" rx="8"/>')
+            parts.append(text_at(half - badge // 2, top, text, "small middle paper"))
         # By this key the viewer knows a packet again in the next step, and in a run that a student has continued.
         key = zlib.crc32(ascii((packet.sent, packet.source, packet.to, packet.label)).encode())
         ends = " ".join(str(coordinate) for each in (route.start, point, route.end) for coordinate in each)

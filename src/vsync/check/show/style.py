@@ -42,7 +42,7 @@ _RULES: Final = Template("""
 & .tick { fill: none; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; } & .on-ink { stroke: $paper; }
 & .cross { fill: none; stroke: $bad; stroke-width: 3; stroke-linecap: round; }
 & .violation { fill: none; stroke: $bad; stroke-width: 2.5; }
-& .faded { opacity: .55; }
+& .faded { opacity: .55; } & .hold { opacity: .45; }
 """)
 
 

@@ -30,6 +30,7 @@ def as_file(
     *,
     shown: Collection[int] | None = None,
     step: int | None = None,
+    history_first: bool = False,
 ) -> str:
     """Returns the picture of a run.
 
@@ -39,15 +40,22 @@ def as_file(
         explanation: The violation that the picture is to explain.
         shown: The steps that the history has; by default all.
         step: The step that the stage shows; by default the one at which a page opens.
+        history_first: Whether the history stands above the stage.
     """
     steps = range(len(model.steps)) if shown is None else shown
     step = opening_step(model, steps) if step is None else step
     history, stage = history_of(model, shown), Stage(model, WIDE, step, step)
     sheet = _Sheet(max(stage.seating.width, min(WIDTH_MAX, history.margin + history.width)) + 2 * MARGIN)
     sheet.write(title, "large bold", 17)
-    sheet.add_stage(stage)
-    sheet.write(caption_of(model.steps[step], model), "", 14)
-    sheet.add_history(history, model, now=history.times[step] if step < max(steps) else None)
+    caption, now = caption_of(model.steps[step], model), history.times[step] if step < max(steps) else None
+    if history_first:
+        sheet.add_history(history, model, now)
+        sheet.write(f"Now: {caption}", "", 14)
+        sheet.add_stage(stage)
+    else:
+        sheet.add_stage(stage)
+        sheet.write(caption, "", 14)
+        sheet.add_history(history, model, now)
     for text, classes in (*_changes(model, steps), *_argument(explanation)):
         sheet.write(text, classes, 14)
     width, height = sheet.width, sheet.y + MARGIN

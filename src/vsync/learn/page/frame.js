@@ -75,7 +75,7 @@ function actions(frame) {
 function runTold(frame) {
   return [
     frame.violations.map(explanation),
-    folded("How to read the history", prose(DATA.course.legend)),
+    folded("How to read the picture", prose(DATA.course.legend)),
     folded("Events, by their lines in the log", list("ol", frame.events, { start: 2 }),
       paragraph(`In flight: ${frame.packets.map(packetText).join("; ") || "nothing"}.`)),
     folded("Inside the protocol",

@@ -145,9 +145,9 @@ def _label(packet: Any) -> str:
             stamps = [m["time"] for m in packet["messages"] if isinstance(m["time"], tuple) and m["time"]]
             return " ".join([carried, *(f"[{','.join(map(str, stamp))}]" for stamp in stamps[:1])])
         case {"type": "flush", "view": view}:
-            return f"Flush {view}: {carried or 'empty'}"
+            return f"Flush for view {view}: {carried or 'empty'}"
         case {"type": "ready", "view": view}:
-            return f"Ready {view}"
+            return f"Ready for view {view}"
         case {"type": "proposal" | "order" as kind, "time": (message, number, *_)}:
             return f"{'final' if kind == 'order' else 'propose'} {number} for {_name(message)}"
         case {"type": "proposal", "proposal": proposal}:
@@ -168,7 +168,11 @@ def _notes(before: State, after: State) -> Iterator[Note]:
             yield Note(process=str(p), text=f"flushes for view {view}")
     for p, (q, view) in gained("readies"):
         if p == q:
-            yield Note(process=str(p), text=f"says Ready {view}", details=_heard("Flush", after["flushes"][p], p, view))
+            yield Note(
+                process=str(p),
+                text=f"says Ready for view {view}",
+                details=_heard("Flush", after["flushes"][p], p, view),
+            )
     for p, change in gained("wanted"):
         verb = "suspects" if change["change"] == "fail" else f"wants {change['change']} of"
         yield Note(process=str(p), text=f"{verb} {change['who']}")

@@ -187,11 +187,11 @@ class Narrator:
             case packets.Data(message=m):
                 return ", ".join(self._texts_in([m])) or self._label(m.payload, [])
             case packets.Flush(view=view):
-                return f"Flush {view}: {', '.join(carried) or 'empty'}"
+                return f"Flush for view {view}: {', '.join(carried) or 'empty'}"
             case packets.Close():
                 return f"Close: {', '.join(carried)}".removesuffix(": ")
             case packets.Ready(view=view):
-                return f"Ready {view}"
+                return f"Ready for view {view}"
             case packets.ViewProposal(proposal=proposal):
                 return f"Propose {', '.join(map(self._name_of, proposal.view.sites))}"
             case packets.NumberProposed(id=id, number=number):

@@ -5,7 +5,7 @@ let viewer;
 
 function showSources({ sources }) {
   const lines = sources.flatMap(([line, text]) => [part("dt", {}, `line ${line}`), part("dd", {}, text)]);
-  byId("sources").replaceChildren(...(lines.length ? lines : [part("dt", {}, "It has no service event.")]));
+  byId("sources").replaceChildren(...(lines.length ? lines : [part("dt", {}, "No multicast, delivery or view change.")]));
 }
 
 function openSheet(number) {
