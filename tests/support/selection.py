@@ -34,7 +34,6 @@ SWEEPS = (
 
 SAMPLE = (
     # Model checking, and the proofs
-    "tests/properties/docs/test_examples.py::test_a_page_runs[docs/start/model-checking.md]",
     "tests/properties/modelcheck/test_models.py::test_models_of_ci_are_as_expected[MCFlush",
     "tests/properties/modelcheck/test_real_steps.py",
     "tests/properties/modelcheck/proofs/test_prove.py",

@@ -88,7 +88,7 @@ def test_the_setting_steps_writes_what_a_replay_derives(vsync, tmp_path) -> None
     assert vsync("replay", logs, "--actions", "--bodies", "-o", derived) == 0
     ours, theirs = (
         sorted(
-            json.dumps(line, sort_keys=True)
+            json.dumps(line | {"payload": None}, sort_keys=True)  # only --bodies gives an event its payload
             for line in map(json.loads, filter(None, text.splitlines()[1:]))
             if "clock" in line
         )
