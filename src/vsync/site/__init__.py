@@ -30,7 +30,6 @@ Begin with ``site``, and then read ``layers``.
   override no action, so the rules stay in ``vsync.protocols``.
 - ``linked_site``: wraps a ``Site`` with its links. It encodes packets, queues them while a link is full, and sends the
   heartbeats.
-- ``arrivals``: notes which packets a site receives, for replays.
 
 A request is addressed only at the moment when the multicast protocols can begin it. Suppose that p multicasts to a
 group while the sites are closing the epoch that adds q, at a site where the group had no member. If the site chose the

@@ -11,12 +11,12 @@ from rich.text import Text
 from vsync.check.narration import Names, sentence_of, view_text, words_for
 from vsync.cli.layout import counted
 from vsync.cli.simulation.replay_steps import ActionFormatter, ToldEvent, ToldStep, shown
+from vsync.node.site.arrivals import Arrivals
 from vsync.sim.environment import moves
 from vsync.sim.environment.moves import Move
 from vsync.sim.replaying.comparison import NumberedLine
 from vsync.sim.replaying.replay import NoMoves, Replay, Step
 from vsync.sim.world import ENVIRONMENT_ACTIONS, SITES, Line
-from vsync.site.arrivals import Arrivals
 from vsync.traces.format import NAMES, SETUP_MOVES, Header, TraceReader
 from vsync.types import MessageId
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from vsync.effects import SiteEffect
 from vsync.messages import Payload
-from vsync.site.site import Site
+from vsync.site import Site
 from vsync.types import Address
 
 
