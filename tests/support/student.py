@@ -54,8 +54,10 @@ class Student:
     def makes(self, *moves):
         for move in moves:
             button = f'button[value="{move}"], button[name="{move}"]'
+            offer = f"[data-moves*={json.dumps(json.dumps(move))}]"
+            self.page.wait_for_selector(f"{button}, {offer}", state="attached")  # the run may still be loading
             if not self.page.locator(button).count():  # then a packet, or the menu of a process, offers it
-                self.press(f"[data-moves*={json.dumps(json.dumps(move))}] >> nth=0")
+                self.press(f"{offer} >> nth=0")
                 if not self.page.locator(".menu").count():  # it was the only move of that packet
                     continue
             self.press(button)
