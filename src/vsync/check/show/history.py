@@ -393,7 +393,7 @@ class History:
             return {}
         spans = {"life": "", "flush": ""} if state.is_flushing else {"life": ""}
         waiting = dict.fromkeys(each.message for each in state.inside.waiting)
-        for stripe in STRIPES:  # a message keeps its stripe, also if the queue is sorted anew
+        for stripe in STRIPES:  # a message keeps its stripe, also if the queue is sorted again
             if (span := self._spans.get((seat, stripe))) and span[1] in waiting:
                 spans[stripe] = span[1]
                 del waiting[span[1]]
