@@ -87,7 +87,7 @@ async def main(node: Node) -> None:
 
     @service.entry(seconds=None)
     async def checkpoint(request: tools.Request[None]) -> None:
-        await recovery._writer.compact()
+        await recovery._writer.checkpoints.compact()
 
     async def watch_the_loop() -> None:
         nonlocal longest

@@ -15,8 +15,8 @@ writes updates in batches, and lets its replies go only after the write. Begin w
 - ``lobby``: the wait for a restart, and the number and era of that start.
 - ``holders``: the nodes among which the quorums of a service are counted.
 - ``coverage``: when a view has enough logs for updates to be acknowledged in it.
-- ``log_writer``: the write path: when updates are written and acknowledged (group commit), and when a checkpoint is
-  taken to compact the log.
+- ``log_writer``: the write path: when updates are written and acknowledged (group commit).
+- ``checkpoints``: what a write consists of, and when a checkpoint is taken to compact the log.
 - ``retained``: items of a log for which the service has no tool, as after a rollback: they are kept until it has one.
 - ``backups``: ``backup``: a process collects a checkpoint of each logged service, and then the watermarks, into a file.
 - ``backup_source``: the member's side of that: it checks the caller, takes the checkpoint, and hands it out in pieces.

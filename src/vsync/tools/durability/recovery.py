@@ -161,7 +161,7 @@ class Recovery:
                         await block.aclose()
                         await asyncio.sleep(RETRY_SECONDS)  # for other joiners to leave, too
                         continue
-                    async with in_background(self._coverage.keep_covering), self._writer.writing(file):
+                    async with in_background(self._coverage.keep_covering), self._writer.writing():
                         with self._backups.serving():
                             await member.until(lambda: self._coverage.is_decided or not member.is_logged)
                             yield
