@@ -1,0 +1,190 @@
+----------------------------- MODULE Durability ------------------------------
+(****************************************************************************)
+(* One member of a logged service: the state machine that decides which     *)
+(* data survives. DurabilityDecisions has its rules.                        *)
+(*                                                                          *)
+(* A member opens its log, and then either restarts the group from it or    *)
+(* joins the group. A joiner compares its log with the group before it      *)
+(* replaces it. From then on the member applies updates, writes them, and   *)
+(* sends their replies once they are in its log and their view is covered.  *)
+(*                                                                          *)
+(*   Open -> Restart -> Claim   -> Admit -> Apply, BeginWrite, EndWrite,    *)
+(*   Open -> Join    -> Compare -> Admit    Raise, Cover, Acknowledge       *)
+(*                                                                          *)
+(* An action takes what the member has heard as its parameters, and changes *)
+(* only that member's variables. Recovery supplies those parameters from a  *)
+(* group, its disks and the watermarks, and states the guarantees.          *)
+(* TraceDurability supplies them from recorded runs.                        *)
+(*                                                                          *)
+(* Python: src/vsync/node/durability/machine.py                             *)
+(****************************************************************************)
+EXTENDS DurabilityDecisions
+
+CONSTANT Node      \* the nodes that may have a member, one each
+
+VARIABLES
+    phase,         \* for each member: "closed", "waiting", "restarting", "joining", "checked", "serving" or "refused"
+    log,           \* the mark of its log
+    replica,       \* the mark of its state in memory
+    surveyed,      \* the watermark of the views on which its restart relies
+    fate,          \* what has become of the log with which it came; "" until that is decided
+    writing,       \* the mark of the write in flight, or NoMark
+    raising,       \* the view to which it is raising the watermark, or NoPosition
+    covered,       \* the view up to which it may reply, or NoPosition
+    replied        \* how many updates it has replied to
+
+entering == <<phase, surveyed, fate>>
+covering == <<raising, covered>>
+members  == <<entering, log, replica, writing, covering, replied>>
+
+Set(variable, n, value) == variable' = [variable EXCEPT ![n] = value]
+
+DurabilityInit ==
+    /\ phase = [n \in Node |-> "closed"] /\ fate = [n \in Node |-> ""]
+    /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
+    /\ surveyed = [n \in Node |-> NoPosition] /\ raising = surveyed /\ covered = surveyed
+    /\ replied = [n \in Node |-> 0]
+
+Reset(n, next, mark) ==
+    /\ Set(phase, n, next) /\ Set(log, n, mark) /\ Set(fate, n, "") /\ Set(replied, n, 0)
+    /\ Set(replica, n, NoMark) /\ Set(writing, n, NoMark)
+    /\ Set(surveyed, n, NoPosition) /\ Set(raising, n, NoPosition) /\ Set(covered, n, NoPosition)
+
+(****************************************************************************)
+(* Entering the group                                                       *)
+(****************************************************************************)
+
+(* Member n opens its log, which has this mark. Whatever an earlier member  *)
+(* at that node had in memory is gone.                                      *)
+Open(n, mark) == Reset(n, "waiting", mark)
+
+(* Member n gives up an attempt to enter the group. It has written nothing. *)
+Retry(n) == phase[n] \in {"waiting", "restarting", "joining", "checked"} /\ Reset(n, "waiting", log[n])
+
+(* Member n loads its log, to restart the group from it. It first raises    *)
+(* the watermark of the views to surveyed[n], and uses up the order of an   *)
+(* operator.                                                                *)
+Restart(n, survey, starter) ==
+    /\ phase[n] = "waiting" /\ survey.marks[n] = log[n]
+    /\ Restarts(n, survey)
+    /\ Set(phase, n, "restarting") /\ Set(replica, n, Reloaded(log[n], survey, starter))
+    /\ Set(surveyed, n, ViewAtStart(log[n], survey.known))
+    /\ UNCHANGED <<fate, log, writing, covering, replied>>
+
+(* Member n has created the group, and takes the number of its start by     *)
+(* raising the watermark of the starts. Several members may have chosen     *)
+(* that number, but only one has the group at a time.                       *)
+Claim(n, known) ==
+    /\ phase[n] = "restarting" /\ MayClaim(replica[n].starts, surveyed[n], known)
+    /\ Set(phase, n, "checked") /\ Set(fate, n, "contained")
+    /\ UNCHANGED <<surveyed, log, replica, writing, covering, replied>>
+
+(* Member n joins a running group, and gets its state, which has this mark. *)
+Join(n, mark) ==
+    /\ phase[n] \in {"waiting", "restarting", "joining"}
+    /\ Set(phase, n, "joining") /\ Set(replica, n, mark)
+    /\ UNCHANGED <<surveyed, fate, log, writing, covering, replied>>
+
+(* Member n compares its log with the group that it has joined.             *)
+Compare(n, known, hadLogs) ==
+    /\ phase[n] = "joining"
+    /\ \E result \in {IF ~ hadLogs /\ log[n].starts > 0 THEN "unlogged" ELSE Fate(log[n], replica[n], known)} :
+        Set(fate, n, result) /\ Set(phase, n, IF IsRefused(result) THEN "refused" ELSE "checked")
+    /\ UNCHANGED <<surveyed, log, replica, writing, covering, replied>>
+
+(* Member n may write from now on: it has created the group, or an older    *)
+(* member has logged a view with it. Otherwise no log would lead to this    *)
+(* one after all have failed.                                               *)
+Admit(n) ==
+    /\ phase[n] = "checked" /\ Set(phase, n, "serving")
+    /\ UNCHANGED <<surveyed, fate, log, replica, writing, covering, replied>>
+
+(****************************************************************************)
+(* Events of the group                                                      *)
+(****************************************************************************)
+
+(* The replica of member n moves to a later position, so a raise in flight  *)
+(* covers nothing.                                                          *)
+Advance(n, mark) ==
+    /\ Set(replica, n, mark) /\ Set(raising, n, NoPosition)
+    /\ UNCHANGED <<entering, log, writing, covered, replied>>
+
+(* Member n installs a view with these nodes.                               *)
+Install(n, view, nodes, list) ==
+    Advance(n, [replica[n] EXCEPT !.view = view, !.nodes = nodes, !.holders = HoldersInView(replica[n], nodes, list)])
+
+(* Member n applies so many updates.                                        *)
+Apply(n, count) ==
+    /\ count > 0 /\ Set(replica, n, [replica[n] EXCEPT !.updates = @ + count])
+    /\ UNCHANGED <<entering, log, writing, covering, replied>>
+
+(* Member n continues in the era of a forced quorum. All members do so at   *)
+(* one point of their order.                                                *)
+BeginEra(n, era, starter) ==
+    /\ replica[n].starts < era
+    /\ Advance(n, [Restarted(replica[n], era, starter, TRUE) EXCEPT !.era = era])
+
+(* Member n begins to log, because all members of its running service now   *)
+(* can. The state so far counts as one update.                              *)
+BeginLogging(n, starts, starter, view, nodes) ==
+    Advance(n, [Restarted(NoMark, starts, starter, FALSE)
+                    EXCEPT !.view = view, !.updates = 1, !.nodes = nodes, !.holders = Elements(nodes)])
+
+(* Member n learns a new list of nodes. Its view may no longer have half of *)
+(* the holders.                                                             *)
+Relist(n) ==
+    /\ Set(raising, n, NoPosition) /\ Set(covered, n, NoPosition)
+    /\ UNCHANGED <<entering, log, replica, writing, replied>>
+
+(****************************************************************************)
+(* Writing and acknowledging                                                *)
+(****************************************************************************)
+
+(* Member n begins to write all that it has applied.                        *)
+BeginWrite(n) ==
+    /\ phase[n] = "serving" /\ writing[n] = NoMark /\ replica[n].starts > 0
+    /\ LET earlier == IF log[n].starts = replica[n].starts THEN log[n].covered ELSE NoPosition
+       IN  Set(writing, n, [replica[n] EXCEPT !.covered = IF covered[n] = NoPosition THEN earlier ELSE covered[n]])
+    /\ UNCHANGED <<entering, log, replica, covering, replied>>
+
+(* The write of member n is on its disk.                                    *)
+EndWrite(n) ==
+    /\ writing[n] # NoMark
+    /\ Set(log, n, writing[n]) /\ Set(writing, n, NoMark)
+    /\ UNCHANGED <<entering, replica, covering, replied>>
+
+(* Member n begins to raise the watermark to its view, which these nodes    *)
+(* have logged. It raises that of the starts first.                         *)
+Raise(n, list, logged, knowEras) ==
+    /\ phase[n] = "serving" /\ MayRaise(replica[n], list, logged, knowEras)
+    /\ Set(raising, n, PositionOf(replica[n]))
+    /\ UNCHANGED <<entering, log, replica, writing, covered, replied>>
+
+(* The raise of member n is complete, so its view is covered.               *)
+Cover(n) ==
+    /\ raising[n] # NoPosition
+    /\ Set(covered, n, raising[n]) /\ Set(raising, n, NoPosition)
+    /\ UNCHANGED <<entering, log, replica, writing, replied>>
+
+(* Member n sends the replies that it held when its replica was at this     *)
+(* point. A call returns once all members have replied.                     *)
+Acknowledge(n, starts, view, updates) ==
+    /\ phase[n] = "serving"
+    /\ MayAcknowledge([starts |-> starts, view |-> view, updates |-> updates], log[n], covered[n])
+    /\ Set(replied, n, updates)
+    /\ UNCHANGED <<entering, log, replica, writing, covering>>
+
+(****************************************************************************)
+(* Changes of the list of nodes                                             *)
+(*                                                                          *)
+(* A node takes these steps whether it has a member or not, once for each   *)
+(* service, before it asks for the change.                                  *)
+(****************************************************************************)
+
+(* Node n agrees to the removal of node m. A running node decides its own   *)
+(* removal: see NodeRemoval.                                                *)
+Remove(n, m, copies) == MayRemove(m, copies) /\ UNCHANGED members
+
+(* Node n, a learner, agrees to become a voter.                             *)
+Promote(n, copies, waited) == MayPromote(n, copies, waited) /\ UNCHANGED members
+=============================================================================

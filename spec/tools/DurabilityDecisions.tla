@@ -1,0 +1,353 @@
+------------------------- MODULE DurabilityDecisions -------------------------
+(****************************************************************************)
+(* The rules that decide which data of a logged service survives. Each is a *)
+(* function of what one member knows. Durability has the actions in which a *)
+(* member applies them.                                                     *)
+(*                                                                          *)
+(* The rules rest on one fact. Before a member acknowledges anything in a   *)
+(* view, at least half of the holders are in that view, all its members     *)
+(* have logged it, and a watermark is raised to it. So a log that reaches   *)
+(* the watermark has every acknowledged update, and every majority of the   *)
+(* holders has such a log.                                                  *)
+(*                                                                          *)
+(* Nodes are numbers, in the order of their addresses.                      *)
+(*                                                                          *)
+(* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
+(* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
+(* Python: src/vsync/node/durability/                                       *)
+(****************************************************************************)
+EXTENDS Integers, Sequences, FiniteSets
+
+Larger(a, b)     == IF a < b THEN b ELSE a
+Least(S)         == CHOOSE x \in S : \A y \in S : x <= y
+Elements(s)      == {s[i] : i \in DOMAIN s}
+IsHalf(Q, H)     == 2 * Cardinality(Q \cap H) >= Cardinality(H)
+IsMajority(Q, H) == 2 * Cardinality(Q \cap H) > Cardinality(H)
+
+(****************************************************************************)
+(* Marks and watermarks                                                     *)
+(****************************************************************************)
+
+(* A position is a pair: the number of a start of the group, and a view of  *)
+(* that start.                                                              *)
+NoPosition   == <<0, 0>>
+Before(v, w) == v[1] < w[1] \/ (v[1] = w[1] /\ v[2] < w[2])
+
+(* A mark says how far a log or a replica goes. This is that of an empty    *)
+(* one.                                                                     *)
+NoMark ==
+    [starts   |-> 0,           \* the number of the group's latest start
+     view     |-> 0,           \* the view, counted from that start
+     updates  |-> 0,           \* how many updates it has, of all starts
+     nodes    |-> <<>>,        \* the nodes of the view, oldest first
+     holders  |-> {},          \* the nodes that have had a member in this era
+     era      |-> 0,           \* the start with which the era began
+     starter  |-> 0,           \* who has made the start; 0 if that is unknown
+     restarts |-> <<>>,        \* the Source of each recent start, oldest first
+     covered  |-> NoPosition,  \* of a log: the latest view that its member saw covered
+     damaged  |-> FALSE,       \* of an empty log: it replaces a damaged one
+     short    |-> FALSE]       \* of a log: it may lack its end
+
+PositionOf(mark) == <<mark.starts, mark.view>>
+NodesIn(mark)    == Elements(mark.nodes)
+IsRestored(mark) == mark.starts > 0 /\ mark.nodes = <<>>
+
+Shorter(a, b) ==
+    Before(PositionOf(a), PositionOf(b)) \/ (PositionOf(a) = PositionOf(b) /\ a.updates < b.updates)
+
+(* What a group remembers of a log from which it was restarted. The log has *)
+(* sufficed if the watermark showed it to have every acknowledged update.   *)
+Source(mark, sufficed) ==
+    [starts |-> mark.starts, view |-> mark.view, updates |-> mark.updates,
+     starter |-> mark.starter, sufficed |-> sufficed]
+
+RestartsMax == 32
+
+(* The mark of a group that continues from this one with a new start.       *)
+Restarted(mark, starts, starter, sufficed) ==
+    LET all == Append(mark.restarts, Source(mark, sufficed))
+    IN  [mark EXCEPT !.starts = starts, !.starter = starter,
+                     !.restarts = SubSeq(all, Larger(1, Len(all) - RestartsMax + 1), Len(all)),
+                     !.covered = NoPosition, !.damaged = FALSE, !.short = FALSE]
+
+(* The watermarks of a service, which all nodes keep outside the logs.      *)
+(* These are those of a new service.                                        *)
+NothingKnown ==
+    [view    |-> NoPosition,   \* the latest view in which an update may have been acknowledged
+     starts  |-> 0,            \* the number of the latest start
+     doubted |-> NoPosition,   \* the view at which the watermarks were last found to be possibly stale
+     era     |-> 0]            \* the era that a restore has set
+
+IsTrusted(known) ==
+    known.starts > 0 /\ (known.doubted = NoPosition \/ Before(known.doubted, known.view))
+
+Reaches(mark, known) == ~ Before(PositionOf(mark), known.view)
+
+(****************************************************************************)
+(* Who holds a log                                                          *)
+(****************************************************************************)
+
+(* The list of nodes, as it concerns a service. This is one in which all    *)
+(* nodes vote.                                                              *)
+Voting(nodes) ==
+    [listed    |-> nodes,
+     named     |-> {},         \* the only nodes that may have a member; {} means any
+     learners  |-> {},
+     nonVoters |-> {},
+     era       |-> 0,          \* that of the cluster's last forced quorum
+     strict    |-> TRUE]       \* FALSE with the setting prefer_availability
+
+Possible(list) == IF list.named = {} THEN list.listed ELSE list.listed \cap list.named
+
+(* The nodes that a first start waits for. If an absent node without a vote *)
+(* has a log, the watermark shows that.                                     *)
+Expected(list, present) ==
+    Possible(list) \ ((list.learners \cup list.nonVoters) \ (present \cup list.named))
+
+(* The holders of a log that count now. Those without a vote count only if  *)
+(* there are no others.                                                     *)
+Counted(mark, list) ==
+    LET holders == Possible(list) \cap mark.holders
+        voting  == holders \ (list.learners \cup (list.nonVoters \ list.named))
+    IN  IF voting = {} THEN holders ELSE voting
+
+(* The holders in a new view. A node stays a holder after its member has    *)
+(* failed, because it keeps its log.                                        *)
+HoldersInView(mark, nodes, list) == (mark.holders \cup Elements(nodes)) \cap list.listed
+
+(****************************************************************************)
+(* When to acknowledge                                                      *)
+(****************************************************************************)
+
+HasHalf(mark, list) == list.strict => IsHalf(NodesIn(mark), Counted(mark, list))
+
+AllHaveLogged(mark, logged) == NodesIn(mark) \subseteq logged
+
+(* After a forced quorum, evicted nodes may still count in the old era. So  *)
+(* the group begins a new one before it covers a view, if all its members   *)
+(* can.                                                                     *)
+NeedsEra(mark, list, knowEras) == knowEras /\ mark.starts < list.era
+
+MayRaise(mark, list, logged, knowEras) ==
+    HasHalf(mark, list) /\ AllHaveLogged(mark, logged) /\ ~ NeedsEra(mark, list, knowEras)
+
+IsLogged(mark, log)      == ~ Shorter(log, mark)
+IsCovered(mark, covered) == ~ Before(covered, PositionOf(mark))
+
+MayAcknowledge(mark, log, covered) == IsLogged(mark, log) /\ IsCovered(mark, covered)
+
+(****************************************************************************)
+(* Whether a log suffices                                                   *)
+(*                                                                          *)
+(* Members that find no group meet in a lobby. A survey is what one of them *)
+(* has learnt there:                                                        *)
+(*                                                                          *)
+(*   - marks: for each node with a member in the lobby, the mark of its     *)
+(*     log;                                                                 *)
+(*   - known and list: the watermarks, and the list of nodes;               *)
+(*   - running: the nodes that are up, with or without a member;            *)
+(*   - waited: whether it has given their members some time to come;        *)
+(*   - forced: whether an operator lets exactly these members restart;      *)
+(*   - clock: the time, in seconds.                                         *)
+(****************************************************************************)
+
+(* A log from before a restore belongs to another history, however long it  *)
+(* is. It counts as empty.                                                  *)
+IsForeign(mark, known) == mark.starts < known.era /\ ~ IsRestored(mark)
+
+Usable(survey) ==
+    [m \in DOMAIN survey.marks |-> IF IsForeign(survey.marks[m], survey.known) THEN NoMark ELSE survey.marks[m]]
+
+Farthest(marks)   == {m \in DOMAIN marks : \A k \in DOMAIN marks : ~ Shorter(marks[m], marks[k])}
+FarthestOf(marks) == Least(Farthest(marks))
+Best(marks)       == marks[FarthestOf(marks)]
+
+(* The members of the last logged view may have logged more. These are not  *)
+(* in the lobby.                                                            *)
+Missing(marks, list) ==
+    LET awaited == IF Best(marks).nodes = <<>> THEN Expected(list, DOMAIN marks) ELSE NodesIn(Best(marks))
+    IN  awaited \ DOMAIN marks
+
+(* The node whose log goes farthest. If nobody is missing, the oldest       *)
+(* member wins a tie.                                                       *)
+LastToFail(marks, list) ==
+    LET nodes == Best(marks).nodes
+        ranks == {i \in DOMAIN nodes : nodes[i] \in Farthest(marks)}
+        first == Farthest(marks) \cap Expected(list, DOMAIN marks)
+    IN  CASE Missing(marks, list) # {}  -> FarthestOf(marks)
+          [] nodes = <<>> /\ first # {} -> Least(first)
+          [] nodes # <<>> /\ ranks # {} -> nodes[Least(ranks)]
+          [] OTHER                      -> FarthestOf(marks)
+
+Undamaged(marks) == {m \in DOMAIN marks : ~ marks[m].damaged}
+Intact(marks)    == {m \in DOMAIN marks : marks[m].starts > 0 /\ ~ marks[m].short}
+
+(* The absent nodes that are worth waiting for although a log reaches the   *)
+(* watermark: their logs could show that this one is an older copy.         *)
+Awaited(survey) ==
+    LET marks   == Usable(survey)
+        missing == Missing(marks, survey.list)
+        holders == Counted(Best(marks), survey.list)
+        counted == IF holders = {} THEN Expected(survey.list, DOMAIN marks) ELSE holders
+        among(Q) == IF Best(marks).nodes = <<>> THEN missing ELSE missing \cap Q
+    IN  IF /\ survey.list.strict /\ Undamaged(survey.marks) # DOMAIN marks
+           /\ ~ IsMajority(Undamaged(survey.marks), counted)
+        THEN among(counted)    \* damage to the last write of a log looks like a write that was torn
+        ELSE IF survey.waited /\ IsMajority(DOMAIN marks, counted) THEN {} ELSE among(survey.running)
+
+(* While the watermarks are trusted, one whole log that reaches them        *)
+(* suffices.                                                                *)
+SufficesByTheWatermark(marks, known) == \E m \in DOMAIN marks : Reaches(marks[m], known) /\ ~ marks[m].short
+
+(* The service is new, or has failed as it began.                           *)
+IsNew(marks, known) ==
+    /\ ~ Shorter([starts |-> 1, view |-> 1, updates |-> 0], Best(marks))
+    /\ known.starts = 0 /\ IsMajority(Undamaged(marks), DOMAIN marks)
+
+(* Every half of the holders has an intact log here. Any node without one   *)
+(* may have become a holder since.                                          *)
+IsWitnessed(marks, holders, list) ==
+    IF holders = {} THEN Best(marks).starts > 0 /\ NodesIn(Best(marks)) \subseteq Intact(marks)
+    ELSE IsMajority(Intact(marks), holders \cup (Expected(list, DOMAIN marks) \ Intact(marks)))
+
+(* If the watermarks are lost or in doubt, the logs have to vouch for each  *)
+(* other.                                                                   *)
+SufficesByTheLogs(marks, known, list) ==
+    LET holders == IF list.strict THEN Counted(Best(marks), list) ELSE {}
+    IN  /\ Missing(marks, list) = {} /\ Reaches(Best(marks), known)
+        /\ IF IsNew(marks, known) THEN holders \subseteq DOMAIN marks ELSE IsWitnessed(marks, holders, list)
+
+(* Node n is the one to restart the group.                                  *)
+Restarts(n, survey) ==
+    LET marks == Usable(survey)
+    IN  IF survey.forced THEN n = FarthestOf(IF Best(marks).starts > 0 THEN marks ELSE survey.marks)
+        ELSE /\ n = LastToFail(marks, survey.list)
+             /\ IF IsTrusted(survey.known)
+                THEN SufficesByTheWatermark(marks, survey.known) /\ Awaited(survey) = {}
+                ELSE SufficesByTheLogs(marks, survey.known, survey.list)
+
+(****************************************************************************)
+(* Starts and eras                                                          *)
+(****************************************************************************)
+
+(* An era is the time at which it begins, so it exceeds even starts that    *)
+(* nobody present knows of. A clock that is far behind is ignored.          *)
+NextEra(last, clock) == IF last - 60 <= clock THEN Larger(last + 1, clock) ELSE last + 4096
+
+LastStart(known) == Larger(known.starts, known.view[1])
+
+(* A forced recovery and a restore give up a part of the past.              *)
+StartsOver(log, survey) == survey.forced \/ IsRestored(log)
+
+(* Without a trusted watermark, an absent log may have the next number.     *)
+MayRepeat(log, known) == log.starts > 0 /\ ~ IsTrusted(known)
+
+NextStarts(log, survey) ==
+    LET last == Larger(Larger(log.starts, LastStart(survey.known)), survey.list.era)
+        next == IF StartsOver(log, survey) \/ MayRepeat(log, survey.known) THEN NextEra(last, survey.clock) ELSE last + 1
+    IN  Larger(next, survey.known.era)
+
+BeginsEra(log, survey) == StartsOver(log, survey) \/ log.starts < survey.list.era
+
+HoldersAtStart(log, survey) ==
+    LET present == DOMAIN survey.marks
+        before  == IF log.nodes = <<>> THEN Expected(survey.list, present) ELSE NodesIn(log)
+    IN  IF survey.forced THEN present ELSE present \cup log.holders \cup before
+
+(* The mark of the group that is restarted from this log.                   *)
+Reloaded(log, survey, starter) ==
+    LET starts == NextStarts(log, survey)
+    IN  [Restarted(log, starts, starter, IsTrusted(survey.known) /\ ~ survey.forced)
+            EXCEPT !.holders = HoldersAtStart(log, survey), !.era = IF BeginsEra(log, survey) THEN starts ELSE @]
+
+(* Lost watermarks are trusted again after a restart, so that of the views  *)
+(* is first raised to the log.                                              *)
+ViewAtStart(log, known) == IF known.starts = 0 /\ Reaches(log, known) THEN PositionOf(log) ELSE known.view
+
+(* No other member has restarted the group since the survey, which showed   *)
+(* this view.                                                               *)
+MayClaim(starts, view, known) == ~ Before(view, known.view) /\ known.starts < starts
+
+(* The first start of a running service that gets its logs.                 *)
+FirstStarts(known) == Larger(LastStart(known), known.era) + 1
+
+(* The log that a restore writes. It names no nodes, and reaches the        *)
+(* watermark by a start of its own if need be.                              *)
+Restored(mark, known, starter) ==
+    LET moved == Restarted(mark, Larger(mark.starts, LastStart(known)) + 1, starter, FALSE)
+    IN  [(IF Reaches(mark, known) THEN mark ELSE moved) EXCEPT !.nodes = <<>>, !.holders = {}, !.covered = NoPosition]
+
+(****************************************************************************)
+(* When a longer log is discarded                                           *)
+(****************************************************************************)
+
+(* Without watermarks, two starts can have one number.                      *)
+MayBeSameStart(a, b) == a.starts = b.starts /\ (a.starter = b.starter \/ a.starter = 0 \/ b.starter = 0)
+
+(* The log of a joiner may have updates that the group lacks. Views are     *)
+(* compared before updates: a member that failed may have logged updates    *)
+(* which the survivors never got, and of which nobody was told.             *)
+IsAhead(log, group) ==
+    LET oldest == IF group.restarts = <<>> THEN group ELSE group.restarts[1]
+    IN  /\ log.updates > 0
+        /\ IF log.starts = group.starts THEN log.view >= group.view \/ ~ MayBeSameStart(log, group)
+           ELSE IF log.starts < oldest.starts THEN log.updates > oldest.updates
+           ELSE \A source \in Elements(group.restarts) : MayBeSameStart(log, source) => Shorter(source, log)
+
+(* The sources that sufficed, and that the group has taken in place of this *)
+(* log.                                                                     *)
+Replacing(log, group) ==
+    LET next(i) == IF i = Len(group.restarts) THEN group ELSE group.restarts[i + 1]
+        skips(i) == group.restarts[i].starts < log.starts /\ log.starts < next(i).starts
+    IN  {group.restarts[i] : i \in {j \in DOMAIN group.restarts :
+            group.restarts[j].sufficed /\ (MayBeSameStart(log, group.restarts[j]) \/ skips(j))}}
+
+(* The log shows that a view was covered which the source does not reach,   *)
+(* so the source did not suffice after all. Its disk and the watermark were *)
+(* older copies.                                                            *)
+ProvesLoss(log, source) ==
+    Before(PositionOf(source), log.covered) /\ (source.starts < log.starts \/ source.updates < log.updates)
+
+(* What becomes of the log of a joiner.                                     *)
+Fate(log, group, known) ==
+    IF ~ IsAhead(log, group) THEN "contained"
+    ELSE IF log.starts < known.era \/ Replacing(log, group) = {} THEN "ahead"
+    ELSE IF log.era < group.era THEN "given up"
+    ELSE IF \E source \in Replacing(log, group) : ProvesLoss(log, source) THEN "lost"
+    ELSE "unacknowledged"
+
+(* A member with such a log fails, and leaves it as it is. "unlogged" means *)
+(* that the group has run without logs.                                     *)
+IsRefused(fate) == fate \in {"ahead", "lost", "unlogged"}
+
+(* Of such a log, a member keeps a copy before it writes.                   *)
+IsCopied(fate) == fate \in {"given up", "unacknowledged"}
+
+(****************************************************************************)
+(* Whether a change of the list endangers data                              *)
+(*                                                                          *)
+(* The copies of a service are what a node has heard of them:               *)
+(*                                                                          *)
+(*   - logged: whether the service has a watermark;                         *)
+(*   - states: the nodes whose members have its state in memory;            *)
+(*   - latest: the running nodes whose logs reach the watermark;            *)
+(*   - holders: the voters that have a log, or were never heard;            *)
+(*   - listed and strict: as in a list.                                     *)
+(****************************************************************************)
+
+(* Why node m must not be removed now, or "none".                           *)
+RemovalRisk(m, copies) ==
+    LET staying == copies.listed \ {m}
+    IN  IF m \in copies.states /\ copies.states \cap staying = {} THEN "only state"
+        ELSE IF ~ copies.logged \/ m \notin copies.states \cup copies.latest THEN "none"
+        ELSE IF copies.latest \cap staying = {} THEN (IF copies.states = {} THEN "only log" ELSE "not logged yet")
+        ELSE IF copies.strict /\ ~ IsHalf(copies.latest, copies.holders \ {m}) THEN "too few logs"
+        ELSE "none"
+
+MayRemove(m, copies) == RemovalRisk(m, copies) = "none"
+
+(* A learner that has the state only in memory would count as a holder      *)
+(* without a log. It waits, but not for ever: the service may no longer     *)
+(* have logs.                                                               *)
+MayPromote(m, copies, waited) == waited \/ ~ copies.logged \/ m \notin copies.states \/ m \in copies.latest
+=============================================================================
