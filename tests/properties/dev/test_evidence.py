@@ -14,7 +14,7 @@ from vsync.modelcheck.tla.tla_source import without_comments
 from vsync_dev.evidence import COMPOSED, Evidence
 
 pytestmark = pytest.mark.slow
-SERVICES = {"Service", "GroupService", COMPOSED}
+SERVICES = {"Service", "GroupService", "Store", COMPOSED}
 
 
 def test_each_module_with_models_and_each_proof_belongs_to_a_behaviour() -> None:

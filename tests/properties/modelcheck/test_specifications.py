@@ -14,7 +14,7 @@ from vsync.modelcheck.tla.tla_source import modules_used, read_module
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, find_jar, find_java, run_tlc
 
 MODELS = {model.name: model for model in load_models(spec_directory())}
-SERVICES = {"Service", "GroupService"}
+SERVICES = {"Service", "GroupService", "Store"}
 PROTOCOLS = sorted({model.checks for model in MODELS.values() if not model.checks.startswith("PR")} - SERVICES)
 TIED_ELSEWHERE = {"Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "Groups", "SiteViews", "Lifecycle", "System"}
 ARGUMENTS = {
@@ -26,11 +26,12 @@ COMMAND = re.compile(r"^tlc (\S+) (\w+)(?: +(\w+))?", re.MULTILINE)
 README = (spec_directory() / "README.md").read_text(encoding="utf-8")
 
 
-def test_the_service_fits_on_one_page() -> None:
+@pytest.mark.parametrize("name", ["Service", "Store"])
+def test_a_service_fits_on_one_page(name: str) -> None:
     """With its comments, and without any other module of ours."""
-    path = spec_file("Service.tla")
+    path = spec_file(f"{name}.tla")
     assert len(path.read_text(encoding="utf-8").splitlines()) <= 120
-    assert list(modules_used(path, module_folders())) == ["Service"]
+    assert list(modules_used(path, module_folders())) == [name]
 
 
 def test_each_guarantee_of_the_service_has_a_model_that_fails_without_it() -> None:

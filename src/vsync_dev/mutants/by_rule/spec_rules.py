@@ -34,7 +34,7 @@ from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of
 
 NOT_PROTOCOLS: Final = (
     "Channels", "FlushEnvironment", "GroupService", "GroupServiceMapping", "ListLiveness", "ListProperties", "Network",
-    "Service", "ServiceMapping", "Survivors", "SystemService", "VSGroups", "VSProperties", "VSTypes",
+    "Service", "ServiceMapping", "Store", "Survivors", "SystemService", "VSGroups", "VSProperties", "VSTypes",
 )  # fmt: skip
 """The services and properties, a refinement mapping, the bounds of models, and the modules that protocols share."""
 
