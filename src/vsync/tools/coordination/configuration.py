@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from vsync.node import Refused
 from vsync.node.values.bodies import checked_decoder_of
-from vsync.tools.data.replicated import caught_up_everywhere
 from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.service import Service
+from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.client import ANY, Client
 from vsync.tools.rpc.envelopes import OWN, raw
 from vsync.tools.rpc.replies import ALL, CallFailed
@@ -62,7 +62,7 @@ class Configuration(Generic[T]):
 
     @property
     def value(self) -> T:
-        """The value as of the last event. Outside an entry it may be stale. At a client, use ``get``.
+        """The value as of the last event: maybe not durable yet, and outside an entry stale. At a client, use ``get``.
 
         Raises:
             Refused: Another release of the application has set a value of another type.
@@ -77,6 +77,8 @@ class Configuration(Generic[T]):
     async def get(self) -> T:
         """Read the value under a lease; a client asks one member. The read is sequentially consistent.
 
+        With ``Recovery``, it waits until the value is durable.
+
         Returns:
             The value.
 
@@ -87,8 +89,9 @@ class Configuration(Generic[T]):
         """
         if isinstance(self.service, Service):
             await self.service.caught_up()
-        else:
-            self._setting.load(await self.service._call_unfiltered(self._get, None, bytes))
+            value: T = await self._member.gate.read(self._replica, self._setting.read)
+            return value
+        self._setting.load(await self.service._call_unfiltered(self._get, None, bytes))
         return self.value
 
     async def set(self, value: T) -> None:
@@ -112,7 +115,7 @@ class Configuration(Generic[T]):
             except Refused:
                 raise CallFailed("this member has left its service; the change may have taken effect") from None
             if self._member.is_logged:
-                await caught_up_everywhere(self._member.caller, self._member.watch)
+                await self._member.gate.barrier()
         else:
             caller, watch, kind = await self.service._resolve(self._set)
             replies = await caller.ask(watch, self._set, self._encoded(value), kind, ALL, ANY)
@@ -122,6 +125,7 @@ class Configuration(Generic[T]):
 
     async def _asked(self, request: Request[None]) -> bytes:
         await self._member.caught_up()
+        self._member.gate.hold(request, self._replica.changed_at)
         return self._setting.save()
 
     def _encoded(self, value: T) -> bytes:

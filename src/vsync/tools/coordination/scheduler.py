@@ -173,6 +173,9 @@ class Scheduler:
                 await service.caught_up()
                 now = await self._clock.now()
             due = hosted.data.actions[key := hosted.data.due[0][1]]
+            await hosted.durable()  # else an action could run although a restart shows that it was never scheduled
+            if hosted.data.actions.get(key) != due:  # it was cancelled or replaced meanwhile
+                continue
             try:
                 with stray_cancellation_as_error():
                     await result_of(action, self._decode(due[2]))

@@ -33,4 +33,5 @@ revision, so that it does not delete a value that was put meanwhile. What a sess
 
 A plain read is not linearizable. The member a applies x=1 and shows it to a reader, which then asks b, where the update
 has yet to arrive, and sees x=0. So a linearizable read, after it has read, waits until all members have what it saw.
+With a log, a plain read waits for that too, since the failure of all members could otherwise undo what it has shown.
 """

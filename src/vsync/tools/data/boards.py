@@ -97,7 +97,8 @@ class Board(Generic[T]):
     """A bulletin board: for each topic, a value of type ``T`` and a list of postings of that type.
 
     Changes are totally ordered. Reads are sequentially consistent: local at a member, and a call to one member at a
-    client, whose result may have 1 MiB. Any call may raise ``Excluded``, and a client's also ``CallFailed``.
+    client, whose result may have 1 MiB. With ``Recovery``, a read waits until what it shows is durable. Any call may
+    raise ``Excluded``, and a client's also ``CallFailed``.
 
     Args:
         service: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
@@ -204,20 +205,28 @@ class Board(Generic[T]):
         _text(text)
         if not isinstance(table := self._item, Replicated):
             return await table.client._call_unfiltered(self._entry, (what, text), dict[str, bytes])
-        await table.service.caught_up()
-        if what == "wait":
-            await table.service._member.until(lambda: text in table.data.values, topic=(table.name, text), queue=self)
-            found = {text: data} if (data := table.data.values.get(text)) else {}
-            await table.service.caught_up()
-            return found
-        values, has_postings = table.data.values, what == "postings"
-        found = {key: values[key] for key in values if key.startswith(text) and (POSTING in key) == has_postings}
-        await table.service._member.doubts.settled()
+        found = await _find(table, what, text)
+        await table._durable()
         return found
 
     async def _asked(self, request: Request[tuple[Query, str]]) -> dict[str, bytes]:
+        assert isinstance(self._item, Replicated)
         what, text = request.body
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(POLL_SECONDS if what == "wait" else None):
-                return await self._read(what, text)
+                found = await _find(self._item, what, text)
+                self._item._hold_until_durable(request)
+                return found
         return {}
+
+
+async def _find(table: Replicated[Table], what: Query, text: str) -> dict[str, bytes]:
+    """Answer a query from the replica of this member, under a lease. The result may not be durable yet."""
+    await table.service.caught_up()
+    if what == "wait":
+        await table.service._member.until(lambda: text in table.data.values, topic=(table.name, text), queue=table)
+        found = {text: data} if (data := table.data.values.get(text)) else {}
+        await table.service.caught_up()
+        return found
+    values, has_postings = table.data.values, what == "postings"
+    return {key: values[key] for key in values if key.startswith(text) and (POSTING in key) == has_postings}

@@ -120,6 +120,11 @@ class Hosted(Generic[W]):
         data: W = self.item.data
         return data
 
+    async def durable(self) -> None:
+        """Wait until what the replica of this member has now is durable."""
+        assert isinstance(self.item, Replicated)
+        await self.item._durable()
+
     def check_updates(self, check: Callable[[Any], object]) -> None:
         """Let each member refuse the changes for which a function raises. Changes in a log are not checked again."""
         if isinstance(self.item, Replicated):
@@ -184,7 +189,11 @@ class Hosted(Generic[W]):
         return result
 
     async def _polled(self, request: Request[tuple[str, int]]) -> tuple[bool, int]:
-        return await self._wait_here(*request.body, POLL_SECONDS)
+        """The answer says which revisions a watch may skip, so it passes the gate like any read."""
+        assert isinstance(self.item, Replicated)
+        result = await self._wait_here(*request.body, POLL_SECONDS)
+        self.item._hold_until_durable(request)
+        return result
 
     async def _wait_here(self, topic: str, since: int, seconds: float | None) -> tuple[bool, int]:
         if self._is_closed or self.data.has_changed(topic, since):

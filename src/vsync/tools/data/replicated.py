@@ -3,7 +3,8 @@
 An update completes when all members have applied it, and a member reads only under a lease. So no read is older than a
 completed update. But a read can show an update that other members have still to apply, and a later read there can miss
 it. A linearizable read closes that gap afterwards: it waits until all members have what it has read. A member that
-knows this from an earlier read only checks that it has not been excluded.
+knows this from an earlier read only checks that it has not been excluded. With a log, a plain read waits in the same
+way if the replica has an update that may not be durable yet (``members.read_gate``).
 
 Spec: Reads; Recovery (Acknowledge), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.6.
@@ -11,7 +12,6 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
@@ -24,12 +24,14 @@ from vsync.node.values.events import Excluded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import ITEM, Replica
 from vsync.tools.members.service import Service
+from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.entries import Entry
-from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, raw
+from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import Replies, Unanswered
+from vsync.tools.rpc.request import Request
 
 ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
 """Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
@@ -139,6 +141,7 @@ class Item(Generic[D]):
         self.client = checked_client(client)
         self.name = name
         self._entry = f"update {name}"
+        self._own: Replica | None = None  # the replica of this process, if it is a member
         self._resolved: tuple[Caller, GroupWatch, Primitive] | None = None
 
     @overload
@@ -183,7 +186,12 @@ class Item(Generic[D]):
         caller, watch, kind = self._resolved
         if caller.process.must_wait(to := (watch.address,)):
             await caller.process.wait_for_capacity(to)
-        return await update_everywhere(caller, watch, self._entry, change, kind, returns)
+        if (own := self._own) is None:
+            return await update_everywhere(caller, watch, self._entry, change, kind, returns)
+        before = own.changes
+        result = await update_everywhere(caller, watch, self._entry, change, kind, returns)
+        own.own_update_returned(before)
+        return result
 
     def _is_excluded(self) -> bool:
         return isinstance(self.client, Service) and bool(self.client._member._exclusion)
@@ -221,16 +229,19 @@ class Item(Generic[D]):
     ) -> T: ...
 
     async def read(self, query: object = None, *, returns: Any = ANY, linearizable: bool = False) -> Any:
-        """Query the data at one member; a member queries its own replica, without a multicast.
+        """Query the data at one member; a member queries its own replica.
 
         A plain read is never older than a completed update, and is sequentially consistent as long as the same member
-        answers. It may show an update in progress, which a later read at another member can miss, and which the failure
-        of all members can undo. If the item uses CBCAST for updates, reads are only causally consistent.
+        answers. It may show an update in progress, which a later read at another member can miss. If the item uses
+        CBCAST for updates, reads are only causally consistent.
+
+        With ``Recovery``, what any read returns or raises is durable: if the replica has an update that may not be in
+        all logs yet, the read waits for them.
 
         Args:
             query: The argument of the data's ``read``.
             returns: The type as which the result is decoded.
-            linearizable: Also wait until all members have applied, and logged, what the read has seen.
+            linearizable: Also make sure that no later read, at any member, shows an earlier state.
 
         Returns:
             What the data's ``read`` returned.
@@ -240,15 +251,15 @@ class Item(Generic[D]):
             CallFailed: No member answered, or the data's ``read`` raised an error at another process.
             Excluded: This process has failed.
         """
-        if not linearizable:
-            return await self._read_one(query, returns)
+        if linearizable:
+            return await self._read_linearizably(query, returns)
+        return await self._read_one(query, returns)
+
+    async def _read_linearizably(self, query: object, returns: Any) -> Any:
         caller, watch, _ = await self.client._resolve(f"read {self.name}")
         result = await self._read_one(query, returns)
-        await self._confirm_read(caller, watch)
-        return result
-
-    async def _confirm_read(self, caller: Caller, watch: GroupWatch) -> None:
         await caught_up_everywhere(caller, watch)
+        return result
 
     async def _read_one(self, query: object, returns: Any) -> Any:
         return await self.client.call(f"read {self.name}", query, returns=returns)
@@ -284,7 +295,7 @@ class Replicated(Item[Own]):
         self.service = service
         self._member = service._member
         self._reads = reads
-        self._replica = replica = Replica(self._member, name, new)
+        self._replica = self._own = replica = Replica(self._member, name, new)
         entry = Entry(handler=replica.update, body=replica.change_type, updates=True)
         self._member.add_entry(f"update {name}", entry, updates)
         if replica.is_readable:
@@ -295,7 +306,7 @@ class Replicated(Item[Own]):
 
     @property
     def data(self) -> Own:
-        """The replica as of the last event, which may be stale.
+        """The replica as of the last event. It may be stale, and may have updates that are not durable yet.
 
         A plain entry sees the same at all members if its request and the updates both come by ABCAST, or either by
         GBCAST.
@@ -306,7 +317,9 @@ class Replicated(Item[Own]):
     async def current(self) -> Own:
         """Return the replica once it has every completed update, and every one that this process can know of.
 
-        That is a sequentially consistent read. It sends no multicast, but waits while the node has no lease.
+        That is a sequentially consistent read. It waits while the node has no lease; and with ``Recovery``, until the
+        updates that the replica has at that moment are durable. The replica keeps changing, like ``data``, so it may
+        also have later ones. For a result that is durable as a whole, use ``read``.
 
         Returns:
             The data itself, not a copy: do not change it.
@@ -316,30 +329,55 @@ class Replicated(Item[Own]):
             Excluded: This member has failed, or its replica has diverged.
         """
         await self._member.caught_up()
+        await self._durable()
         await self._member.until(self._member.doubts.are_none, queue="no doubts")
         return self.data
 
+    async def _durable(self) -> None:
+        """Wait until what the replica has now is durable. Call it directly after reading ``data``."""
+        await self._member.gate.durable(self._replica.changed_at)
+
+    def _hold_until_durable(self, request: Request) -> None:
+        """Like ``_durable``, for an entry: its answer waits."""
+        self._member.gate.hold(request, self._replica.changed_at)
+
+    @property
+    def _reads_locally(self) -> bool:
+        """If reads are ordered, a member asks as any client does."""
+        return self._reads == "cbcast" and self._replica.is_readable
+
     async def _read_one(self, query: object, returns: Any) -> Any:
-        """Read the local replica; but if reads are ordered, ask as any client does."""
-        if self._reads != "cbcast" or not self._replica.is_readable:
+        if not self._reads_locally:
             return await super()._read_one(query, returns)
         await self._member.caught_up()
+        return await self._member.gate.read(self._replica, lambda: self._read_here(query, returns))
+
+    async def _read_linearizably(self, query: object, returns: Any) -> Any:
+        """Spec: Reads!PassCheck, Barrier."""
+        if not self._reads_locally:
+            return await super()._read_linearizably(query, returns)
+        member = self._member
+        await self.client._resolve(f"read {self.name}")
+        await member.caught_up()
+        seen = member.applied
+        try:
+            result = self._read_here(query, returns)
+        except Exception:
+            await self._durable()
+            raise
+        await member.doubts.settled()
+        if member.gate.is_everywhere(seen) and await member.process.line.check_view():
+            member.check_not_excluded()
+        else:
+            await member.gate.barrier()
+        return result
+
+    def _read_here(self, query: object, returns: Any) -> Any:
         decode = checked_decoder_of(returns, "the result")  # an invalid type is refused before the data is asked
         reply = raw(self._replica.read(encoded_query := raw(query)))
         if inputs := current_inputs():
             inputs.note_read(f"read {self.name}", bytes(encoded_query), bytes(reply))
-        result = decode(reply)
-        await self._member.doubts.settled()
-        return result
-
-    async def _confirm_read(self, caller: Caller, watch: GroupWatch) -> None:
-        """Spec: Reads!PassCheck, Barrier."""
-        member, seen = self._member, self._member.applied
-        if self._reads == "cbcast" and seen <= member.everywhere and await member.process.line.check_view():
-            member.check_not_excluded()
-        else:
-            await caught_up_everywhere(caller, watch)
-            member.everywhere = max(member.everywhere, seen)
+        return decode(reply)
 
 
 class _UnfilteredItem(Item[Any]):
@@ -366,9 +404,11 @@ async def update_everywhere(
             pass  # reported below
     if not batch.is_over:
         raise Excluded(caller.process.ended)
-    replies = batch.single(index, returns).result(f"{entry!r} of {watch.name!r}")
-    if replies.failed:  # else a failed member with a log could restart the group without it
+    call = batch.single(index, returns)
+    if 0 < len(call.replies.failed) < len(call.replies.members):
+        # A failed member's log could still restart the group without this update, or without what its error shows.
         await caught_up_everywhere(caller, watch)
+    replies = call.result(f"{entry!r} of {watch.name!r}")
     if not replies:
         raise Unanswered(f"{entry!r} was applied, but the members failed before they sent its result", replies)
     if kind != "cbcast" and _differ(replies):
@@ -378,32 +418,6 @@ async def update_everywhere(
         if report := ON_DIFFERENT_RESULTS.get():
             report(name, change, replies)
     return replies[0].body
-
-
-class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
-    """For each group, a round of one process to all members that has yet to begin, so that others can share it."""
-
-
-async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
-    """Wait until all members have applied every update that this process knows of, and logged it if they log."""
-    barriers = caller.share(_Barriers)
-    if (barrier := barriers.get(watch)) is None:
-        barrier = barriers[watch] = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
-        barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
-    await asyncio.shield(barrier)
-
-
-async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> None:
-    del barriers[watch]
-    entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
-    while True:
-        await caller.process.wait_for_capacity((watch.address,))
-        batch = caller.batches.ask(watch, entry, body, "cbcast")  # so that a member's own reply needs no multicast
-        await batch.waiting[index := len(batch.waiting) - 1]
-        if not batch.is_over:
-            raise Excluded(caller.process.ended)
-        if batch.results or not batch.single(index, ANY).result(f"{entry!r} of {watch.name!r}").failed:
-            return
 
 
 def _differ(replies: Replies) -> bool:

@@ -97,12 +97,13 @@ class Stores:
         self._locks = LocksMachine()
         self._upgraded = member.share(UpgradedMembers)
         self._tables: dict[str, Replicated[Table]] = {}
+        self._aborted_at = 0  # the position of the last event that released locks without a completed commit
         self._attachments = attachments = member.share(Attachments)
         attachments.add_entry(LOCK, self._lock)
         attachments.add_entry(WITHDRAW, self._withdraw)
         attachments.add_entry(READ, self._read, None)
         attachments.add_entry(COMMIT, self._commit, updates=True)
-        attachments.on_departures.append(lambda remaining: self._tell(self._locks.fail(remaining)))
+        attachments.on_departures.append(self._departed)
 
     def add(self, name: str) -> Replicated[Table]:
         """Add a store, and return its table."""
@@ -111,7 +112,10 @@ class Stores:
             self._ask(request, LockRequest(*request.body, name, name, False, 0))
 
         def end(request: Request[tuple[Path, bool]]) -> None:
-            self._tell(self._locks.end(request.sender, request.body[0], commits=request.body[1], home=name))
+            path, commits = request.body
+            if not commits:
+                self._aborted_at = self._member.applied
+            self._tell(self._locks.end(request.sender, path, commits=commits, home=name))
 
         def check_sender(change: object, sender: Address) -> None:
             if sender not in service.group.view.members:
@@ -125,6 +129,18 @@ class Stores:
         service.states[f"locks {name}"] = _LocksOfStore(self._locks, name)
         self._member.rollout.guard(f"locks {name}", lock_entry(name), end_entry(name))
         return table
+
+    def seen_under_lock(self, name: str) -> int:
+        """Return the position that has to be durable before a transaction may be shown what it has locked in a store.
+
+        A writer keeps its locks until its commit has returned, so what the next one reads is usually durable already.
+        But a writer that fails or is cancelled during its commit loses them earlier.
+        """
+        return min(self._tables[name]._replica.changed_at, self._aborted_at)
+
+    def _departed(self, remaining: set[Address]) -> None:
+        self._aborted_at = self._member.applied
+        self._tell(self._locks.fail(remaining))
 
     def _table(self, name: str) -> Replicated[Table]:
         if lock_entry(name) not in self._member.entries.required:
@@ -152,6 +168,7 @@ class Stores:
         """Reply with the value of a key, or a page of those with a prefix; and with whether more follow."""
         name, key, is_prefix, after = request.body
         values, request.rank = self._table(name).data.values, 0  # a successor that has no rank yet has them, too
+        self._member.gate.hold(request, self.seen_under_lock(name))
         if not is_prefix:
             return {key: values[key]} if key in values else {}, False
         page: dict[str, bytes] = {}

@@ -183,8 +183,8 @@ class Store(Generic[T]):
     async def snapshot(self) -> dict[str, T]:
         """Read all committed values, with each transaction entirely or not at all.
 
-        A member reads its replica, without locks or multicasts; that is sequentially consistent. A client runs a
-        transaction that scans all keys.
+        A member reads its replica, without locks; that is sequentially consistent. A client runs a transaction that
+        scans all keys. With ``Recovery``, the values are durable.
 
         Returns:
             The values by key.
@@ -195,9 +195,9 @@ class Store(Generic[T]):
             Excluded: This process has failed.
         """
         if self._table:
-            return {
-                key: value_of(key, data, self._decode) for key, data in (await self._table.current()).values.items()
-            }
+            await self.service.caught_up()
+            values = await self.service._member.gate.read(self._table._replica, self._table.data.values.copy)
+            return {key: value_of(key, data, self._decode) for key, data in values.items()}
         while True:
             with contextlib.suppress(Deadlock):  # a retry goes before younger transactions
                 async with self.transaction() as transaction:
@@ -236,6 +236,8 @@ class Store(Generic[T]):
     async def _committed(self, session: Session, key: str, *, is_prefix: bool) -> Mapping[str, bytes]:
         """Return committed values that include those of this key or prefix, which is locked."""
         if self._table:
+            member = self._table._member
+            await member.gate.durable(member.share(Stores).seen_under_lock(self._name))
             return self._table.data.values
         values: dict[str, bytes] = {}
         has_more = True

@@ -11,6 +11,7 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``replica``: one member's copy of an item. It applies updates, makes checkpoints, and replays stored changes. The
   calls that update and read an item are in ``vsync.tools.data``.
 - ``reply_batch``: holds the replies to updates, to send many in one message, and with a log only after the write.
+- ``read_gate``: holds the result of a read until the logs of all members have what it shows.
 - ``states``: packs the states of all tools into the one stream that a joiner gets.
 - ``prefetch``: a joiner copies large items before it joins, so that updates need not wait for the whole transfer.
 - ``rollout``: a tool that is added in a rolling upgrade stays disabled until all members have it.

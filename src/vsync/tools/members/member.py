@@ -30,6 +30,7 @@ from vsync.node.values.events import Event
 from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.members.divergence import OUTCOME, Doubts
 from vsync.tools.members.prefetch import Prefetch
+from vsync.tools.members.read_gate import ReadGate
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.reply_batch import ReplyBatch
 from vsync.tools.members.rollout import RECOVERY, Rollout
@@ -62,7 +63,6 @@ class Member:
         self.members: tuple[Address, ...] = ()
         self.is_open = False
         self.applied = 0  # counts the events that may have changed a replica: all but barriers
-        self.everywhere = 0  # that count, as far as a barrier has shown that all members have these events
         self.log = Log(service.node.address)
         self.waiters = Waiters()
         self.doubts = Doubts(self)
@@ -100,6 +100,7 @@ class Member:
         }
         for name, handler in handlers.items():
             self.add_entry(name, Entry(handler=handler, body=body_of(handler)), None)
+        self.gate = ReadGate(self)
         self.rollout = Rollout(self)
         self.prefetch = Prefetch(self)
 
@@ -221,6 +222,7 @@ class Member:
             self.watch = await self.caller.watches.of(self.name)
             self.watch.entries |= self.entries.required
             self._last_own_request, self.members, self.is_open = self.watch.last_request, (), True
+            self.gate.replicas_replaced()
             try:
                 for initialise in self.on_create if self.group.brought_state else ():
                     await initialise()
@@ -276,6 +278,7 @@ class Member:
                 state.begin_era(era)
         for notify in self.on_era:
             notify(era)
+        self.gate.replicas_replaced()
         self.waiters.wake_all()
 
     # -- Events ---------------------------------------------------------------------------------
@@ -322,7 +325,7 @@ class Member:
                 self.replies.add(self._request(ask, sender), result)
         last = self._request(asks[-1], sender)
         if failure:
-            last._is_update = True
+            last._is_update, last._post = True, self.replies.post
             self.entries._failed(last, failure)
 
     def _dispatch_other(self, event: Event) -> None:

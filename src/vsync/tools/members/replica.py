@@ -89,6 +89,9 @@ class Replica(Transferable):
         self.has_chunks = True
         self.name = name
         self.data = new()
+        self.changes = 0  # grows with each update, and with each other change of the data
+        self.changed_at = 0  # the position of its last change that may not be durable; see ``read_gate``
+        self.changed_by: Address | None = None  # who sent that change
         self.on_update: Callable[[str, list[bytes], Ask, Address], None] | None = None  # the log
         self.checks: list[Callable[[Any, Address], object]] = []  # each gets a change and its sender, and may raise
         self.tails: dict[Address, list[bytes]] = {}  # the changes that each joiner has yet to prefetch
@@ -112,7 +115,16 @@ class Replica(Transferable):
 
     def answer(self, request: Request) -> Any:
         """The entry that answers a query, as the filters have left it."""
+        self._member.gate.hold(request, self.changed_at)
         return self.read(raw(request.body) if self._member.entries.filters else request._ask.body)
+
+    def own_update_returned(self, changes_before: int) -> None:
+        """Note that all members have logged an update of this process, which was sent after so many changes.
+
+        If it is the only change since, they have logged all that this replica has. So reading it needs no barrier.
+        """
+        if self.changes == changes_before + 1 and self.changed_by == self._member.group.me:
+            self.changed_at = 0
 
     def begin_era(self, era: int) -> None:
         """Tell the data that a part of its history may be lost, if it has a ``begin_era`` to hear of that."""
@@ -139,6 +151,9 @@ class Replica(Transferable):
         try:
             result, outcome = call_synchronously(self.data.update, change), APPLIED
             return raw(result) if request.wants_replies else NOTHING
+        except FAILURES:
+            request._post = self._member.replies.post
+            raise
         finally:
             self._keep([outcome + data], request._ask, request.sender)
 
@@ -180,6 +195,8 @@ class Replica(Transferable):
         return bool(self.on_update or self.tails) or self._changes is not None
 
     def _keep(self, changes: list[bytes], ask: Ask, sender: Address) -> None:
+        self.changes += len(changes)
+        self.changed_at, self.changed_by = self._member.applied, sender
         for tail in self.tails.values():
             tail += changes
         if self._changes is not None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import Raw
 
+from vsync.node.client.outbox import Route
 from vsync.node.values.events import Excluded
 from vsync.tools.rpc.envelopes import Answers, Ask
 from vsync.tools.rpc.request import Request
@@ -59,6 +60,13 @@ class ReplyBatch:
     def _add_single(self, request: Request, result: object) -> None:
         """Hold a reply that is a message of its own."""
         self._hold(partial(self._member.entries.run, lambda request: result, request, None))
+
+    def post(self, route: Route, answer: object) -> None:
+        """Send the error of an update. With a log it is held like a reply, since it can show earlier updates."""
+        if self._member.is_logged:
+            self._hold(partial(self._member.doubts.post, route, answer))
+        else:
+            self._member.doubts.post(route, answer)
 
     def is_empty(self) -> bool:
         """Whether no reply is held."""

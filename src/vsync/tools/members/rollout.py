@@ -137,3 +137,4 @@ class Rollout:
                 self.starts[name].apply(values[name])
             self._set_pending(self.pending - values.keys())
             self._member.watch.entries |= self._member.entries.required
+            self._member.gate.replicas_replaced()

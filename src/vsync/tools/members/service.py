@@ -245,7 +245,8 @@ class Service(Client):
         """Wait until this member's replicas have every update that had completed before this call.
 
         That is a read barrier for sequentially consistent reads. It sends no multicast: it waits until the node holds a
-        lease, and the member has served its own requests and all that it has received.
+        lease, and the member has served its own requests and all that it has received. It does not wait for logs, so
+        the replicas may have updates that are not durable yet.
 
         Raises:
             Refused: The service is not a member.

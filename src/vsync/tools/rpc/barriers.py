@@ -1,0 +1,44 @@
+"""Barriers: a request that each member answers once it has applied, and logged, all that the caller knows of.
+
+The request is a CBCAST, so at each member it comes after every update that the calling process has sent or received. If
+a member fails before the call is over, its log may lack those updates, and could still restart the service. So the
+round is repeated: the answers to the next one show that the remaining members have logged a view without it.
+
+Spec: Reads (Barrier).
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from vsync.node.values.events import Excluded
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import ANY
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED
+from vsync.tools.rpc.group_watches import GroupWatch
+
+
+class _Barriers(dict[GroupWatch, asyncio.Task[None]]):
+    """For each group, a round of one process to all members that has yet to begin, so that others can share it."""
+
+
+async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
+    """Wait until all members have applied every update that this process knows of, and logged it if they log."""
+    barriers = caller.share(_Barriers)
+    if (barrier := barriers.get(watch)) is None:
+        barrier = barriers[watch] = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
+        barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+    await asyncio.shield(barrier)
+
+
+async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> None:
+    del barriers[watch]
+    entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
+    while True:
+        await caller.process.wait_for_capacity((watch.address,))
+        batch = caller.batches.ask(watch, entry, body, "cbcast")  # so that a member's own reply needs no multicast
+        await batch.waiting[index := len(batch.waiting) - 1]
+        if not batch.is_over:
+            raise Excluded(caller.process.ended)
+        if batch.results or not batch.single(index, ANY).result(f"{entry!r} of {watch.name!r}").failed:
+            return
