@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from io import BytesIO
 from pathlib import Path
 from unittest import mock
 
-from vsync.node.storage.wal import FRAME_HEADER, HEADER
+from vsync.testing.virtual_disk import end_of_current_frames
 from vsync.tools.durability.restoring import restore
 
 
@@ -31,8 +32,4 @@ async def restore_by_clock(backup: Path, directory: Path, microseconds: int) -> 
 
 
 def _current_frames(wal: bytes) -> bytes:
-    """SQLite overwrites its log from the start, with a new salt in the frames (its file format, section 4)."""
-    page_bytes, salt, end = int.from_bytes(wal[8:12]), wal[16:24], HEADER.size
-    while end < len(wal) and wal[end + 8 : end + 16] == salt:
-        end += FRAME_HEADER.size + page_bytes
-    return wal[:end]
+    return wal[: end_of_current_frames(BytesIO(wal))]

@@ -18,10 +18,11 @@ from vsync.node.host.environment import settings_of
 from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
-from vsync.node.storage.database import StorageError
+from vsync.node.storage.database import DiskFullError, StorageError
 from vsync.node.values.settings import Settings
 from vsync.testing.failures import is_pytest_failure, kinds
 from vsync.testing.hosts import Hosts, address_of
+from vsync.testing.virtual_disk import VirtualDisk
 from vsync.testing.virtual_loop import VirtualProcess
 from vsync.testing.virtual_network import Plug, Wires
 
@@ -74,6 +75,7 @@ class NodeProcesses(Hosts):
             warnings.warn(f"the setting {name!r} has no effect, because a simulation chooses its own", stacklevel=2)
         self._running: dict[tuple[int, Part], _Running] = {}
         self._killed: dict[tuple[int, Part], VirtualProcess] = {}
+        self._disks: dict[int, VirtualDisk] = {}  # by host
         self._errors: list[BaseException] = []
         self._damaged: set[int] = set()  # the hosts at which a node may refuse to run
         self._stopping: set[int] = set()  # the nodes that ``stop`` is closing under their applications
@@ -192,6 +194,14 @@ class NodeProcesses(Hosts):
 
     # -- Helpers --------------------------------------------------------------------------------
 
+    def _disk(self, number: int) -> VirtualDisk:
+        if number not in self.numbers:
+            raise InputError(f"there is no node {number}: the nodes are {', '.join(map(str, self.numbers))}")
+        host = self._hosts[number]
+        if host not in self._disks:
+            self._disks[host] = VirtualDisk(self._folder / str(host))
+        return self._disks[host]
+
     def _fail(self, error: BaseException, where: str = "") -> None:
         """End the run with this error, unless it has one already."""
         if not any(error is each for each in self._errors):  # it may pass through several tasks
@@ -298,9 +308,12 @@ class NodeProcesses(Hosts):
                     return
                 if isinstance(error, StorageError) and self._hosts[number] in self._damaged:
                     self._timeline.fault([number], "refuses", "its damaged files, and exits")
-                    self._kill([number], only=part if self.has_daemons and part == "application" else None)
+                elif _is_disk_full(error) and running.process.disk.foreign_bytes:
+                    self._timeline.fault([number], "exits", "because its disk is full")
                 else:
                     self._fail(error, f"at node {number}, ")
+                    return
+                self._kill([number], only=part if self.has_daemons and part == "application" else None)
 
         def report_pytest_failure(error: BaseException) -> None:
             """It is no ``Exception``, so it ends a task of a tool without reaching ``main``."""
@@ -310,6 +323,13 @@ class NodeProcesses(Hosts):
         if number in self.wire_versions and (part == "daemon" or not self.has_daemons):
             self.sites[number].supervisor.version_max = self.wire_versions[number]
         self._running[number, part] = running
+        running.process.disk = self._disk(number)
         running.process.on_block = lambda seconds: self.on_block(number, seconds)
         running.process.on_error = report_pytest_failure
         running.process.run(asyncio.create_task, report_errors())
+
+
+def _is_disk_full(error: BaseException) -> bool:
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(_is_disk_full, error.exceptions))
+    return isinstance(error, DiskFullError)

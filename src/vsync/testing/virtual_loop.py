@@ -43,7 +43,7 @@ class VirtualProcess:
         self.on_block: Callable[[float], object] | None = None
         self.on_error: Callable[[BaseException], object] = lambda error: None  # what ends a task or a callback
         self.backlog: list[asyncio.Handle] = []  # what has become due while it was suspended
-        self.disk_backlog: list[Callable[[], object]] | None = None  # while its disk hangs, what waits for it
+        self.disk: Any = None  # the ``VirtualDisk`` of its host
         self._loop = loop
         self._context = contextvars.copy_context()
         self._context.run(PROCESS.set, self)
@@ -62,19 +62,13 @@ class VirtualProcess:
         self.is_paused = False
         self._update()
 
-    def hang_disk(self) -> None:
-        """Hold back the work that this process gives to a ``FileThread``, until it is killed."""
-        if self.disk_backlog is None:
-            self.disk_backlog = []
-
     def kill(self) -> None:
         """Cancel all tasks of this process."""
         self.is_killed, self.is_paused, self.blocked_until = True, False, 0.0
-        for work in self.disk_backlog or ():  # a cancelled task waits for the work that it has begun
-            self._loop.call_soon(work, context=self._context)
-        self.disk_backlog = None
         for task in list(self.tasks):
             task.cancel()
+        if self.disk:
+            self.disk.process_killed(self)
         self._update()
 
     def block_until(self, when: float) -> None:
@@ -158,21 +152,21 @@ class VirtualLoop(asyncio.BaseEventLoop):
         """Set the clock. A replay does that, to continue from the time of a recorded run."""
         self._now = self._shared_now = now
 
-    def block(self, seconds: float) -> None:
+    def block(self, seconds: float, *, is_reported: bool = True) -> None:
         """Let time pass inside the running callback: for its process, or for all if it belongs to none."""
         if seconds <= 0:
             return
         self._now += seconds
         if process := PROCESS.get():
             process.block_until(self._now)
-            if process.on_block:
+            if process.on_block and is_reported:
                 process.on_block(seconds)
         else:
             self._shared_now = self._now
 
-    def disk_backlog(self) -> list[Callable[[], object]] | None:
-        """Return the list in which work on files waits, if the disk of the running process hangs."""
-        return process.disk_backlog if (process := PROCESS.get()) else None
+    def disk(self) -> Any:
+        """Return the ``VirtualDisk`` of the running process, if it has one."""
+        return process.disk if (process := PROCESS.get()) else None
 
     def run_first(self, handles: list[asyncio.Handle]) -> None:
         """Run these callbacks before all that are ready."""

@@ -21,6 +21,7 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
 from vsync.node.storage import integrity, progress
+from vsync.node.storage.disk_space import simulated_disk
 from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
 from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress, recorded_progress
 
@@ -46,6 +47,10 @@ class StorageError(InputError):
 
 class DamagedError(StorageError):
     """A file has lost a part of what was committed to it, or cannot be trusted to have all."""
+
+
+class DiskFullError(StorageError):
+    """A write has failed for lack of space."""
 
 
 class Database:
@@ -90,7 +95,7 @@ class Database:
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
         """Commit the block's changes durably and atomically, or raise ``StorageError``."""
-        with self.statement() as sql, sql:
+        with self.statement() as sql, sql, _on_simulated_disk(self.path, sql):
             sql.execute("BEGIN IMMEDIATE")
             before = sql.total_changes
             yield sql
@@ -109,6 +114,8 @@ class Database:
         """Commit one statement that extends the table ``appended`` to this row. It is faster than a ``transaction``."""
         self._check_owner()
         with _failures(self.path):
+            if disk := simulated_disk():
+                disk.check_room(self.path, sum(len(value) for value in values if isinstance(value, bytes)))
             self._connection.execute(statement, values)
             self._record(Progress(*self._progress[:3], last_row))
 
@@ -132,7 +139,7 @@ class Database:
         """Make the tables that a new file lacks, or one of an older release. Return False for either."""
         for pragma in PRAGMAS:
             sql.execute(f"PRAGMA {pragma}".format(sync="OFF" if _is_simulated() else "FULL"))
-        with sql:
+        with sql, _on_simulated_disk(self.path, sql):
             sql.execute("BEGIN IMMEDIATE")
             if not (tables := integrity.tables_of(sql)):
                 for table in (integrity.FORMAT_TABLE, *self._schema.tables):
@@ -217,6 +224,11 @@ def _is_simulated() -> bool:
         return False
 
 
+def _on_simulated_disk(path: Path, sql: sqlite3.Connection) -> contextlib.AbstractContextManager[None]:
+    disk = simulated_disk()
+    return disk.committing(path, sql) if disk else contextlib.nullcontext()
+
+
 @contextlib.contextmanager
 def _failures(path: Path) -> Iterator[None]:
     try:
@@ -228,6 +240,9 @@ def _failures(path: Path) -> Iterator[None]:
             raise DamagedError(f"cannot use {path} (its end is missing): it is damaged; {DAMAGED}") from None
         if type(error) is sqlite3.DatabaseError:  # the subclasses are for other failures
             raise DamagedError(f"cannot use {path} ({error}): it is damaged; {DAMAGED}") from None
+        is_full = isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
+        if is_full or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_FULL:
+            raise DiskFullError(f"cannot use {path} ({error}): check the free space of its disk") from None
         if isinstance(error, InUseError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
             advice = "another process has it open; give each process its own data directory"
         elif isinstance(error, OverflowError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_TOOBIG:

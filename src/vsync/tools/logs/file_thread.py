@@ -1,4 +1,4 @@
-"""Blocking work on files, away from the event loop. In virtual time it is done directly, to keep runs deterministic."""
+"""Blocking work on files, away from the event loop. In virtual time the simulated disk does it, without a thread."""
 
 from __future__ import annotations
 
@@ -44,9 +44,9 @@ class FileThread:
         if not self._is_direct:
             self._begun += 1
             self._queue.put((work, done))
-        elif (backlog := self._loop.disk_backlog()) is not None:  # the simulated disk hangs
+        elif disk := self._loop.disk():
             self._begun += 1
-            backlog.append(lambda: _report(done, *self._outcome_of(work)))
+            disk.submit(self, lambda: _report(done, *self._outcome_of(work)), done)
         else:
             done.set_result(work())
         return done
