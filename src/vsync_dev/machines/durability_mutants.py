@@ -17,6 +17,7 @@ from vsync.node.storage.database import DamagedError
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery
+from vsync.tools.durability.health import Health
 from vsync.tools.durability.holders import Holders
 from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
@@ -82,7 +83,7 @@ def restart_needs_the_last_view(plant: Planting) -> None:
 @_mutant("A majority runs, and waits", WAITS)
 def disk_has_no_deadline(plant: Planting) -> None:
     """A member whose disk hangs stays in its group."""
-    plant.setattr(recovery.Recovery, "_watch_disk", lambda self, file: asyncio.Event().wait())
+    plant.setattr(Health, "watch", lambda self, file: asyncio.Event().wait())
 
 
 @_mutant("A majority runs, and waits", WAITS)

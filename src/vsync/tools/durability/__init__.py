@@ -11,7 +11,8 @@ far their logs go. One of them reloads its log and creates the group, and the ot
 writes updates in batches, and lets its replies go only after the write. Begin with ``Recovery._serving``.
 
 - ``recovery``: ``Recovery`` and ``force_recovery``: replaying a log, and what happens to a member whose log is
-  damaged, hangs, or is ahead of the group.
+  damaged, or is ahead of the group.
+- ``health``: a member whose disk hangs leaves.
 - ``lobby``: the wait for a restart, and the number and era of that start.
 - ``holders``: the nodes among which the quorums of a service are counted.
 - ``coverage``: when a view has enough logs for updates to be acknowledged in it.

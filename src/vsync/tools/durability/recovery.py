@@ -30,6 +30,7 @@ from vsync.node.values.watermark_names import STARTS, forced_start
 from vsync.tools.durability import lobby
 from vsync.tools.durability.backup_source import BackupSource
 from vsync.tools.durability.coverage import Coverage
+from vsync.tools.durability.health import Health
 from vsync.tools.durability.holders import Holders
 from vsync.tools.durability.log_writer import OLDER, LogWriter
 from vsync.tools.durability.retained import RetainedItems, load_item
@@ -45,8 +46,6 @@ from vsync.tools.rpc.client import checked_client
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.replies import Unanswered
 
-COPIED_BYTES_PER_SECOND: Final = 1 << 22
-"""A disk that copies a whole log at least so fast does not count as hung."""
 DISCARDED: Final = ".discarded"
 """The suffix of the copy of a log whose last updates were never acknowledged, and are not in the group."""
 
@@ -126,7 +125,7 @@ class Recovery:
         self._backups = BackupSource(self._writer, self.path.parent)
         self._retained = RetainedItems(service._member)
         self._discard = {discard} if isinstance(discard, str) else set(discard)
-        self._copy_seconds = 0.0  # what the disk may take in addition, while it copies a log
+        self._health = Health(service)
         self._is_added = False  # whether the group got its logs while this was a member
         service._member.enter = self._serving
         service._member.rollout.guard(RECOVERY, LOGGED)
@@ -142,7 +141,7 @@ class Recovery:
         member, states = self.service._member, self.service._member.transferable
         fresh = await states.save_whole()
         async with self._opened() as (file, mark):
-            member.background.append(partial(self._watch_disk, file))
+            member.background.append(partial(self._health.watch, file))
             while True:
                 if start := await self._lobby.wait(mark):
                     await states.load_whole(fresh)
@@ -189,18 +188,6 @@ class Recovery:
             if not mark.starts:
                 mark = Mark(replaces_damaged=sampled("log was set aside", partial(was_set_aside, self.path), False))
             yield file, mark
-
-    async def _watch_disk(self, file: LogFile) -> None:
-        """Leave if the disk keeps other members waiting. Seconds in which this process was paused do not count."""
-        member, work, seconds = self.service._member, 0, 0
-        limit = self.service.node.settings.disk_seconds_max
-        while seconds < limit + self._copy_seconds or len(member.group.view.members) == 1:
-            await asyncio.sleep(1)
-            before, work = work, sampled("log work", lambda: file.thread.current, 0)
-            seconds = seconds + 1 if work and work == before else 0
-        reason = f"the disk of {self.path} has not answered for {seconds} s: repair it, or raise disk_seconds_max"
-        member.log.warning("the member leaves", group=member.name, reason=reason)
-        member.exclude(reason)
 
     async def _claim(self, start: lobby.Start) -> None:
         """Take the number of a start. Several members may have chosen it, but only one has the group at a time."""
@@ -258,9 +245,8 @@ class Recovery:
         else:
             suffix, event = DISCARDED, "the group has restarted without unacknowledged updates"
         copy = self.path.with_name(self.path.name + suffix)
-        self._copy_seconds = sampled("log size", lambda: self.path.stat().st_size, 0) / COPIED_BYTES_PER_SECOND
-        await file.run("copy log", lambda: write_log(copy, file.read()), None)
-        self._copy_seconds = 0
+        with self._health.copying(sampled("log size", lambda: self.path.stat().st_size, 0)):
+            await file.run("copy log", lambda: write_log(copy, file.read()), None)
         self.service._member.log.warning(event, group=name, copy=copy)
 
     async def _may_write(self) -> None:
