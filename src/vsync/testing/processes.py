@@ -18,7 +18,7 @@ from vsync.node.host.environment import settings_of
 from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
-from vsync.node.storage.database import DiskFullError, StorageError
+from vsync.node.storage.database import StorageError
 from vsync.node.values.settings import Settings
 from vsync.testing.failures import is_pytest_failure, kinds
 from vsync.testing.hosts import Hosts, address_of
@@ -308,7 +308,7 @@ class NodeProcesses(Hosts):
                     return
                 if isinstance(error, StorageError) and self._hosts[number] in self._damaged:
                     self._timeline.fault([number], "refuses", "its damaged files, and exits")
-                elif _is_disk_full(error) and running.process.disk.foreign_bytes:
+                elif isinstance(error, StorageError) and running.process.disk.foreign_bytes:
                     self._timeline.fault([number], "exits", "because its disk is full")
                 else:
                     self._fail(error, f"at node {number}, ")
@@ -327,9 +327,3 @@ class NodeProcesses(Hosts):
         running.process.on_block = lambda seconds: self.on_block(number, seconds)
         running.process.on_error = report_pytest_failure
         running.process.run(asyncio.create_task, report_errors())
-
-
-def _is_disk_full(error: BaseException) -> bool:
-    if isinstance(error, BaseExceptionGroup):
-        return all(map(_is_disk_full, error.exceptions))
-    return isinstance(error, DiskFullError)

@@ -42,7 +42,7 @@ def total_of(service: tools.Service, **named) -> tools.Replicated:
 
 @pytest.mark.parametrize("kind", ["abcast", "cbcast"])
 def test_a_logged_update_waits_for_no_timer(kind: str) -> None:
-    """Packets take next to no time here, so ten waits for the shortest timer, of 1 ms, would show."""
+    """Packets and writes take next to no time here, so ten waits for the shortest timer, of 1 ms, would show."""
 
     async def main(node) -> float:
         total, time = total_of(service := tools.Service(node, "s"), updates=kind), asyncio.get_running_loop().time
@@ -57,7 +57,11 @@ def test_a_logged_update_waits_for_no_timer(kind: str) -> None:
             await asyncio.sleep(1)
             return took
 
-    assert max(simulate(main, directories=True, delay_seconds=(1e-6, 1e-6)).results.values()) < 0.005
+    async def faults(cluster) -> None:
+        for number in cluster.numbers:
+            cluster.slow_disk(number, 0)
+
+    assert max(simulate(main, faults=faults, directories=True, delay_seconds=(1e-6, 1e-6)).results.values()) < 0.005
 
 
 @cluster_test(worlds=VIRTUAL, remember=True)

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.node.storage.append_file import as_part, part_path, uncompressed
-from vsync.node.storage.database import DamagedError, StorageError
+from vsync.node.storage.database import DamagedError, DiskFullError, StorageError
 from vsync.node.values import calls
 from vsync.node.values.bodies import UNREADABLE, decoder_of
 from vsync.node.values.events import Refused
@@ -41,6 +41,7 @@ CLOCK, ABOUT, TASK = "clock", "about", "task"
 ERRORS: Final[dict[str, type[BaseException]]] = {
     "cancelled": asyncio.CancelledError,
     "damaged": DamagedError,
+    "full": DiskFullError,
     "storage": StorageError,
     "refused": Refused,
     "input": InputError,

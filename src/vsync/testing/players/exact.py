@@ -408,12 +408,14 @@ class ExactPlayer:
         self.is_over = True
 
     async def awaited(self, name: str, start: Callable[[], Awaitable[T]], default: T) -> T:
-        """Wait for the recorded end of some work. After a departure, it ends at once, with its recorded result."""
+        """Wait for the recorded end of some work. After a departure, it still has its recorded result."""
         self._awaited[name] += 1
         key = name, self._awaited[name]
         if self.is_exact and (resumed := await self._resumed(key)):
             return _result_of(resumed, default)
         resumed = None if self.is_over else self._read_ahead(*key)
+        if resumed:
+            await self.tolerant.reached(resumed)
         return _result_of(resumed, default) if resumed and resumed.error != "cancelled" else default
 
     async def awaited_exactly(self, name: str) -> Resumed | None:

@@ -10,17 +10,18 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Container
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from msgspec.structs import replace
 
 from vsync.errors import VsyncError
-from vsync.node.client.journal_format import Entry, Sample, redacted
+from vsync.node.client.journal_format import Entry, Resumed, Sample, redacted
 from vsync.node.client.outbox import BATCH_ID
 from vsync.node.host.waiters import Waiters
 from vsync.node.values import calls
 from vsync.node.values.bodies import bodies_in
 from vsync.testing.players.reader import UNANSWERED, Reader
+from vsync.testing.virtual_loop import VirtualLoop
 from vsync.tools.request_text import envelope_in
 from vsync.tools.rpc.envelopes import Answer, Answers
 
@@ -54,8 +55,9 @@ class TolerantPlayer:
         self._unacknowledged = 0  # batches that the application had sent when this player took over
         self._looking: dict[int, str] = {}
         self._found: dict[str | None, calls.Done] = {}
+        self._ended: Counter[str] = Counter()  # the number of the last work that the journal has ended, by its name
         self._waiters = Waiters()
-        self._loop = asyncio.get_running_loop()
+        self._loop = cast(VirtualLoop, asyncio.get_running_loop())
 
     def follow(self, entry: Entry, listener: calls.NoticeListener) -> None:
         """Note a call or a notice that the exact player has played, so that this one can take over at any point."""
@@ -92,6 +94,13 @@ class TolerantPlayer:
                 self._loop.call_later(OPTIONAL_CALL_SECONDS, self._answer_extra, call)
         self._waiters.wake()
 
+    async def reached(self, resumed: Resumed) -> None:
+        """Wait until the journal ends this work; not for long, since changed code may do more of it.
+
+        If a write ended at once, its task could number a request before another task's, and get the other's reply.
+        """
+        await self._wait_until(lambda: self._ended[resumed.name] >= resumed.number, OPTIONAL_CALL_SECONDS)
+
     async def play(self, began: float, spawned: Container[int]) -> None:
         """Go through the rest of a journal that ``began`` at this time, and give the application time to finish.
 
@@ -101,11 +110,12 @@ class TolerantPlayer:
             assert self._listener is not None
             self._listener.notify(calls.Done(BATCH_ID))
         while entry := self._reader.head:
-            if began + entry.seconds > self._loop.time() and not self._is_in_burst():
-                await asyncio.sleep(began + entry.seconds - self._loop.time())
+            await self._advance_to(began + entry.seconds)
             what = self._reader.take().what
             if isinstance(what, Sample):
                 self._on_sample(what)
+            elif isinstance(what, Resumed):
+                await self._end_work(what)
             elif entry.spawn:
                 if entry.spawn in spawned:
                     raise Diverged(SPAWNED)
@@ -128,6 +138,21 @@ class TolerantPlayer:
         has_bodies = self._reader.opened is not None  # older journals do not
         envelopes = map(envelope_in, bodies_in(call.bodies))
         return ["reply" if has_bodies and isinstance(each, Answer | Answers) else "other" for each in envelopes]
+
+    async def _advance_to(self, when: float) -> None:
+        """In a burst, the application must not run. The time still passes, or its later timers would fire early."""
+        if when <= self._loop.time():
+            return
+        if self._is_in_burst():
+            self._loop.set_time(when)
+        else:
+            await asyncio.sleep(when - self._loop.time())
+
+    async def _end_work(self, resumed: Resumed) -> None:
+        self._ended[resumed.name] = max(resumed.number, self._ended[resumed.name])
+        self._waiters.wake()
+        if not self._is_in_burst():
+            await asyncio.sleep(0)
 
     async def _begin(self, ready: calls.Ready) -> None:
         if not await self._wait_until(lambda: self._starting is not self._listener):
