@@ -27,7 +27,14 @@ from vsync.modelcheck.tla.tla_source import Module, modules_used, resolve
 COMPOSED: Final = "System"
 """The module that composes the others."""
 MULTICASTING = ("Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "Groups", COMPOSED)
-WITH_OWN_TEST: Final = ("TraceTools", "TraceLease", "TraceWatermarks", "TraceLifecycle", "TraceCbcast")
+WITH_OWN_TEST: Final = (
+    "TraceTools",
+    "TraceLease",
+    "TraceWatermarks",
+    "TraceLifecycle",
+    "TraceDurability",
+    "TraceCbcast",
+)
 """The trace modules for which a test has TLC check every action that they name."""
 
 Row = tuple[str, ...]

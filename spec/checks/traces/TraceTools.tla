@@ -7,9 +7,9 @@
 (* has to be an action of its module from those to the variables after it.  *)
 (* Sets are recorded as sequences.                                          *)
 (*                                                                          *)
-(* CoordinatorCohort and Recovery speak of all processes at once. Here      *)
-(* their variables are what one process knows, and its decisions are        *)
-(* checked: to act or to wait, to end a call, to restart a group.           *)
+(* CoordinatorCohort speaks of all processes at once. Here its variables    *)
+(* are what one process knows, and its decisions are checked: to act or to  *)
+(* wait, and to end a call.                                                 *)
 (*                                                                          *)
 (* Python: src/vsync/modelcheck/validation/recorded/tools.py,               *)
 (* src/vsync_dev/tools/steps.py                                             *)
@@ -39,12 +39,6 @@ C(a) == INSTANCE CoordinatorCohort WITH
                 [kind |-> state.events[i][1], by |-> state.events[i][2], to |-> {a.p}]],
     read <- [p \in {a.p} |-> Len(state.events)], crashed <- {}, acting <- {}
 (* The logs are recorded in the order of how far they go.                   *)
-R(a) == INSTANCE Recovery WITH
-    Node <- DOMAIN a.nodes, logged <- state.logged,
-    history <- [i \in DOMAIN state.history |->
-                [starts |-> 1, view |-> i, members |-> state.history[i].members, updates |-> {}]],
-    joined <- <<>>, watermark <- <<0, 0>>, started <- 0, doubted <- FALSE,
-    acknowledged <- {}, damaged <- {}, putBack <- {}
 
 Allowed(action, a) ==
     CASE action = "Semaphores!P"        -> S(a)!P(a.o, a.s, a.frees)
@@ -60,8 +54,6 @@ Allowed(action, a) ==
       [] action = "Migration!Install"   -> M!Install(a.v)
       [] action = "CoordinatorCohort!Coordinates" -> a.does = C(a)!Coordinates(a.p)
       [] action = "CoordinatorCohort!Unanswered"  -> a.does = C(a)!Unanswered
-      [] action = "Recovery!Restarts" ->
-            Set(a.who) = {n \in Set(a.Q) : R(a)!Restarts(n, Set(a.Q))}
       [] OTHER -> FALSE
 
 Position == <<trace, place>>

@@ -76,6 +76,8 @@ MODULES: dict[str, str] = {
     "node.restart_policy": "node.lifecycle.state",
     "node.roster_keeper": "node.lifecycle.machine",
     "node.local": "testing.local",
+    "tools.logs.marks": "node.durability.marks",
+    "tools.logs.restart": "node.durability.restarts",
     "prove": "modelcheck.proofs",
     "show": "check.show",
     "dev.paths.values": "modelcheck.tla.values",

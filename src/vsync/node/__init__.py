@@ -28,6 +28,7 @@ Each subpackage imports only those above it:
 - ``values``: the settings, and the events, calls and frames that pass between applications, sites and nodes.
 - ``host``: the operating system and the event loop: logging, metrics and HTTP probes, forks, systemd.
 - ``lifecycle``: the rules by which nodes bootstrap, join or restart a cluster. It does no I/O.
+- ``durability``: the rules that decide which data of a logged service survives. It does no I/O.
 - ``net``: connections: TCP, TLS and keys, name resolution, reconnecting, Unix sockets.
 - ``storage``: files: SQLite, the stored votes and watermarks, atomic replacement, rotation.
 - ``site``: runs one site: its timers, the renewal of its lease, flow control, state streams, witnesses, its trace.

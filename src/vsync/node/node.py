@@ -30,6 +30,7 @@ from vsync.node.host.environment import SettingsArguments, overridden, settings_
 from vsync.node.host.log import Log
 from vsync.node.net.network import Network
 from vsync.node.server.embedded import Embedded
+from vsync.node.site.recorder import NodeRecorder
 from vsync.node.values import calls
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import Event, Excluded, Majority, Message, NoGroup, State, T, Unreadable, no_group
@@ -91,6 +92,8 @@ class Node:
                 through = Attached(settings.socket, through)
             else:  # only with ``services`` does the node know when its application has started
                 through = Embedded(settings, through, owns_unit=through is None and bool(settings.services))
+        # Only a process with an embedded site shares the logical clock by which the steps of all nodes are ordered.
+        self._step_recorder: NodeRecorder | None = getattr(through, "step_recorder", None)
         self._access: calls.Access = Journal(Recorder(settings), through) if settings.journal else through
         self._process: Process | None = None
         self._starting = asyncio.Lock()

@@ -7,6 +7,8 @@ from collections.abc import Callable
 from typing import Any, Final
 from unittest import mock
 
+from vsync.node.durability import restarts
+from vsync.node.durability.holders import Listing
 from vsync.node.lifecycle import discovery, majority_restart
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.lifecycle.state import LifecycleState
@@ -18,8 +20,6 @@ from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery
 from vsync.tools.durability.health import Health
-from vsync.tools.durability.holders import Holders
-from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
 
@@ -39,7 +39,7 @@ def _mutant(kind: str, killer: str) -> Callable[[Patch], Patch]:
 def counts_only_the_view(plant: Planting) -> None:
     """Leases and writes wait for the current members, however few they are."""
     plant.setattr(LifecycleState, "voters_min", 0)
-    plant.setattr(Holders, "lacking", lambda self, mark: [])
+    plant.setattr(Listing, "has_half", lambda self, mark: True)
 
 
 @_mutant("A write has too few copies", LOST)
@@ -64,12 +64,7 @@ def files_are_not_checked(plant: Planting) -> None:
 @_mutant("Damage is not noticed", LOST)
 def shorter_log_wins(plant: Planting) -> None:
     """A log that falls short of the watermark restarts the service, and longer ones are discarded."""
-    decide = restart.by_the_watermark
-
-    def decide_blindly(marks: Any, known: restart.Known, *rest: Any, waits: bool) -> restart.Verdict:
-        return decide(marks, known._replace(view=0), *rest, waits=waits)
-
-    plant.setattr(restart, "by_the_watermark", decide_blindly)
+    plant.setattr(restarts, "reaches", lambda mark, known: True)
     plant.setattr(recovery, "was_set_aside", lambda path: False)  # known damage would make it wait, too
     plant.setattr(LogFile, "may_be_short", False)
 

@@ -1,9 +1,9 @@
-"""Validates the lifecycle's steps in random runs: ``python -m vsync_dev.machines.lifecycle_steps --runs 200``.
+"""Validates the steps of nodes in random runs: ``python -m vsync_dev.machines.lifecycle_steps --runs 200``.
 
-The runs are those of ``DurabilitySearch``, in batches with a seed each. TLC replays their recorded steps. The trace of
-a run that it rejects is kept, for ``vsync check --spec``.
+The runs are those of ``DurabilitySearch``, in batches with a seed each. TLC replays the steps of the nodes' lifecycles,
+and of the members of the logged service. The trace of a run that it rejects is kept, for ``vsync check --spec``.
 
-Spec: TraceLifecycle.
+Spec: TraceLifecycle, TraceDurability.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import shutil
 import sys
 import tempfile
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any, ClassVar, Final
@@ -31,6 +31,7 @@ from vsync.traces.format import open_trace
 from vsync_dev.machines.durability import DurabilitySearch
 
 BATCH_RUNS: Final = 25
+MODULES: Final = ("Lifecycle", "Durability")
 
 
 class RecordedSearch(DurabilitySearch):
@@ -55,8 +56,13 @@ def without_site_steps() -> AbstractContextManager[object]:
 
 def lifecycle_steps(trace: Path) -> list[dict[str, Any]]:
     """Return the lifecycle's steps in a trace, in their order."""
+    return steps_in(trace, ["Lifecycle"])
+
+
+def steps_in(trace: Path, modules: Collection[str]) -> list[dict[str, Any]]:
+    """Return the steps of these modules in a trace, in their order."""
     with open_trace(trace) as reader:
-        own = [each for each in reader.objects() if each[1].get("action", "").startswith("Lifecycle!")]
+        own = [each for each in reader.objects() if each[1].get("action", "").partition("!")[0] in modules]
     return [line for _, line in as_one_run(own)]
 
 
@@ -78,15 +84,16 @@ def record_batch(seed: int, runs: int, folder: Path) -> list[Path]:
 
 def main() -> int:
     """Make and check the runs, and return the exit code."""
-    parser = argparse.ArgumentParser(description="Have TLC validate the lifecycle's steps in random runs.")
+    parser = argparse.ArgumentParser(description="Have TLC validate the steps of nodes in random runs.")
     parser.add_argument("--runs", type=int, default=2 * BATCH_RUNS, help="how many runs to make")
     parser.add_argument("--seed", type=int, default=0, help="the seed of the first batch")
+    parser.add_argument("--module", choices=MODULES, help="check only the steps of this module")
     arguments, accepted, rejected, taken = parser.parse_args(), 0, 0, Counter[str]()
     folder = Path(tempfile.mkdtemp(prefix="vsync-lifecycle-"))
     for seed, done in enumerate(range(0, arguments.runs, BATCH_RUNS), arguments.seed):
         traces = record_batch(seed, min(BATCH_RUNS, arguments.runs - done), folder)
-        runs = [*map(lifecycle_steps, traces)]
-        taken.update(line["action"].partition("!")[2] for run in runs for line in run)
+        runs = [steps_in(trace, [arguments.module] if arguments.module else MODULES) for trace in traces]
+        taken.update(line["action"] for run in runs for line in run)
         for trace, result in zip(traces, check_protocol_with_tlc(runs), strict=True):
             if result.accepted and result.steps:
                 accepted += 1

@@ -69,7 +69,7 @@ def logs_no_updates(plant: Planting) -> None:
 def restarts_without_the_log(plant: Planting) -> None:
     """The member that restarts the group begins with an empty state."""
     reload = recovery.Recovery._reload
-    plant.setattr(recovery.Recovery, "_reload", lambda self, stored, start: reload(self, Batch(stored.mark), start))
+    plant.setattr(recovery.Recovery, "_reload", lambda self, stored: reload(self, Batch(stored.mark)))
 
 
 @_mutant("Transactions", "bank", "the replicas have")

@@ -21,7 +21,6 @@ from vsync.tools.coordination.migration import Roster
 from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.tools.locking.lock_table import Lock
 from vsync.tools.locking.locks import LocksMachine
-from vsync.tools.logs import restart
 from vsync.tools.members.cohorts import CohortMachine
 from vsync.tools.rpc.replies import CallMachine
 
@@ -157,28 +156,10 @@ def _call(_: str, before: CallMachine, after: CallMachine, *rest: object) -> Ite
         yield "CoordinatorCohort!Unanswered", arguments, known, known
 
 
-def _recovery(_: str, marks: Any, same: object, result: Any, nodes: list[str]) -> Iterator[Step]:
-    number = {node: place for place, node in enumerate(nodes, start=1)}
-    logs = {node: (mark.starts, mark.view, mark.updates, mark.nodes) for node, mark in marks.items() if mark.nodes}
-    history = sorted({*logs.values()})
-    known = {
-        "history": [{"members": [number[node] for node in log[-1]]} for log in history],
-        "logged": [history.index(logs[node]) + 1 if node in logs else 0 for node in nodes],
-    }
-    who = [] if result[1] else [number[result[0]]]
-    yield (
-        "Recovery!Restarts",
-        {"nodes": [*number.values()], "Q": sorted(number[n] for n in marks), "who": who},
-        known,
-        known,
-    )
-
-
 _WRAPPED: list[tuple[object, tuple[str, ...], Callable[..., Iterator[Step]]]] = [
     (SemaphoresMachine, ("p", "v", "fail"), _semaphores),
     (LocksMachine, ("ask", "end", "withdraw", "fail"), _locks),
     (Roster, ("announce", "hand_over", "ranked"), _migration),
     (CohortMachine, ("take_over",), _cohort),
     (CallMachine, ("answered", "gone"), _call),
-    (restart, ("last_to_fail",), _recovery),
 ]

@@ -13,13 +13,13 @@ from support.node_clusters import VIRTUAL, Live, cluster_test, until
 from support.services import serving
 from vsync import Admin, Refused, tools
 from vsync.errors import InputError
+from vsync.node.durability.marks import Mark
 from vsync.node.values.watermark_names import STARTS, TOKENS, VIEW
 from vsync.testing.virtual_network import Plug
 from vsync.tools.durability import backup_source
 from vsync.tools.durability.backups import backup_through
 from vsync.tools.logs import backup_format
 from vsync.tools.logs.backup_format import Begin, Chunk, Complete, End, RecordWriter
-from vsync.tools.logs.marks import Mark
 
 BOTH = ("virtual", "virtual daemons")
 

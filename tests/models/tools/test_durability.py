@@ -7,13 +7,14 @@ import pytest
 from msgspec.structs import replace
 
 from vsync import InputError, Settings
+from vsync.node.durability.holders import Listing
+from vsync.node.durability.marks import Known, Mark
+from vsync.node.durability.restarts import by_the_logs
 from vsync.node.lifecycle.roster import first_list
 from vsync.node.supervision.node_changes import after_moving
 from vsync.node.values.frames import Nodes
 from vsync.testing.node_faults import Heal, Partition, Pause, Wait
-from vsync.tools.logs import restart
 from vsync.tools.logs.log import LogFile
-from vsync.tools.logs.marks import Mark
 from vsync_dev.machines.durability import DurabilitySearch
 from vsync_dev.machines.durability_runs import search
 
@@ -299,7 +300,7 @@ def test_one_member_of_three_acknowledges_nothing_and_its_node_says_why() -> Non
 @pytest.mark.parametrize(("damaged", "first"), [("c", "a"), ("bc", "")])
 def test_a_service_is_new_only_if_most_of_its_empty_logs_are_undamaged(damaged: str, first: str) -> None:
     marks = {node: Mark(replaces_damaged=node in damaged) for node in "abc"}
-    assert restart.by_the_logs(marks, restart.Known(), "abc", ()).first == first
+    assert by_the_logs(marks, Known(), Listing(frozenset("abc"), strict=False)).first == first
 
 
 @pytest.mark.parametrize("started", [[], [1]])

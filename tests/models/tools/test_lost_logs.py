@@ -6,11 +6,11 @@ import pytest
 
 from vsync import Refused, tools
 from vsync.errors import InputError
+from vsync.node.durability.joins import is_ahead
+from vsync.node.durability.marks import Mark
 from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
-from vsync.tools.logs.marks import Mark
-from vsync.tools.logs.restart import is_ahead
 
 LOG = "till.log.*"
 

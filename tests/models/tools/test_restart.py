@@ -11,11 +11,11 @@ from msgspec.structs import replace
 
 from support.node_clusters import until
 from vsync import tools
+from vsync.node.durability.joins import replacing
+from vsync.node.durability.marks import Mark
 from vsync.node.net.peers import Peers
 from vsync.testing import simulate
 from vsync.tools.logs.log import CHANGES, LogFile
-from vsync.tools.logs.marks import Mark
-from vsync.tools.logs.restart import is_unacknowledged
 
 RESTART_SECONDS = 9
 
@@ -116,9 +116,9 @@ def test_a_member_that_was_slow_to_load_its_log_does_not_undo_a_later_start(monk
     """Node 3 decides to restart the group. Before it has done so, the others do, and they fail again."""
     reload, may_continue = tools.Recovery._reload, []
 
-    async def slowly(self, stored, start):
+    async def slowly(self, stored):
         await until(lambda: self.service.node.number != 3 or may_continue, seconds=100)
-        await reload(self, stored, start)
+        await reload(self, stored)
 
     async def script(cluster, tills, come_back):
         cluster.crash(1)
@@ -162,4 +162,4 @@ def test_a_service_waits_for_all_members_while_an_older_release_takes_part(monke
 )
 def test_which_logs_are_ahead_only_by_unacknowledged_updates(log, restarts, expected):
     """The group is in its third start."""
-    assert is_unacknowledged(log, Mark(3, 2, 20, restarts=restarts)) == expected
+    assert bool(replacing(log, Mark(3, 2, 20, restarts=restarts))) == expected

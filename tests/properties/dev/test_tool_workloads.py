@@ -61,8 +61,8 @@ async def withdraws_a_request(node) -> None:
 
 @pytest.mark.java
 @pytest.mark.slow
-def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones(monkeypatch) -> None:
-    """Each action of TraceTools is taken, and each of five bugs takes a step that TLC rejects."""
+def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones() -> None:
+    """Each action of TraceTools is taken, and each of four bugs takes a step that TLC rejects."""
     record = partial(run_workload, record_steps=True)
     actions = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text()))
     with recorded() as right:
@@ -82,8 +82,6 @@ def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones(monkeypa
 
     names = "gives_up_at_the_first_failure last_come_first_served a_child_frees_its_locks a_successor_joins_as_usual"
     wrong = [*map(steps_until_a_failure, names.split())]
-    monkeypatch.setattr("vsync.tools.logs.restart.last_to_fail", lambda marks, nodes: (max(marks), []))
-    wrong.append({step for seed in range(2) for step in record(("twenty6", seed)).steps})
     rejected = set(forbidden(right.union(*wrong)))
     assert not rejected & right
-    assert [bool(rejected & each) for each in wrong] == [True] * 5
+    assert [bool(rejected & each) for each in wrong] == [True] * 4

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from vsync.node.durability.marks import Mark
 from vsync.node.storage import database
 from vsync.node.storage.database import DamagedError, Database, StorageError, set_aside, was_set_aside
 from vsync.node.storage.scratch_copy import scratch_copy
 from vsync.tools.logs import log
 from vsync.tools.logs.log import CHANGES, Batch, LogFile
 from vsync.tools.logs.log_copies import write_log
-from vsync.tools.logs.marks import Mark
 
 STRIDE = int(os.environ.get("DAMAGE_STRIDE", "53"))
 PAGE = 512

@@ -14,6 +14,7 @@ from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.locate import spec_text
 from vsync.modelcheck.validation.protocol import WRITERS, check_protocol_with_tlc
+from vsync.node.durability import list_changes, machine  # noqa: F401  (they register actions)
 from vsync.node.lifecycle import machine as lifecycle  # noqa: F401  (it registers actions)
 from vsync.protocols import lease, watermarks  # noqa: F401  (they register actions)
 from vsync.protocols.abcast import AbcastMachine
@@ -138,6 +139,7 @@ TRACE_MODULES = {
     "SiteViews": "TraceSiteViews",
     "Groups": "TraceSystem",
     "Lifecycle": "TraceLifecycle",
+    "Durability": "TraceDurability",
     "Link": "TraceLink",
     "FailureDetector": "TraceFailureDetector",
     "Lease": "TraceLease",

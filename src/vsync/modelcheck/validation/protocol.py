@@ -4,8 +4,9 @@
 process groups together. Of a trace with only one of these layers, ``TraceSiteViews`` checks agreement on views,
 ``TraceGbcast`` multicasts of sites, and ``TraceCbcast`` multicasts of processes. ``TraceStateTransfer`` checks state
 transfer, ``TraceLink`` links, ``TraceFailureDetector`` failure detectors, ``TraceLease`` leases,
-``TraceWatermarks`` watermarks, and ``TraceLifecycle`` how nodes become sites. The package ``recorded`` has a writer for
-each, which turns steps into TLA+. One run of TLC checks many traces.
+``TraceWatermarks`` watermarks, ``TraceLifecycle`` how nodes become sites, and ``TraceDurability`` the members of logged
+services. The package ``recorded`` has a writer for each, which turns steps into TLA+. One run of TLC checks many
+traces.
 
 A trace is accepted if the specification allows each step with its arguments, and the step gives the variables their
 recorded values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ.
@@ -32,6 +33,7 @@ from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import Evaluated, reason_of_failure
 from vsync.modelcheck.validation.recorded.cbcast import TRACE_CBCAST
+from vsync.modelcheck.validation.recorded.durability import TRACE_DURABILITY
 from vsync.modelcheck.validation.recorded.failure_detector import TRACE_FAILURE_DETECTOR
 from vsync.modelcheck.validation.recorded.gbcast import TRACE_GBCAST
 from vsync.modelcheck.validation.recorded.lease import TRACE_LEASE
@@ -49,7 +51,7 @@ OnEvaluated = Callable[[Sequence[Evaluated]], None]
 #: The writers, one for each Trace module of the protocols; the tools have one more.
 WRITERS: Final = (
     TRACE_SYSTEM, TRACE_SITE_VIEWS, TRACE_GBCAST, TRACE_STATE_TRANSFER, TRACE_CBCAST, TRACE_LINK,
-    TRACE_FAILURE_DETECTOR, TRACE_LEASE, TRACE_WATERMARKS, TRACE_LIFECYCLE,
+    TRACE_FAILURE_DETECTOR, TRACE_LEASE, TRACE_WATERMARKS, TRACE_LIFECYCLE, TRACE_DURABILITY,
 )  # fmt: skip
 BATCH_LINES_MAX: Final = 25_000
 COUNTED_LINES_MAX: Final = 1_000

@@ -28,7 +28,7 @@ have stored that, the cluster is *guarded*, and any majority may restart it.
 - ``roster``: what a node knows of the list of nodes, its own number in it, and the identity of its cluster.
 
 ``vsync.node.supervision`` gives the machine its inputs, and carries out its effects. The restart of a
-*service* from its logs is a separate matter, in ``vsync.tools.logs.restart``.
+*service* from its logs is a separate matter, in ``vsync.node.durability``.
 
 Spec: Discovery, Lifecycle.
 """

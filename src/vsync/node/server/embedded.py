@@ -36,6 +36,7 @@ class Embedded:
         network = network or Network(settings.keys, CONNECTIONS_MAX + len(settings.cluster))
         self.supervisor = SiteSupervisor(settings, network, self.status)
         self.supervisor.accept_tunnel = partial(tunnel.accept, self)
+        self.step_recorder = self.supervisor.steps if settings.steps else None  # for the steps of logged services
         self._reporter = StatusReporter(self.supervisor)
         self._opened = contextlib.ExitStack()
         self._closing: asyncio.Task[None] | None = None
@@ -121,6 +122,7 @@ class SharedSiteAccess:
 
     def __init__(self, site: Embedded) -> None:
         self.about, self.another = site.about, site.another
+        self.step_recorder = site.step_recorder
         self._site = site
         self._proxy: ProcessProxy | None = None
         self._is_open = False

@@ -6,7 +6,7 @@ has overtaken is checked again against the new list.
 A running node decides its own removal, because only it can hold back its members' acknowledgements meanwhile. The
 others pass such a request on to it.
 
-Spec: SiteViewsNodes (Relist), Lifecycle (MayRelist), NodeRemoval.
+Spec: SiteViewsNodes (Relist), Lifecycle (MayRelist), NodeRemoval, Durability (Remove, Promote).
 """
 
 from __future__ import annotations
@@ -24,10 +24,11 @@ from vsync.node.net.network import Connection
 from vsync.node.net.peers import Peers
 from vsync.node.net.requests import answer_of
 from vsync.node.site.driver import Driver
+from vsync.node.site.recorder import NodeRecorder
 from vsync.node.site.site_services import SiteServices
+from vsync.node.supervision.data_guard import DataGuard
 from vsync.node.values.frames import NODES_VERSION, Nodes, NodesAnswer
 from vsync.node.values.settings import is_loopback, split
-from vsync.node.values.watermark_names import VIEW, logged_services
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128
@@ -113,7 +114,8 @@ def after_moving(listed: NodeList, request: Nodes, in_view: Collection[int], ans
 class NodeChanges:
     """Serves the requests about the list of nodes, and promotes this node if it is a learner."""
 
-    def __init__(self, roster: Roster, peers: Peers) -> None:
+    def __init__(self, roster: Roster, peers: Peers, recorder: NodeRecorder | None = None) -> None:
+        self._data = DataGuard(roster, peers, recorder)
         self._roster = roster
         self._peers = peers
         self._ready_seconds = 0
@@ -157,7 +159,7 @@ class NodeChanges:
                 self._peers.log.warning(
                     "staying a learner", remedy=f"half of the voters are down: start or remove {absent}"
                 )
-        elif settings.voting and settings.directory and self._awaits_a_log(driver):
+        elif settings.voting and settings.directory and not self._data.may_promote(driver, self._has_waited_for_logs()):
             return
         elif settings.directory or not settings.voting or not me.added:  # a founder has voted before
             promoted = replace(me, role="voter" if settings.voting else "non-voter")
@@ -165,17 +167,9 @@ class NodeChanges:
         elif self._ready_seconds == PROMOTION_SECONDS:
             self._peers.log.warning("staying a learner", remedy="a new voter needs a data directory: set directory")
 
-    def _awaits_a_log(self, driver: Driver) -> bool:
-        """Whether a member here has the state of a logged service only in memory, as while another's disk hangs.
-
-        That wait ends with the deadline for disks, because the service may no longer have a log at all.
-        """
-        hello, seconds = self._peers.hello, self._roster.settings.disk_seconds_max + 2 * PROMOTION_SECONDS
-        return self._ready_seconds < seconds and any(
-            client.is_serving(name) and hello.logs.get(name, 0) < hello.watermarks[VIEW + name]
-            for name in logged_services(hello.watermarks)
-            for client in driver.clients.values()
-        )
+    def _has_waited_for_logs(self) -> bool:
+        """Whether a member here has had the time to write its log, even if the disk of another has hung meanwhile."""
+        return self._ready_seconds >= self._roster.settings.disk_seconds_max + 2 * PROMOTION_SECONDS
 
     def _absent_half(self, driver: Driver) -> str:
         """Name the voters that are down, if they are half of those of a cluster with a logged service.
@@ -233,7 +227,8 @@ class NodeChanges:
         wanted = after_removing(roster.listed, node, running)
         if node.role != "non-voter":
             self._check_directories([number for number in running if number != node.number])
-        self._check_states(node, services.driver)
+        if delay := self._data.check_removal(node, services.driver):
+            raise _NotYet(delay)
         if node.number in in_view and node.number not in running:
             raise _NotYet(f"{node.address} does not answer, but is still in the view")
         if node.role == "voter":
@@ -265,48 +260,6 @@ class NodeChanges:
         first, _ = self._asked_ms.get(key, (now, now))
         self._asked_ms[key] = first, now
         return {self._roster.number, *(site.site for site in services.leases.granted_since(first))}
-
-    def _check_states(self, node: ListedNode, driver: Driver) -> None:
-        """Refuse to remove a running node that alone has a logged or awaited state, or the latest log of a service.
-
-        If another node has the state, wait until it is in its log: a joiner starts over if the older members go before.
-        """
-        hellos = {**self._peers.heard, self._roster.number: self._peers.hello}
-        staying = self._roster.addresses.keys() - {node.number}
-        awaiting = {each for hello in hellos.values() for each in hello.awaiting}
-        watermarks = self._peers.hello.watermarks
-        needed = {*logged_services(watermarks), *(name for name, _ in awaiting)}
-        if node.number in hellos and hellos[node.number].has_old_processes:  # they raise no watermarks
-            needed.update(group.name for group in driver.site.all_groups())
-        for name in sorted(needed):
-            group = driver.site.group_named(name)
-            holders = {p.site for p in group.sharing if (name, p) not in awaiting} if group else set()
-            latest = {n for n, hello in hellos.items() if hello.logs.get(name, 0) >= watermarks.get(VIEW + name, 0)}
-            if node.number in holders and holders.isdisjoint(staying):
-                raise InputError(
-                    f"only {node.address} has the state of {name!r}: "
-                    "start a member at another node, and wait until `vsync status` shows that node as ready"
-                )
-            if VIEW + name not in watermarks or node.number not in holders | latest:
-                continue
-            if latest & staying:
-                self._check_copies(name, node, latest)
-                continue
-            if holders:
-                raise _NotYet(f"no other node has logged the state of {name!r} yet")
-            raise InputError(
-                f"only {node.address} has the latest log of {name!r}: run its members at this node and another one "
-                "until both are ready. If the service is retired, stop the node first"
-            )
-
-    def _check_copies(self, name: str, node: ListedNode, latest: Collection[int]) -> None:
-        """Wait until half of the other voters with a log have the latest one. One that was never heard may have any."""
-        hellos = {**self._peers.last, self._roster.number: self._peers.hello}
-        voters = numbers_of(self._roster.listed, "voter") - {node.number}
-        holders = {number for number in voters if number not in hellos or name in hellos[number].logs}
-        if self._peers.hello.strict and 2 * len(behind := holders.difference(latest)) > len(holders):
-            names = ", ".join(map(self._roster.address_of, sorted(behind)))
-            raise _NotYet(f"too few other nodes have the latest log of {name!r}: start its members at {names}")
 
     def _check_directories(self, running: Collection[int]) -> None:
         """Refuse to change who may vote unless the voters will remember it.  Spec: Lifecycle!MayRelist."""

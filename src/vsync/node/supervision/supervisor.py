@@ -80,7 +80,7 @@ class SiteSupervisor:
         self.send_datagram = self.peers.send_datagram
         self.storage = PersistentState(self.machine, self.latencies["disk_seconds"])
         self.watermarks = Watermarks(self.storage, self.peers, self.steps)
-        self.changes = NodeChanges(self.roster, self.peers)
+        self.changes = NodeChanges(self.roster, self.peers, self.steps)
         self._enrolment = Enrolment(self.machine, network, self.handle)
         self.witnesses = Witnesses(self.machine, self.peers, self._recorder, self._store_witness)
         self.driver: Driver | None = None

@@ -32,8 +32,14 @@ def next_era(known: int, microseconds: int) -> int:
 
     It must not run ahead of a correct clock: the next attempt may know nothing of this one, and has only the clock.
     """
+    clock = clock_of(microseconds)
+    return max(known + 1, clock) if known - SKEW_SECONDS <= clock else known + GAP
+
+
+def clock_of(microseconds: int) -> int:
+    """Return a time of the wall clock in the seconds of eras. One that no era can hold is taken to be far behind."""
     seconds = microseconds // 1_000_000 - EPOCH_SECONDS
-    return max(known + 1, seconds) if known - SKEW_SECONDS <= seconds <= SECONDS_MAX else known + GAP
+    return seconds if seconds <= SECONDS_MAX else -EPOCH_SECONDS
 
 
 def first_count(era: int) -> int:

@@ -15,6 +15,8 @@ from msgspec.structs import replace
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
+from vsync.node.durability import joins, restarts
+from vsync.node.durability.holders import Listing
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.server.client_connection import ClientConnection
 from vsync.node.site.driver import Driver
@@ -28,8 +30,6 @@ from vsync.tools.data.map_data import MapData
 from vsync.tools.data.queue_data import QueueData
 from vsync.tools.data.replicated import Replicated
 from vsync.tools.locking.semaphores import Semaphores
-from vsync.tools.logs import restart
-from vsync.tools.logs.marks import Mark
 from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines
@@ -122,14 +122,14 @@ def excludes_the_last_holder(plant: Planting) -> None:
 @_mutant("Recovery loses what was seen", "durability|serializability")
 def restarts_from_any_log(plant: Planting) -> None:
     """The farthest log restarts the group, whatever the watermark says, and a joiner never compares its log."""
-    for rule in ("by_the_watermark", "by_the_logs"):
-        plant.setattr(restart, rule, lambda marks, _, nodes, *more, **named: _by_the_last_view(marks, nodes))
-    plant.setattr(restart, "is_ahead", lambda *_: False)
+    plant.setattr(restarts, "by_the_watermark", lambda marks, survey: _by_the_last_view(marks, survey.listing))
+    plant.setattr(restarts, "by_the_logs", lambda marks, known, listing: _by_the_last_view(marks, listing))
+    plant.setattr(joins, "is_ahead", lambda *_: False)
 
 
-def _by_the_last_view(marks: dict[str, Mark], nodes: list[str]) -> restart.Verdict:
-    first, missing = restart.last_to_fail(marks, nodes)
-    return restart.Verdict("" if missing else first, missing)
+def _by_the_last_view(marks: restarts.Marks, listing: Listing) -> restarts.Verdict:
+    missing = restarts.missing_from(marks, listing)
+    return restarts.Verdict("" if missing else restarts.last_to_fail(marks, listing), missing)
 
 
 @_mutant("Order ends at the group", "delivery order")

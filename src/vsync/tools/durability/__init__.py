@@ -1,9 +1,9 @@
 """Durability: members log their updates, a service restarts after all its members have failed, and backups are made.
 
-This package has the procedures. The formats of the files, and the rules that decide whose log restarts a service, are
-in ``vsync.tools.logs``. What is logged are the replicated items of a service, and so its maps, queues, counters,
-boards, stores and schedules; and its configurations. Restarting the cluster of nodes itself is the job of
-``vsync.node.lifecycle``.
+This package has the procedures. The state machine that takes their decisions is ``vsync.node.durability``, and the
+formats of the files are in ``vsync.tools.logs``. What is logged are the replicated items of a service, and so its maps,
+queues, counters, boards, stores and schedules; and its configurations. Restarting the cluster of nodes itself is the
+job of ``vsync.node.lifecycle``.
 
 ``Recovery`` wraps the join of a service. If the group is running, the member joins it, gets the state, and replaces its
 log with a checkpoint of that. If not, it waits in a *lobby*, a group in which the waiting members show each other how
@@ -13,9 +13,9 @@ writes updates in batches, and lets its replies go only after the write. Begin w
 - ``recovery``: ``Recovery`` and ``force_recovery``: replaying a log, and what happens to a member whose log is
   damaged, or is ahead of the group.
 - ``health``: a member whose disk hangs leaves.
-- ``lobby``: the wait for a restart, and the number and era of that start.
-- ``holders``: the nodes among which the quorums of a service are counted.
-- ``coverage``: when a view has enough logs for updates to be acknowledged in it.
+- ``driver``: gives the state machine the list of nodes and the watermarks, and carries out its effects.
+- ``lobby``: the wait for a restart.
+- ``coverage``: asks whether all members have logged a view, so that updates can be acknowledged in it.
 - ``log_writer``: the write path: when updates are written and acknowledged (group commit).
 - ``checkpoints``: what a write consists of, and when a checkpoint is taken to compact the log.
 - ``retained``: items of a log for which the service has no tool, as after a rollback: they are kept until it has one.

@@ -16,8 +16,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
 from typing import Final
 
+from vsync.node.durability.marks import Mark
 from vsync.tools.logs.log import CHANGES, LogFile, Record, Staging, extend, parts_of
-from vsync.tools.logs.marks import Mark
 from vsync.tools.members.service import Service
 
 CHANGE_BYTES: Final = 32

@@ -1,12 +1,9 @@
-"""When a member may acknowledge what it has logged: only in a view that is *covered*.
+"""Covers each view of a member, so that it may acknowledge updates.
 
-A view is covered in three steps: its members are at least half of the holders; all of them have logged it; and then the
-watermark is raised to it. In that order, every majority of the holders has a log that reaches the watermark. If a
-member raised it after its own write, and then failed for good, the others would wait for its log for ever.
+It asks whether all members have logged the view, and then raises the watermark. ``vsync.node.durability.machine`` has
+the rule, and its reason.
 
-This happens once for each view, so an update costs nothing extra.
-
-Spec: Recovery (Raise, Acknowledge).
+Spec: Durability (Raise, Cover).
 """
 
 from __future__ import annotations
@@ -16,11 +13,8 @@ import contextlib
 from typing import Final
 
 from vsync.node.values.events import TOO_FEW
-from vsync.node.values.watermark_names import STARTS, VIEW
-from vsync.tools.durability.holders import Holders
+from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.log_writer import WRITTEN, LogWriter
-from vsync.tools.logs.marks import Mark
-from vsync.tools.logs.restart import position
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.envelopes import LOGGED, OWN
@@ -34,13 +28,13 @@ REPORT_SECONDS: Final = 1
 class Coverage:
     """Covers the views of one member, and begins the era of a forced quorum before it covers another."""
 
-    def __init__(self, writer: LogWriter, holders: Holders) -> None:
+    def __init__(self, writer: LogWriter, driver: MachineDriver) -> None:
         self.is_decided = False  # whether a view has been covered, or found to be too small
         self._writer = writer
-        self._holders = holders
+        self._driver, self._machine = driver, driver.machine
         self._member = member = writer.service._member
         self._changed = asyncio.Event()
-        self._all_know_eras = True
+        self._all_know_eras = True  # a member of an older release does not
         self._send_era = member.add_member_entry("era", self._era_begins, "gbcast")
         member.rollout.guard(RECOVERY, OWN + "era")
         member.on_views.append(lambda view: self._changed.set())
@@ -53,48 +47,53 @@ class Coverage:
         try:
             while True:
                 self._changed.clear()
-                await self._cover(self._writer.mark)
+                await self._cover()
                 await self._changed.wait()
         finally:
             member.process.on_list.remove(self._list_changed)
 
     def _list_changed(self) -> None:
-        self._writer.cover(0)
+        self._driver.record(self._machine.relist())
         self._changed.set()
 
     def _era_begins(self, request: Request[int]) -> None:
-        if self._writer.mark.starts < request.body:
+        if self._machine.replica.starts < request.body:  # every member asks for the era, and the first one counts
             self._writer.begin_era(request.body)
             self._changed.set()
 
-    async def _cover(self, mark: Mark) -> None:
-        member = self._member
-        if mark.starts < self._holders.era and self._all_know_eras and self.is_decided:
-            self._send_era(self._holders.era)
-        elif absent := self._holders.lacking(mark):
+    async def _cover(self) -> None:
+        machine, mark, listing = self._machine, self._machine.replica, self._driver.listing()
+        if self.is_decided and machine.needs_era(listing, self._all_know_eras):
+            self._send_era(listing.era)
+            return
+        if not listing.has_half(mark):
             self._decide()
-            await self._report_until_changed(absent)
-        elif await self._all_have_logged(mark):
-            if mark.starts < self._holders.era and self._all_know_eras:
-                self._send_era(self._holders.era)
-                return
-            if mark.era:
-                await member.process.raise_watermark(STARTS + member.name, mark.starts)
-            await member.process.raise_watermark(VIEW + member.name, position(mark))
-            if not self._changed.is_set():
-                self._writer.cover(position(mark))
+            await self._report_until_changed(sorted(listing.counted(mark).difference(mark.nodes)))
+            return
+        logged = await self._who_has_logged()
+        if self._changed.is_set():  # the answers are about an earlier view or list
+            return
+        listing = self._driver.listing()
+        if machine.may_raise(listing, logged, self._all_know_eras):
+            effects = machine.begin_raise(listing, logged, self._all_know_eras)
+            await self._driver.carry_out(effects, self._member.process)
+            if machine.raising:
+                self._driver.record(machine.cover())
+                self._writer.acknowledge()
             self._decide()
+        elif logged and machine.needs_era(listing, self._all_know_eras):
+            self._send_era(listing.era)
 
-    async def _all_have_logged(self, mark: Mark) -> bool:
-        """Wait for that, or return False if a member has failed. An older release does not always wait to reply."""
-        member, members = self._member, self._member.group.view.members
+    async def _who_has_logged(self) -> frozenset[str]:
+        """Wait until all members have logged the view, and return their nodes; or none, if a member has failed."""
+        member = self._member
         while not self._changed.is_set():
             with contextlib.suppress(CallFailed):
                 replies = await member.caller.ask(member.watch, LOGGED, WRITTEN, "cbcast", ALL)
                 self._all_know_eras = not replies.skipped and all(body == WRITTEN for body in replies.bodies)
-                return not replies.failed and set(members) <= set(replies.members)
+                return frozenset(() if replies.failed else map(member.service.node.address_of, replies.members))
             await asyncio.sleep(RETRY_SECONDS)
-        return False
+        return frozenset()
 
     def _decide(self) -> None:
         self.is_decided = True

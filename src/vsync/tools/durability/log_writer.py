@@ -5,7 +5,7 @@ these form the next batch. So a single update waits for one sync and no timer, a
 
 What a write consists of, an append or a checkpoint that replaces the log, is decided in ``checkpoints``.
 
-Spec: Recovery (Write).
+Spec: Durability (Apply, BeginWrite, EndWrite, Acknowledge).
 Paper: Birman and Joseph 1987, section 3.6.
 """
 
@@ -17,14 +17,12 @@ from collections import deque
 from collections.abc import AsyncIterator
 from typing import Final
 
-from msgspec.structs import replace
-
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
+from vsync.node.durability.marks import Mark
 from vsync.tools.durability.checkpoints import Checkpoints
+from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.logs.log import LogFile
-from vsync.tools.logs.marks import Mark
-from vsync.tools.logs.restart import position, restarted
 from vsync.tools.members.reply_batch import Held
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.members.service import Service
@@ -42,9 +40,9 @@ OLDER, WRITTEN = "older", "written"
 class LogWriter:
     """Logs the views and updates of a service."""
 
-    def __init__(self, service: Service, log_bytes: int) -> None:
+    def __init__(self, service: Service, driver: MachineDriver, log_bytes: int) -> None:
         self.service = service
-        self.mark = Mark()
+        self._driver, self._machine = driver, driver.machine
         self._member = service._member
         self.checkpoints = Checkpoints(service, log_bytes, on_staged=lambda: self._has_work.set())
         self._clear()
@@ -54,21 +52,21 @@ class LogWriter:
         service.entry(self._logged, name=LOGGED)
 
     def _clear(self) -> None:
-        self.written: Mark | None = None
+        self.written: Mark | None = None  # the mark of its last write since it has joined
         self._needs_flush = True
-        self._covered = 0  # the position up to which replies may go
-        self._uncovered: deque[tuple[int, Held]] = deque()  # the replies that are logged, each with its position
+        self._held: deque[tuple[Mark, Held]] = deque()  # the replies that are logged, each with the mark of its write
         self._awaiting: list[Request[str | None]] = []  # the requests that wait only for the next write
         self._has_work = asyncio.Event()
 
     @property
     def mark(self) -> Mark:
         """The position of the replicas. It is part of the state of the service."""
-        return replace(self._mark, updates=self._updates)
+        return self._machine.replica
 
     @mark.setter
     def mark(self, mark: Mark) -> None:
-        self._mark, self._updates = mark, mark.updates
+        if mark.starts:  # an empty one comes from resetting the service, and not from a group
+            self._driver.record(self._machine.join(mark))
 
     def reset(self, file: LogFile) -> None:
         """Prepare for a join. From now on, updates are collected and their replies are held."""
@@ -90,15 +88,14 @@ class LogWriter:
             if self._member.is_logged:
                 await self._write_the_rest()
 
-    def cover(self, covered: int) -> None:
-        """Let the replies go that are logged up to this position, now and from now on."""
-        self._covered = covered
-        while self._uncovered and self._uncovered[0][0] <= covered:
-            self._member.replies.send(self._uncovered.popleft()[1])
+    def acknowledge(self) -> None:
+        """Send the replies that may go. Call it when a view is covered; the next write records that in the log."""
+        self._send_replies()
+        self._has_work.set()
 
     def begin_era(self, era: int) -> None:
         """Continue in a new era. No update says what that does to the data, so the next write is a checkpoint."""
-        self.mark = replace(restarted(self.mark, era, "a forced quorum", sufficed=True), era=era)
+        self._driver.record(self._machine.begin_era(era, "a forced quorum"))
         self._member.begin_era(era)
         self.checkpoints.outdate()
 
@@ -106,15 +103,15 @@ class LogWriter:
 
     def _view_changed(self, view: View) -> None:
         nodes = tuple(map(self.service.node.address_of, self.service.group.view.members))
-        holders = tuple(sorted({*nodes, *self._mark.holders}.intersection(self.service.node.cluster)))
-        self._mark, self._needs_flush = replace(self._mark, view=view.number, nodes=nodes, holders=holders), True
+        self._driver.record(self._machine.install(view.number, nodes, self._driver.listing()))
+        self._needs_flush = True
         self._has_work.set()
 
     def _updated(self, item: str, changes: list[bytes], ask: Ask, sender: Address) -> None:
         self.checkpoints.add(item, changes)
         if not self._member.is_logged:
             return
-        self._updates += len(changes)
+        self._driver.record(self._machine.apply(len(changes)))
         self._needs_flush |= ask.kind not in UNIFORM and sender == self._member.group.me
         self._has_work.set()
 
@@ -136,40 +133,50 @@ class LogWriter:
     # -- Writes ---------------------------------------------------------------------------------
 
     async def _keep_writing(self) -> None:
-        """Spec: Recovery!Write."""
+        machine = self._machine
         while True:
             await self._has_work.wait()
             self._has_work.clear()
             if self.checkpoints.may_write():
-                mark, replies, awaiting, self._awaiting = self.mark, self._member.replies.take(), self._awaiting, []
-                if self.checkpoints.is_staged or mark != self.written:
-                    await self._write(mark)
-                self._uncovered.append((position(mark), replies))
-                self.cover(self._covered)
+                replies, awaiting, self._awaiting = self._member.replies.take(), self._awaiting, []
+                if self.checkpoints.is_staged or machine.next_mark() != self.written:
+                    await self._write()
+                if replies:
+                    self._held.append((machine.log, replies))
+                    self._send_replies()
                 for request in awaiting:
                     request._finish(request.body == OLDER or WRITTEN)
                 self._member.process.outbox.send(at_once=True)
 
-    async def _write(self, mark: Mark) -> None:
+    async def _write(self) -> None:
         """Write the updates so far, when they are sure to be those of the group.
 
         A uniform update is, once it is delivered. An own CBCAST is delivered at once, and needs a flush.
         """
-        write = self.checkpoints.next_write()
+        self._driver.record(self._machine.begin_write())
+        mark, write = self._machine.writing, self.checkpoints.next_write()
+        assert mark is not None
         needs_flush, self._needs_flush = self._needs_flush, False
         await self._member.doubts.settled()
         if needs_flush:
             await self.service.group.flush()
         await write(mark)
+        self._driver.record(self._machine.end_write())
         self.written = mark
         self._member.waiters.wake()
+
+    def _send_replies(self) -> None:
+        while self._held and self._machine.may_acknowledge(*self._held[0][0].reach):
+            mark, replies = self._held.popleft()
+            self._driver.record(self._machine.acknowledge(*mark.reach))
+            self._member.replies.send(replies)
 
     async def _write_the_rest(self) -> None:
         """Wait until the log has the updates for which nobody has waited; not for long, since that needs a majority."""
         try:
             async with asyncio.timeout(LEAVE_SECONDS):
                 await self._member.drained()
-                updates = self._updates
+                updates = self._machine.updates
                 await self.service.until(lambda: self.written and self.written.updates >= updates)
         except TimeoutError:
             self._member.log.warning("the last updates may not be logged", group=self.service.name)

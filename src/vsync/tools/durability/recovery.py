@@ -6,7 +6,7 @@ member whose disk hangs leaves, so that the others can continue.
 Logs can be added to a running service (``members.rollout``). To the specification, that is a forced start from an empty
 log by whichever member writes first, which the others join, and one update that has the state so far.
 
-Spec: Recovery.
+Spec: Durability, Recovery.
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.
 """
 
@@ -24,21 +24,22 @@ from msgspec.structs import replace
 from vsync.node import Node, Refused
 from vsync.node.client.inputs import awaited, sampled
 from vsync.node.client.user_code import stray_cancellation_as_error
+from vsync.node.durability.joins import Fate
+from vsync.node.durability.marks import Known, Mark
+from vsync.node.durability.restarts import first_starts
 from vsync.node.storage.database import DamagedError, StorageError, set_aside, was_set_aside
 from vsync.node.values.events import LOBBY, NoGroup, StateLost
 from vsync.node.values.watermark_names import STARTS, forced_start
 from vsync.tools.durability import lobby
 from vsync.tools.durability.backup_source import BackupSource
 from vsync.tools.durability.coverage import Coverage
+from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.health import Health
-from vsync.tools.durability.holders import Holders
 from vsync.tools.durability.log_writer import OLDER, LogWriter
 from vsync.tools.durability.retained import RetainedItems, load_item
-from vsync.tools.logs import restart
 from vsync.tools.logs.file_thread import off_loop
 from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import log_path, write_log
-from vsync.tools.logs.marks import Mark
 from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
@@ -48,6 +49,21 @@ from vsync.tools.rpc.replies import Unanswered
 
 DISCARDED: Final = ".discarded"
 """The suffix of the copy of a log whose last updates were never acknowledged, and are not in the group."""
+REFUSALS: Final = {
+    Fate.AHEAD: (
+        "{log} has updates that {name!r} lacks, since that was restarted from an older log. To join without them, move "
+        "the files of this log away. To go back to them, see `vsync restore`"
+    ),
+    Fate.LOST: (
+        "{name!r} has lost acknowledged updates, and {log} has them. This log shows that the service had gone farther "
+        "than the log from which it was restarted, so a disk was probably put back to an older copy. To go back to "
+        "these updates, see `vsync restore`. To join without them, move the files of this log away"
+    ),
+    Fate.UNLOGGED: (
+        "{name!r} runs without logs, so it lacks what {log} has. To go back to the log, stop the members that have no "
+        "Recovery. To join without its updates, move the files of this log away"
+    ),
+}
 
 
 async def force_recovery(node: Node, name: str) -> None:
@@ -109,19 +125,20 @@ class Recovery:
     ) -> None:
         checked_client(service)
         self.service = service
-        self._holders = Holders(service.node, nodes)
+        self._driver = MachineDriver(service, nodes)
+        self._machine = self._driver.machine
         if not (directory := directory or service.node.settings.directory):
             raise Refused(
                 "no directory for the log: give the node a data directory (directory= or VSYNC_DIRECTORY; "
                 "directories=True in a simulation)"
             )
         if (own := service.node.address) not in self.nodes or not set(nodes) <= set(service.node.cluster):
-            raise Refused(f"nodes={self._holders.named} is invalid: list nodes of the cluster, including {own}")
+            raise Refused(f"nodes={sorted(nodes)} is invalid: list nodes of the cluster, including {own}")
         self.path = log_path(directory, service.name)
         self.has_restarted = False
-        self._writer = LogWriter(service, log_bytes)
-        self._coverage = Coverage(self._writer, self._holders)
-        self._lobby = lobby.Lobby(service, self._holders)
+        self._writer = LogWriter(service, self._driver, log_bytes)
+        self._coverage = Coverage(self._writer, self._driver)
+        self._lobby = lobby.Lobby(service, self._driver)
         self._backups = BackupSource(self._writer, self.path.parent)
         self._retained = RetainedItems(service._member)
         self._discard = {discard} if isinstance(discard, str) else set(discard)
@@ -134,7 +151,7 @@ class Recovery:
     @property
     def nodes(self) -> list[str]:
         """The addresses of all nodes that may have a member, without those that were removed from the cluster."""
-        return self._holders.possible
+        return sorted(self._driver.listing().possible)
 
     @contextlib.asynccontextmanager
     async def _serving(self) -> AsyncIterator[None]:
@@ -142,22 +159,22 @@ class Recovery:
         fresh = await states.save_whole()
         async with self._opened() as (file, mark):
             member.background.append(partial(self._health.watch, file))
+            self._driver.record(self._machine.open(mark))
             while True:
-                if start := await self._lobby.wait(mark):
+                if restarts := await self._lobby.wait():
                     await states.load_whole(fresh)
-                    await self._reload(await file.run("read log", file.read, Batch()), start)
+                    await self._reload(await file.run("read log", file.read, Batch()))
                 self._writer.reset(file)
                 self._is_added = False
                 async with contextlib.AsyncExitStack() as block:
                     try:
-                        await block.enter_async_context(member.serving(create=bool(start)))
+                        await block.enter_async_context(member.serving(create=restarts))
                         self.has_restarted = member.group.brought_state
-                        if start and self.has_restarted:
-                            await self._claim(start)
-                        await self._check_not_ahead(file, mark)
-                        await self._may_write()
+                        await (self._claim() if self.has_restarted else self._compare(file))
+                        await self._admit()
                     except (NoGroup, StateLost, Unanswered):
                         await block.aclose()
+                        self._driver.record(self._machine.retry())
                         await asyncio.sleep(RETRY_SECONDS)  # for other joiners to leave, too
                         continue
                     async with in_background(self._coverage.keep_covering), self._writer.writing():
@@ -189,23 +206,19 @@ class Recovery:
                 mark = Mark(replaces_damaged=sampled("log was set aside", partial(was_set_aside, self.path), False))
             yield file, mark
 
-    async def _claim(self, start: lobby.Start) -> None:
-        """Take the number of a start. Several members may have chosen it, but only one has the group at a time."""
+    async def _claim(self) -> None:
         process = self.service._member.process
-        known = await self._lobby.known(process)
-        if known.view > start.view or known.starts >= start.number:
+        known = await self._driver.known(process)
+        if not self._machine.may_claim(known):
             raise NoGroup("another member has restarted the group since")
-        await process.raise_watermark(STARTS + self.service.name, start.number)
+        await self._driver.carry_out(self._machine.claim(known), process)
 
-    async def _reload(self, stored: Batch, start: lobby.Start) -> None:
-        member, process = self.service._member, await self.service.node._sending_process()
-        starter = f"{process.system[:12]}/{process.address}"
-        mark = restart.restarted(stored.mark, start.number, starter, sufficed=start.sufficed)
-        self._writer.mark = replace(mark, holders=start.holders, era=start.number if start.begins_era else mark.era)
+    async def _reload(self, stored: Batch) -> None:
+        member, mark = self.service._member, self._machine.replica
         for name, chunks in (stored.checkpoint or {}).items():
             await self._reload_item(name, chunks, [change for item, change in stored.changes if item == name])
-        if start.begins_era:
-            member.begin_era(start.number)
+        if mark.era == mark.starts:
+            member.begin_era(mark.era)
         if stored.mark.starts and (lost := member.rollout.states_of_application()):
             event = "restarting without state that is not logged; to keep it, use a Replicated item"
             member.log.warning(event, group=member.name, states=lost)
@@ -225,23 +238,21 @@ class Recovery:
             event = "keeping a logged item that has no tool; to delete it, name it in discard= of Recovery"
             member.log.warning(event, group=member.name, item=name)
 
-    async def _check_not_ahead(self, file: LogFile, own: Mark) -> None:
-        name, group = self.service.name, self._writer.mark
-        if own.starts and (self._is_added or not self.service._member.is_logged):
-            raise StorageError(
-                f"{name!r} runs without logs, so it lacks what {self.path} has. To go back to the log, stop the "
-                "members that have no Recovery. To join without its updates, move the files of this log away"
-            )
-        if self.has_restarted or not restart.is_ahead(own, group):
+    async def _compare(self, file: LogFile) -> None:
+        """Refuse to replace a log that may have acknowledged updates, and keep a copy of one that has others."""
+        member, machine, name = self.service._member, self._machine, self.service.name
+        known = await self._driver.known(member.process) if machine.is_ahead() else Known()
+        if machine.phase != "joining":  # a group without logs has given this member no mark
+            self._driver.record(machine.join(machine.replica))
+        self._driver.record(machine.compare(known, member.is_logged and not self._is_added))
+        assert machine.fate is not None
+        if machine.fate.is_refused:
+            raise StorageError(REFUSALS[machine.fate].format(log=self.path, name=name))
+        if not machine.fate.is_copied:
             return
-        is_foreign = own.starts < (await self._lobby.known(self.service._member.process)).era
-        if is_foreign or not restart.is_unacknowledged(own, group):
-            raise StorageError(
-                f"{self.path} has updates that {name!r} lacks, since that was restarted from an older log. To join "
-                "without them, move the files of this log away. To go back to them, see `vsync restore`"
-            )
-        if own.era < group.era:
-            suffix, event = f".before-era-{group.era}", "the log has updates that were given up by a forced quorum"
+        if machine.fate is Fate.GIVEN_UP:
+            suffix = f".before-era-{machine.replica.era}"
+            event = "the log has updates that were given up by a forced quorum"
         else:
             suffix, event = DISCARDED, "the group has restarted without unacknowledged updates"
         copy = self.path.with_name(self.path.name + suffix)
@@ -249,25 +260,24 @@ class Recovery:
             await file.run("copy log", lambda: write_log(copy, file.read()), None)
         self.service._member.log.warning(event, group=name, copy=copy)
 
-    async def _may_write(self) -> None:
-        """Wait until an older member has logged a view with this one.  Spec: Recovery!MayWrite."""
+    async def _admit(self) -> None:
+        """Wait until an older member has logged a view with this one."""
         me, members = self.service.me, self.service.group.view.members
         if any(each.site == me.site for each in members[: members.index(me)]):
             raise Refused(f"this node already has a member of {self.service.name!r}, and only one can use its log")
         if not self.has_restarted and not self._is_added and self.service._member.is_logged:
             await self.service.call(LOGGED, OLDER)
+        self._driver.record(self._machine.admit())
 
     async def _number_the_start(self) -> int:
-        """Spec: Recovery!NextStarts."""
-        known = await self._lobby.known(self.service._member.process)
-        start = max(known.starts, restart.starts_of(known.view), known.era) + 1
-        await self.service._member.process.raise_watermark(STARTS + self.service.name, start)
-        return start
+        process = self.service._member.process
+        starts = first_starts(await self._driver.known(process))
+        await process.raise_watermark(STARTS + self.service.name, starts)
+        return starts
 
-    def _begin_logging(self, start: int) -> None:
-        """Spec: Recovery!ReloadWith."""
+    def _begin_logging(self, starts: int) -> None:
         service, self._is_added = self.service, True
         view = service.group.view
-        mark = restart.restarted(Mark(), start, f"{service._member.process.system[:12]}/{view.members[0]}")
+        starter = f"{service._member.process.system[:12]}/{view.members[0]}"
         nodes = tuple(map(service.node.address_of, view.members))
-        self._writer.mark = replace(mark, view=view.number, updates=1, nodes=nodes, holders=nodes)
+        self._driver.record(self._machine.begin_logging(starts, starter, view.number, nodes))

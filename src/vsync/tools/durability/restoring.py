@@ -4,7 +4,7 @@ The new directory has the most advanced copy of each service, and the greatest v
 and no addresses, so any node may use it. Its logs name no members, so a service waits for all its nodes, and then
 restarts from the best of their logs, in a new era. Logs of earlier eras never restart it.
 
-Spec: Recovery (Force), Watermarks (Bootstrap).
+Spec: DurabilityDecisions (Restored), Recovery (Force), Watermarks (Bootstrap).
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from collections.abc import AsyncGenerator, Generator, Iterable
 from pathlib import Path
 from typing import Final
 
-from msgspec.structs import replace
-
 from vsync.node import Refused
+from vsync.node.durability.marks import Known, Mark, position, reaches
+from vsync.node.durability.restarts import restored
 from vsync.node.storage import persistent_state
 from vsync.node.storage.atomic import new_directory
 from vsync.node.storage.database import DAMAGED, DamagedError, StorageError, check_restore_finished
@@ -29,12 +29,10 @@ from vsync.node.storage.scratch_copy import reading, scratch_copy
 from vsync.node.values.eras import next_era
 from vsync.node.values.watermark_names import ERA, RESTORED, STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
 from vsync.tools.durability.backups import Contents
-from vsync.tools.logs import restart
 from vsync.tools.logs.backup_format import BackupReader
 from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import log_path, logs_in, write_log
-from vsync.tools.logs.marks import Mark
 
 UNTIMED_TOKENS: Final = 1 << 40
 """How many fencing tokens are skipped if this host's clock is behind the source, and cannot tell how old that is."""
@@ -196,7 +194,7 @@ def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
         )
     watermarks = _greatest(source.watermarks for source in sources if source.is_directory)
     for name in logged_services(watermarks):
-        if restart.position(marks.get(name, Mark())) < watermarks[VIEW + name]:
+        if not reaches(marks.get(name, Mark()), Known(view=watermarks[VIEW + name])):
             raise Refused(
                 f"nothing was restored, because {name!r} has gone farther than any of these logs, so acknowledged "
                 "updates may be missing. Add the directory with its latest log to the sources. If that is lost, "
@@ -214,13 +212,11 @@ def _tokens_after(source: _Source) -> int:
 
 
 def _set_position(path: Path, name: str, mark: Mark, watermarks: dict[str, int]) -> dict[str, int]:
-    """Let a log reach the watermark of its service, by a start of its own if need be; return the new watermarks."""
-    view, starts = watermarks.get(VIEW + name, 0), max(watermarks.get(STARTS + name, 0), mark.starts)
-    if restart.position(mark) < view:
-        starts = max(starts, restart.starts_of(view)) + 1
-        mark = restart.restarted(mark, starts, "a restore")
+    """Give a log the mark of a restored one, and return the new watermarks of its service."""
+    known = Known(view=watermarks.get(VIEW + name, 0), starts=watermarks.get(STARTS + name, 0))
+    mark = restored(mark, known, "a restore")
     with contextlib.closing(LogFile(path)) as file:
         file.mark()
-        file.append(replace(mark, nodes=(), holders=()), [])
-    era = next_era(starts, watermarks[RESTORED])
-    return {VIEW + name: restart.position(mark), STARTS + name: starts, ERA + name: era}
+        file.append(mark, [])
+    starts = max(known.starts, mark.starts)
+    return {VIEW + name: position(mark), STARTS + name: starts, ERA + name: next_era(starts, watermarks[RESTORED])}

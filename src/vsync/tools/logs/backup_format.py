@@ -20,11 +20,11 @@ from typing import IO, Final
 import msgspec
 from msgspec import Struct
 
+from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.scratch_copy import reading
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.log import Batch
-from vsync.tools.logs.marks import Mark
 from vsync.tools.logs.streams import PIECE_BYTES, open_descriptor
 
 FORMAT: Final = "vsync backup"

@@ -27,10 +27,10 @@ from typing import Final, TypeVar
 from msgspec import Struct, field
 
 from vsync.node.client.inputs import awaited, sampled
+from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DAMAGED, DamagedError, Database, StorageError
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.file_thread import FileThread
-from vsync.tools.logs.marks import Mark
 
 FORMAT: Final = "log of a vsync service"
 VERSION: Final = 2

@@ -15,6 +15,7 @@ which is short.
 - `lease`: leases, for each site separately.
 - `watermarks`: the watermarks of all nodes, for each name separately.
 - `lifecycle`: how nodes become sites, for each cluster separately.
+- `durability`: the members of a logged service, for each service separately.
 - `tools`: the tools, whose steps are already recorded in the shape of the specification.
 
 A trace has only what the state machines did, but the specification also has steps of the environment. Writers such as

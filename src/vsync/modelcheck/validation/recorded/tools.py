@@ -20,7 +20,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     word,
 )
 
-MODULES: Final = ("CoordinatorCohort", "Semaphores", "Recovery", "Transactions", "Migration")
+MODULES: Final = ("CoordinatorCohort", "Semaphores", "Transactions", "Migration")
 
 
 def _steps(trace: Sequence[Line]) -> Steps:

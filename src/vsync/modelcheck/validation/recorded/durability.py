@@ -1,0 +1,177 @@
+"""Writes the steps of the members of logged services for ``TraceDurability``, for each service separately.
+
+The steps are recorded in the shape of the specification. What remains is to number the nodes in the order of their
+addresses, and to write each mark only once.
+
+Spec: TraceDurability.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.modelcheck.validation.recorded.writing import (
+    Line,
+    Names,
+    Steps,
+    Writer,
+    actions,
+    record,
+    set_of,
+    truth,
+    what_is_wrong,
+)
+from vsync.node.values.eras import clock_of
+
+_Numbered = tuple[int, Line]
+_Convert = Callable[[Any], object]
+_MISTAKES: Final = (KeyError, TypeError, ValueError, AttributeError)
+_RENAMED: Final = {"listing": "list", "had_logs": "hadLogs", "know_eras": "knowEras"}
+"""The arguments whose names in the specification differ."""
+
+
+def _steps(trace: Sequence[Line]) -> list[Steps]:
+    services: dict[str, list[_Numbered]] = defaultdict(list)
+    number, parts = 0, []
+    try:
+        for number, line in actions(trace, ("Durability",), "node"):
+            services[line["variables"]["service"]].append((number, line))
+        for lines in services.values():
+            # The first pass finds the nodes. Their order has to be kept, because it breaks ties between logs.
+            first = _Service()
+            for number, line in lines:  # noqa: B007  (the error names the line)
+                first.step(line)
+            service = _Service(sorted(first.nodes.numbers))
+            steps = [(place, service.step(line)) for place, line in lines]
+            marks = ",\n     ".join(service.marks)
+            parts.append(Steps(prologue=f"marks |-> <<{marks}>>", processes=len(service.nodes.numbers), steps=steps))
+    except _MISTAKES as error:
+        raise InputError(f"line {number} is not a step of Durability: {what_is_wrong(error)}") from None
+    return parts
+
+
+class _Service:
+    """Writes the values in the steps of one service."""
+
+    def __init__(self, nodes: Iterable[str] = ()) -> None:
+        self.nodes = Names()
+        self.nodes.set(nodes)
+        self.marks: dict[str, int] = {}  # by its text: the place of each mark in the trace's table
+        self._starters = Names()
+        counts: dict[str, _Convert] = {"starts": _number, "view": _number, "updates": _number}
+        self._arguments: dict[str, dict[str, _Convert]] = {
+            "Open": {"mark": self._mark},
+            "Retry": {},
+            "Restart": {"survey": self._survey, "starter": self._starter},
+            "Claim": {"known": _known},
+            "Join": {"mark": self._mark},
+            "Compare": {"known": _known, "had_logs": truth},
+            "Admit": {},
+            "Install": {"view": _number, "nodes": self.nodes.sequence, "listing": self._listing},
+            "Apply": {"count": _number},
+            "BeginEra": {"era": _number, "starter": self._starter},
+            "BeginLogging": {
+                "starts": _number,
+                "starter": self._starter,
+                "view": _number,
+                "nodes": self.nodes.sequence,
+            },
+            "Relist": {},
+            "BeginWrite": {},
+            "EndWrite": {},
+            "Raise": {"listing": self._listing, "logged": self.nodes.set, "know_eras": truth},
+            "Cover": {},
+            "Acknowledge": counts,
+            "Remove": {"m": self.nodes, "copies": self._copies},
+            "Promote": {"copies": self._copies, "waited": truth},
+        }
+        self._source = counts | {"starter": self._starter}
+
+    def step(self, line: Line) -> str:
+        """Return a step as a record: its action, its node, its arguments, and the variables ``after`` it."""
+        name = line["action"].partition("!")[2]
+        if name not in self._arguments:
+            raise ValueError(line["action"])
+        fields = {"action": f'"Durability!{name}"', "n": self.nodes(line["node"])}
+        for argument, convert in self._arguments[name].items():
+            fields[_RENAMED.get(argument, argument)] = convert(line["arguments"][argument])
+        if name not in ("Remove", "Promote"):
+            marks = dict.fromkeys(("log", "replica", "writing"), self._mark)
+            positions = dict.fromkeys(("surveyed", "raising", "covered"), _position)
+            fields["after"] = _record(line["variables"], marks | positions, phase=_text, fate=_text, replied=_number)
+        return record(fields)
+
+    def _starter(self, name: str) -> int:
+        return self._starters(name) if name else 0
+
+    def _mark(self, mark: Line) -> int:
+        text = _record(
+            mark,
+            self._source,
+            nodes=self.nodes.sequence,
+            holders=self.nodes.set,
+            era=_number,
+            restarts=self._sources,
+            covered=_position,
+            damaged=truth,
+            short=truth,
+        )
+        return self.marks.setdefault(text, len(self.marks) + 1)
+
+    def _sources(self, sources: Sequence[Line]) -> str:
+        return f"<<{', '.join(_record(source, self._source, sufficed=truth) for source in sources)}>>"
+
+    def _listing(self, listing: Line) -> str:
+        roles = dict.fromkeys(("listed", "named", "learners", "nonVoters"), self.nodes.set)
+        return _record(listing, roles, era=_number, strict=truth)
+
+    def _copies(self, copies: Line) -> str:
+        nodes = dict.fromkeys(("states", "latest", "holders", "listed"), self.nodes.set)
+        return _record(copies, nodes, logged=truth, strict=truth)
+
+    def _survey(self, survey: Line) -> str:
+        return _record(
+            survey,
+            {"marks": self._marks_by_node, "list": self._listing},
+            known=_known,
+            running=self.nodes.set,
+            waited=truth,
+            forced=truth,
+            clock=lambda microseconds: clock_of(int(microseconds)),
+        )
+
+    def _marks_by_node(self, marks: Line) -> str:
+        return set_of(f"<<{self.nodes(node)}, {self._mark(mark)}>>" for node, mark in marks.items())
+
+
+def _record(value: Line, fields: dict[str, Any], **more: _Convert) -> str:
+    return record({name: convert(value[name]) for name, convert in (fields | more).items()})
+
+
+def _known(known: Line) -> str:
+    return _record(known, {}, view=_position, starts=_number, doubted=_position, era=_number)
+
+
+def _position(pair: Sequence[int]) -> str:
+    starts, view = pair
+    return f"<<{_number(starts)}, {_number(view)}>>"
+
+
+def _number(value: int) -> int:
+    if type(value) is not int or not 0 <= value < 1 << 31:  # the range of TLC's integers
+        raise ValueError(value)
+    return value
+
+
+def _text(value: str) -> str:
+    if value and not value.replace(" ", "").isalpha():
+        raise ValueError(value)
+    return f'"{value}"'
+
+
+TRACE_DURABILITY: Final = Writer(
+    module="TraceDurability", steps=_steps, constants={"Node": "RecordedProcesses"}, view="Position"
+)

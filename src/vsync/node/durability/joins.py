@@ -1,0 +1,90 @@
+"""What becomes of the log with which a member joins a running group.
+
+A joiner gets the state of the group, and replaces its log with that. Normally the group has all that the log has. But
+suppose that a and b log the update x, all fail, and c restarts the service without x. When a comes back, its log is
+*ahead*. If the watermark showed that the log of c sufficed, x was never acknowledged: a keeps a copy of its log, and
+continues. Otherwise x may have been acknowledged, so a fails, and leaves the decision to an operator.
+
+Spec: DurabilityDecisions (When a longer log is discarded).
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from itertools import pairwise
+
+from vsync.node.durability.marks import Known, Mark, position
+
+
+class Fate(StrEnum):
+    """How the log of a joiner relates to the group."""
+
+    CONTAINED = "contained"  # the group has all that was acknowledged of it, and all else that it can have
+    UNACKNOWLEDGED = "unacknowledged"  # it has further updates, of which nobody was told
+    GIVEN_UP = "given up"  # it has further updates, which a forced quorum has given up
+    AHEAD = "ahead"  # the group was restarted from an older log, which was not known to suffice
+    LOST = "lost"  # it proves that the group was restarted from a log that only seemed to suffice
+    UNLOGGED = "unlogged"  # the group has run without logs
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the member fails, and leaves its log as it is."""
+        return self in (Fate.AHEAD, Fate.LOST, Fate.UNLOGGED)
+
+    @property
+    def is_copied(self) -> bool:
+        """Whether the member keeps a copy of its log before it writes."""
+        return self in (Fate.UNACKNOWLEDGED, Fate.GIVEN_UP)
+
+
+def fate_of(log: Mark, group: Mark, known: Known) -> Fate:
+    """Compare the log of a joiner with its group.  Spec: DurabilityDecisions!Fate."""
+    if not is_ahead(log, group):
+        return Fate.CONTAINED
+    sources = replacing(log, group)
+    if log.starts < known.era or not sources:  # the numbers of a log from before a restore say nothing
+        return Fate.AHEAD
+    if log.era < group.era:
+        return Fate.GIVEN_UP
+    if any(proves_loss(log, source) for source in sources):
+        return Fate.LOST
+    return Fate.UNACKNOWLEDGED
+
+
+def is_ahead(log: Mark, group: Mark) -> bool:
+    """Whether a joiner's log may have updates that the group lacks.
+
+    Views are compared before updates: a member that failed may have logged updates which the survivors never got, and
+    of which nobody was told.
+    """
+    if not log.updates:
+        return False
+    if log.starts == group.starts:  # the view that this member has joined is later than any that it can have logged
+        return log.view >= group.view or not may_be_same_start(log, group)
+    oldest = group.restarts[0] if group.restarts else group  # an older release remembers no restarts
+    if log.starts < oldest.starts:
+        return log.updates > oldest.updates
+    return all(source.reach < log.reach for source in group.restarts if may_be_same_start(log, source))
+
+
+def replacing(log: Mark, group: Mark) -> list[Mark]:
+    """The logs that sufficed, and from which the group was restarted in place of this one."""
+    sources = []
+    for source, after in pairwise((*group.restarts, group)):
+        is_skipped = source.starts < log.starts < after.starts  # a start that failed before any view was covered
+        if source.sufficed and (may_be_same_start(log, source) or is_skipped):
+            sources.append(source)
+    return sources
+
+
+def proves_loss(log: Mark, source: Mark) -> bool:
+    """Whether a log shows that the source did not suffice after all, and lacks updates.
+
+    That happens when a disk is put back to an older copy, which has an older watermark, too.
+    """
+    return position(source) < log.covered and (source.starts < log.starts or source.updates < log.updates)
+
+
+def may_be_same_start(one: Mark, other: Mark) -> bool:
+    """Without watermarks, two starts can have one number. An older release does not say who has made a start."""
+    return one.starts == other.starts and (one.starter == other.starter or not one.starter or not other.starter)

@@ -1,0 +1,94 @@
+"""Whether a change of the list of nodes would endanger the data of a service.
+
+Suppose that the nodes a, b and c hold a log, and that c has been down while a and b acknowledged updates. If a were
+removed now, those updates would be on one disk. So the removal waits until c, or a new node, has the latest log.
+
+Spec: Durability (Remove, Promote), DurabilityDecisions (RemovalRisk).
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Any
+
+from attrs import frozen
+
+from vsync.actions import ActionTaken, action
+from vsync.node.durability.holders import is_half
+from vsync.types import Address
+
+
+@frozen(kw_only=True)
+class Copies:
+    """What a node has heard about the copies of one service. Nodes are named by their addresses."""
+
+    logged: bool  # whether the service has a watermark
+    states: frozenset[str]  # the nodes whose members have its state in memory
+    latest: frozenset[str]  # the running nodes whose logs reach the watermark
+    holders: frozenset[str]  # the voters that have a log, or were never heard
+    listed: frozenset[str]
+    strict: bool  # whether an update needs half of the holders
+
+    def as_json(self) -> dict[str, Any]:
+        """The copies as the specification has them."""
+        nodes = {"states": self.states, "latest": self.latest, "holders": self.holders, "listed": self.listed}
+        return {name: sorted(each) for name, each in nodes.items()} | {"logged": self.logged, "strict": self.strict}
+
+
+class Risk(StrEnum):
+    """Why a node must not be removed now."""
+
+    NONE = "none"
+    ONLY_STATE = "only state"  # no other node has a member with the state
+    ONLY_LOG = "only log"  # no member runs, and no other node has the latest log
+    NOT_LOGGED_YET = "not logged yet"  # another node has the state, but only in memory
+    TOO_FEW_LOGS = "too few logs"  # fewer than half of the other holders have the latest log
+
+
+def removal_risk(node: str, copies: Copies) -> Risk:
+    """Decide whether a node may be removed. One that is down has no copy that anybody knows of, so it always may."""
+    staying = copies.listed - {node}
+    if node in copies.states and copies.states.isdisjoint(staying):
+        return Risk.ONLY_STATE
+    if not copies.logged or node not in copies.states | copies.latest:
+        return Risk.NONE
+    if copies.latest.isdisjoint(staying):  # a joiner starts over if the older members go before it has a log
+        return Risk.NOT_LOGGED_YET if copies.states else Risk.ONLY_LOG
+    if copies.strict and not is_half(copies.latest, copies.holders - {node}):
+        return Risk.TOO_FEW_LOGS
+    return Risk.NONE
+
+
+def may_promote(node: str, copies: Copies, waited: bool) -> bool:
+    """Decide whether a learner may become a voter.
+
+    If it has the state only in memory, it would count as a holder without a log. It waits, but not for ever: the
+    service may no longer have logs.
+    """
+    return waited or not copies.logged or node not in copies.states or node in copies.latest
+
+
+class ListChanges:
+    """The steps in which a node agrees to a change, for one service. They change no variable."""
+
+    def __init__(self, who: Address, node: str, service: str, *, recording: bool = False) -> None:
+        self.who = who
+        self.node = node
+        self.service = service
+        self.recording = recording
+
+    def snapshot(self) -> dict[str, Any]:
+        """What a recorded step has besides its arguments."""
+        return {"service": self.service}
+
+    @action("Durability!Remove")
+    def remove(self, m: str, copies: Copies) -> list[ActionTaken]:
+        """Agree to the removal of node m."""
+        assert removal_risk(m, copies) is Risk.NONE
+        return []
+
+    @action("Durability!Promote")
+    def promote(self, copies: Copies, waited: bool) -> list[ActionTaken]:
+        """Agree to become a voter."""
+        assert may_promote(self.node, copies, waited)
+        return []

@@ -1,0 +1,112 @@
+"""The mark of a log, which says how far it goes, and the watermarks with which it is compared.
+
+Spec: DurabilityDecisions (NoMark, NothingKnown).
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from attrs import frozen
+from msgspec import Struct
+
+RESTARTS_MAX: Final = 32
+"""How many restarts a ``Mark`` remembers."""
+VIEW_BITS: Final = 32
+
+
+class Mark(Struct, frozen=True, omit_defaults=True):
+    """How far a log or a replica goes. It is stored in logs and backups, so its fields keep their names."""
+
+    starts: int = 0  # the number of the group's latest start
+    view: int = 0  # counted from that start
+    updates: int = 0  # of all starts
+    nodes: tuple[str, ...] = ()  # those of the view, oldest first
+    has_joined: bool = False  # only older releases use it
+    starter: str = ""  # the process that has made this start
+    restarts: tuple[Mark, ...] = ()  # the logs from which the group was last restarted, oldest first
+    sufficed: bool = False  # of one of the restarts: the watermark showed it to have every acknowledged update
+    era: int = 0  # the start with which the era began; see ``vsync.node.values.eras``
+    holders: tuple[str, ...] = ()  # the nodes that have had a member in this era
+    replaces_damaged: bool = False  # of an empty log: it does not show that the service is new
+    may_be_short: bool = False  # of a log that has lost the record of its progress: it may lack its end
+    covered: int = 0  # of a log: the position of the latest view that its member saw covered
+
+    @property
+    def is_restored(self) -> bool:
+        """Whether ``vsync restore`` has written the log, and no member since."""
+        return bool(self.starts) and not self.nodes
+
+    @property
+    def reach(self) -> tuple[int, int, int]:
+        """What is compared to tell which of two logs goes farther.  Spec: DurabilityDecisions!Shorter."""
+        return self.starts, self.view, self.updates
+
+    def as_json(self) -> dict[str, Any]:
+        """The mark as the specification has it."""
+        return self._common() | {
+            "nodes": list(self.nodes),
+            "holders": list(self.holders),
+            "era": self.era,
+            "restarts": [source._common() | {"sufficed": source.sufficed} for source in self.restarts],
+            "covered": as_pair(self.covered),
+            "damaged": self.replaces_damaged,
+            "short": self.may_be_short,
+        }
+
+    def _common(self) -> dict[str, Any]:
+        return {"starts": self.starts, "view": self.view, "updates": self.updates, "starter": self.starter}
+
+
+@frozen
+class Known:
+    """The watermarks of a service. All nodes keep them, outside the logs."""
+
+    view: int = 0  # the position of the latest view in which an update may have been acknowledged
+    starts: int = 0  # the number of the latest start
+    doubted: int = 0  # the value of ``view`` when the watermarks were last found to be possibly stale
+    era: int = 0  # the era that a restore has set
+
+    @property
+    def is_trusted(self) -> bool:
+        """Whether nothing was acknowledged beyond ``view``. A doubt ends when that is raised again."""
+        return self.starts > 0 and (self.doubted == 0 or self.view > self.doubted)
+
+    @property
+    def last_start(self) -> int:
+        """The greatest start that either watermark shows."""
+        return max(self.starts, self.view >> VIEW_BITS)
+
+    def as_json(self) -> dict[str, Any]:
+        """The watermarks as the specification has them."""
+        return {"view": as_pair(self.view), "starts": self.starts, "doubted": as_pair(self.doubted), "era": self.era}
+
+
+def position(mark: Mark) -> int:
+    """The start and the view of a mark in one number, which a watermark can hold."""
+    return mark.starts << VIEW_BITS | mark.view
+
+
+def as_pair(position: int) -> list[int]:
+    """The start and the view of a position."""
+    return list(divmod(position, 1 << VIEW_BITS))
+
+
+def reaches(mark: Mark, known: Known) -> bool:
+    """Whether a log has the latest view in which an update may have been acknowledged."""
+    return position(mark) >= known.view
+
+
+def restarted(mark: Mark, starts: int, starter: str, *, sufficed: bool = False) -> Mark:
+    """The mark of a group that continues from this one with a new start."""
+    source = Mark(mark.starts, mark.view, mark.updates, starter=mark.starter, sufficed=sufficed)
+    return Mark(
+        starts,
+        mark.view,
+        mark.updates,
+        mark.nodes,
+        starter=starter,
+        restarts=(*mark.restarts, source)[-RESTARTS_MAX:],
+        era=mark.era,
+        holders=mark.holders,
+    )

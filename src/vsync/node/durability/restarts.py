@@ -1,0 +1,227 @@
+"""How a logged service restarts after all its members have failed: from which log, and with which number.
+
+Members that find no group meet in a lobby, and show each other their marks. Normally the watermark decides: a log that
+reaches it has every acknowledged update, and one that falls short restarts the group only if an operator says so. If
+the watermarks themselves may be lost, the logs have to vouch for each other.
+
+Spec: DurabilityDecisions (Whether a log suffices; Starts and eras).
+Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from attrs import frozen
+from msgspec.structs import replace
+
+from vsync.node.durability.holders import Listing, is_majority
+from vsync.node.durability.marks import Known, Mark, position, reaches, restarted
+from vsync.node.values.eras import next_era
+
+BEHIND: Final = "the group has gone farther than any of these logs"
+SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sqlite-progress is missing or damaged"
+
+Marks = Mapping[str, Mark]
+"""The marks of the members in a lobby, by their nodes."""
+
+
+@frozen(kw_only=True)
+class Survey:
+    """What a member has learnt in the lobby."""
+
+    marks: Marks
+    known: Known
+    listing: Listing
+    running: frozenset[str] = frozenset()  # the nodes that are up, with or without a member
+    waited: bool = False  # whether it has given their members some time to come
+    forced: bool = False  # whether an operator lets exactly these members restart
+    clock: int = 0  # the wall clock, in microseconds
+
+    def as_json(self) -> dict[str, Any]:
+        """The survey as the specification has it."""
+        return {
+            "marks": {node: mark.as_json() for node, mark in self.marks.items()},
+            "known": self.known.as_json(),
+            "list": self.listing.as_json(),
+            "running": sorted(self.running),
+            "waited": self.waited,
+            "forced": self.forced,
+            "clock": self.clock,
+        }
+
+
+@frozen
+class Verdict:
+    """The node that restarts the group; or else the nodes that are ``missing``, or why the logs may be behind."""
+
+    first: str = ""
+    missing: frozenset[str] = frozenset()
+    doubt: str = ""
+
+
+# -- Whether a log suffices -------------------------------------------------------------------------
+
+
+def verdict_on(survey: Survey) -> Verdict:
+    """Decide who restarts the group.  Spec: DurabilityDecisions!Restarts."""
+    marks = usable(survey)
+    if survey.forced:
+        # A log of another history is better than none, if the operator insists.
+        return Verdict(farthest_of(marks if best_of(marks).starts else survey.marks))
+    if survey.known.is_trusted:
+        return by_the_watermark(marks, survey)
+    return by_the_logs(marks, survey.known, survey.listing)
+
+
+def by_the_watermark(marks: Marks, survey: Survey) -> Verdict:
+    """Decide while the watermarks are trusted: one whole log that reaches them suffices."""
+    missing = missing_from(marks, survey.listing)
+    reaching = [mark for mark in marks.values() if reaches(mark, survey.known)]
+    if not reaching:
+        return Verdict(missing=missing, doubt=BEHIND)
+    if all(mark.may_be_short for mark in reaching):
+        return Verdict(missing=missing, doubt=SHORT)
+    if awaited(marks, survey):
+        return Verdict(missing=missing)
+    return Verdict(last_to_fail(marks, survey.listing))
+
+
+def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
+    """The absent nodes that are worth waiting for: their logs could show that the best one here is an older copy."""
+    best, listing, undamaged = best_of(marks), survey.listing, undamaged_of(survey.marks)
+    counted = listing.counted(best) or listing.expected(marks)
+    if listing.strict and len(undamaged) < len(marks) and not is_majority(undamaged, counted):
+        # Damage to the last write of a log looks like a write that the power failure has torn.
+        worth_it = counted
+    elif survey.waited and is_majority(marks, counted):
+        return frozenset()
+    else:
+        worth_it = survey.running
+    missing = missing_from(marks, listing)
+    return missing & worth_it if best.nodes else missing  # after a restore, any node may have the best log
+
+
+def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
+    """Decide while the watermarks are lost or in doubt.  Spec: DurabilityDecisions!SufficesByTheLogs."""
+    best, first = best_of(marks), last_to_fail(marks, listing)
+    if missing := missing_from(marks, listing):
+        return Verdict(missing=missing)
+    if not reaches(best, known):
+        return Verdict(doubt=BEHIND)
+    holders = listing.counted(best) if listing.strict else frozenset()
+    if is_new(marks, known):
+        missing = holders.difference(marks)
+        return Verdict(missing=missing) if missing else Verdict(first)
+    intact = {node for node, mark in marks.items() if mark.starts and not mark.may_be_short}
+    if holders:
+        # Each acknowledged update is at half of the holders. Any node without an intact log may have become one since.
+        holders |= listing.expected(marks) - intact
+        is_witnessed = is_majority(intact, holders)
+    else:
+        # An acknowledged update may be at just one member of the last view.
+        is_witnessed = best.starts > 0 and intact.issuperset(best.nodes)
+    if is_witnessed:
+        return Verdict(first)
+    lost = " and ".join(sorted(marks.keys() - intact))
+    return Verdict(missing=holders.difference(marks), doubt=f"the latest log may be lost at {lost}")
+
+
+def is_new(marks: Marks, known: Known) -> bool:
+    """Whether the service has never run, or has failed as it began."""
+    return best_of(marks).reach <= (1, 1, 0) and not known.starts and is_majority(undamaged_of(marks), marks)
+
+
+def usable(survey: Survey) -> Marks:
+    """Take the logs from before a restore for empty ones. They belong to another history, however long they are."""
+    marks = dict(survey.marks)
+    for node, mark in survey.marks.items():
+        if mark.starts < survey.known.era and not mark.is_restored:
+            marks[node] = Mark()
+    return marks
+
+
+def undamaged_of(marks: Marks) -> list[str]:
+    """The nodes that have not set a damaged log aside."""
+    return [node for node, mark in marks.items() if not mark.replaces_damaged]
+
+
+def farthest_of(marks: Marks) -> str:
+    """The node whose log goes farthest. Of several, all members choose the same."""
+    return max(sorted(marks), key=lambda node: marks[node].reach)
+
+
+def best_of(marks: Marks) -> Mark:
+    """The mark that goes farthest."""
+    return marks[farthest_of(marks)]
+
+
+def missing_from(marks: Marks, listing: Listing) -> frozenset[str]:
+    """The members of the last logged view that are not in the lobby. They may have logged more."""
+    return frozenset(best_of(marks).nodes or listing.expected(marks)).difference(marks)
+
+
+def last_to_fail(marks: Marks, listing: Listing) -> str:
+    """The node whose log goes farthest. If nobody is missing, the oldest member wins a tie, as in older releases."""
+    best = best_of(marks)
+    if not missing_from(marks, listing):
+        for node in best.nodes or sorted(listing.expected(marks)):
+            if marks[node].reach == best.reach:
+                return node
+    return farthest_of(marks)
+
+
+# -- Starts and eras --------------------------------------------------------------------------------
+
+
+def reloaded(log: Mark, survey: Survey, starter: str) -> Mark:
+    """The mark of the group that is restarted from this log."""
+    starts = next_starts(log, survey)
+    mark = restarted(log, starts, starter, sufficed=survey.known.is_trusted and not survey.forced)
+    era = starts if begins_era(log, survey) else log.era
+    return replace(mark, holders=holders_at_start(log, survey), era=era)
+
+
+def next_starts(log: Mark, survey: Survey) -> int:
+    """A number that no earlier start has had, even one that nobody present knows of."""
+    known = survey.known
+    last = max(log.starts, known.last_start, survey.listing.era)  # members use the era of a forced quorum as a start
+    may_repeat = log.starts > 0 and not known.is_trusted  # an absent log may have the next number
+    starts = next_era(last, survey.clock) if starts_over(log, survey) or may_repeat else last + 1
+    return max(starts, known.era)  # or the group's logs would count as from before the restore
+
+
+def starts_over(log: Mark, survey: Survey) -> bool:
+    """Whether a start gives up a part of the past, as a forced recovery and a restore do."""
+    return survey.forced or log.is_restored
+
+
+def begins_era(log: Mark, survey: Survey) -> bool:
+    """Whether a start begins an era, also for a quorum that was forced while the service was down."""
+    return starts_over(log, survey) or log.starts < survey.listing.era
+
+
+def holders_at_start(log: Mark, survey: Survey) -> tuple[str, ...]:
+    """The holders of a restarted group. A forced one has given up the absent logs, so it does not count on them."""
+    holders = set(survey.marks)
+    if not survey.forced:
+        holders.update(log.holders, log.nodes or survey.listing.expected(survey.marks))
+    return tuple(sorted(holders))
+
+
+def view_at_start(log: Mark, known: Known) -> int:
+    """The watermark of the views at a restart. Lost watermarks are trusted again after it, so they have to catch up."""
+    return known.view if known.starts else max(known.view, position(log))
+
+
+def first_starts(known: Known) -> int:
+    """The number of the first start of a running service that gets its logs."""
+    return max(known.last_start, known.era) + 1
+
+
+def restored(mark: Mark, known: Known, starter: str) -> Mark:
+    """The mark of the log that a restore writes. It names no nodes, because the new cluster may have any."""
+    if not reaches(mark, known):  # the new cluster would wait for a better log
+        mark = restarted(mark, max(mark.starts, known.last_start) + 1, starter)
+    return replace(mark, nodes=(), holders=(), covered=0)
