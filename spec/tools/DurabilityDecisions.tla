@@ -53,7 +53,8 @@ NodesIn(mark)    == Elements(mark.nodes)
 IsRestored(mark) == mark.starts > 0 /\ mark.nodes = <<>>
 
 Shorter(a, b) ==
-    Before(PositionOf(a), PositionOf(b)) \/ (PositionOf(a) = PositionOf(b) /\ a.updates < b.updates)
+    IF a.starts # b.starts THEN a.starts < b.starts
+    ELSE IF a.view # b.view THEN a.view < b.view ELSE a.updates < b.updates
 
 (* What a group remembers of a log from which it was restarted. The log has *)
 (* sufficed if the watermark showed it to have every acknowledged update.   *)
@@ -156,10 +157,15 @@ MayAcknowledge(mark, log, covered) == IsLogged(mark, log) /\ IsCovered(mark, cov
 IsForeign(mark, known) == mark.starts < known.era /\ ~ IsRestored(mark)
 
 Usable(survey) ==
-    [m \in DOMAIN survey.marks |-> IF IsForeign(survey.marks[m], survey.known) THEN NoMark ELSE survey.marks[m]]
+    IF survey.known.era = 0 THEN survey.marks
+    ELSE [m \in DOMAIN survey.marks |-> IF IsForeign(survey.marks[m], survey.known) THEN NoMark ELSE survey.marks[m]]
 
-Farthest(marks)   == {m \in DOMAIN marks : \A k \in DOMAIN marks : ~ Shorter(marks[m], marks[k])}
-FarthestOf(marks) == Least(Farthest(marks))
+(* TLC evaluates an argument again at each use. Binding it by a quantifier  *)
+(* over one value, here and below, makes these rules many times faster.     *)
+Farthest(marks) ==
+    UNION {{m \in DOMAIN all : \A k \in DOMAIN all : \E a \in {all[m]}, b \in {all[k]} : ~ Shorter(a, b)} : all \in {marks}}
+
+FarthestOf(marks) == CHOOSE m \in {Least(S) : S \in {Farthest(marks)}} : TRUE
 Best(marks)       == marks[FarthestOf(marks)]
 
 (* The members of the last logged view may have logged more. These are not  *)
@@ -219,8 +225,8 @@ SufficesByTheLogs(marks, known, list) ==
 
 (* Node n is the one to restart the group.                                  *)
 Restarts(n, survey) ==
-    LET marks == Usable(survey)
-    IN  IF survey.forced THEN n = FarthestOf(IF Best(marks).starts > 0 THEN marks ELSE survey.marks)
+    \E marks \in {Usable(survey)} :
+        IF survey.forced THEN n = FarthestOf(IF Best(marks).starts > 0 THEN marks ELSE survey.marks)
         ELSE /\ n = LastToFail(marks, survey.list)
              /\ IF IsTrusted(survey.known)
                 THEN SufficesByTheWatermark(marks, survey.known) /\ Awaited(survey) = {}
