@@ -19,10 +19,9 @@
 (*   - LifecycleLists: learning a list, and a forced quorum;                *)
 (*   - LifecycleLeases: leases and watermarks.                              *)
 (*                                                                          *)
-(* Assumed: all nodes have the same setting prefer_availability; the voters *)
-(* of a cluster with a logged service have data directories; and the        *)
-(* members of an outdated list do not all lose or miss what has replaced    *)
-(* it.                                                                      *)
+(* The theorem at the end holds under three assumptions, which stand before *)
+(* it. Creation shows how a cluster is created so that the third one asks   *)
+(* less.                                                                    *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.1 and 2.2.                    *)
 (* Needs: SiteViews, Lease, Watermarks; Discovery, for unique incarnations. *)
@@ -63,7 +62,7 @@ Next ==
         \/ \E ballot \in ballots : Accept(n, ballot) \/ Commit(n, ballot)
         \/ \E each \in decided : Install(n, each.view, each.marks) \/ Testify(n, each.view)
         \/ \E m \in Node : Learn(n, Announced(m)) \/ Confirm(n, disk[m]) \/ Forget(n, disk[m])
-        \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Guard(n)
+        \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Unbind(n) \/ Guard(n)
         \/ Restart(n) \/ Cease(n) \/ LoseDisk(n)
         \/ \E Q \in SUBSET Node : Force(n, Q)
         \/ \E view \in {disk[n].view} :
@@ -133,5 +132,37 @@ AvailableInv ==
             IN  (\A each \in {last, list} \cup pending : Majority(Q, each.voters)) =>
                     MayBootstrap(Records(Q), list) /\ ~ MayHaveForgotten(Records(Q), list)
 
-THEOREM Spec => [](NoSplitBrainInv /\ OneListInv /\ NoListReturnsInv /\ NoSecondClusterInv /\ RememberedInv)
+LifecycleGuarantees == NoSplitBrainInv /\ OneListInv /\ NoListReturnsInv /\ NoSecondClusterInv /\ RememberedInv
+
+(****************************************************************************)
+(* Assumptions                                                              *)
+(****************************************************************************)
+
+(* All nodes have the same setting prefer_availability. So a node that is   *)
+(* bound stays bound while it has its disk, unless it votes without one.    *)
+SameSetting ==
+    \A n \in Node :
+        IsBound(n) /\ ~ IsBound(n)' => disk'[n] = EmptyDisk \/ n \in Forgetful \cap disk[n].list.voters
+
+(* The voters of a cluster with a logged service have data directories.     *)
+VotersHaveDirectories == \A n \in Node : IsBound(n) => Forgetful \cap disk[n].list.voters = {}
+
+(* The lists that are committed, or have the votes for that.                *)
+ChosenLists ==
+    {view.list : view \in Views}
+        \cup {ballot.next.list : ballot \in {each \in ballots : Majority(each.votes, Voters(each.view))}}
+
+(* The members of an outdated list have not all lost or missed what has     *)
+(* replaced it. Suppose that A begins alone, adds B and C, and loses its    *)
+(* disk. A is the only member of the first list, and has forgotten the      *)
+(* later ones. So it bootstraps a system beside that of B and C.            *)
+IsKnownAsOutdated(old) ==
+    \A later \in {list \in ChosenLists : list.era = old.era /\ list.version > old.version} :
+        \E n \in Members(old) : Precedes(old, disk[n].list) \/ (disk[n].counts /\ later \in disk[n].proposed)
+
+OutdatedListsAreKnown == \A n \in Node : IsKnownAsOutdated(disk[n].list)
+
+LifecycleAssumptions == [][SameSetting]_vars /\ []VotersHaveDirectories /\ []OutdatedListsAreKnown
+
+THEOREM Spec /\ LifecycleAssumptions => []LifecycleGuarantees
 =============================================================================

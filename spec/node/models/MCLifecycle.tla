@@ -93,6 +93,11 @@ BoundedNext ==
 
 RunningSpec == RunningInit /\ NothingUsed /\ [][BoundedNext]_<<vars, used>>
 
+(* The same, for bounds that allow behaviours outside the theorem: only     *)
+(* those that meet its assumptions.                                         *)
+AssumedNext == BoundedNext /\ SameSetting /\ VotersHaveDirectories' /\ OutdatedListsAreKnown'
+AssumedSpec == RunningInit /\ NothingUsed /\ [][AssumedNext]_<<vars, used>>
+
 (* From the first start.                                                    *)
 FirstSpec == Init /\ NothingUsed /\ [][BoundedNext]_<<vars, used>>
 
