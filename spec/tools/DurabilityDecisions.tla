@@ -311,8 +311,7 @@ Replacing(log, group) ==
 (* The log shows that a view was covered which the source does not reach,   *)
 (* so the source did not suffice after all. Its disk and the watermark were *)
 (* older copies.                                                            *)
-ProvesLoss(log, source) ==
-    Before(PositionOf(source), log.covered) /\ (source.starts < log.starts \/ source.updates < log.updates)
+ProvesLoss(log, source) == Before(PositionOf(source), log.covered)
 
 (* What becomes of the log of a joiner.                                     *)
 Fate(log, group, known) ==

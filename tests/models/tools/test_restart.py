@@ -163,3 +163,20 @@ def test_a_service_waits_for_all_members_while_an_older_release_takes_part(monke
 def test_which_logs_are_ahead_only_by_unacknowledged_updates(log, restarts, expected):
     """The group is in its third start."""
     assert bool(replacing(log, Mark(3, 2, 20, restarts=restarts))) == expected
+
+
+def test_a_member_reports_the_updates_that_a_rolled_back_disk_has_lost():
+    """Node 1 is put back to a snapshot with its watermarks, and restarts the service with node 3, which was down."""
+
+    async def script(cluster, tills, come_back):
+        snapshot = cluster.backup(1)
+        await cluster.stop(3)
+        assert await tills[1].update(10) == 11
+        await asyncio.sleep(0.1)
+        cluster.crash(1, 2)
+        await cluster.restore(1, snapshot)
+        assert await come_back(1, 3) == {1: 1, 3: 1}
+        await come_back(2)
+
+    with pytest.raises(tools.StorageError, match="lost the updates that were acknowledged since that copy"):
+        run(script)

@@ -9,6 +9,7 @@ import asyncio
 
 import pytest
 
+from support.durability_faults import FAULTS, faulty_run
 from vsync import tools
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
@@ -154,6 +155,13 @@ def test_tlc_accepts_simulated_members_and_rejects_broken_ones():
     rejected = [result.line and run[result.line - 2]["action"] for run, result in zip(runs, results, strict=True)]
     assert rejected == [None] * 5 + [f"Durability!{action}" for action, *_ in BUGS]
     assert not any(result.unchecked for result in results)
+
+
+@pytest.mark.slow
+def test_tlc_accepts_the_steps_of_the_model_under_every_fault():
+    """These runs reach the rules for lost watermarks, restores and forced recoveries, which few whole nodes do."""
+    runs = [faulty_run(fault, seed, recording=True).lines for fault in FAULTS for seed in range(3)]
+    assert [result.reason for result in check_protocol_with_tlc(runs) if not result.accepted] == []
 
 
 def test_a_malformed_step_is_refused_with_its_line():

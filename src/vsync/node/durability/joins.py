@@ -78,11 +78,12 @@ def replacing(log: Mark, group: Mark) -> list[Mark]:
 
 
 def proves_loss(log: Mark, source: Mark) -> bool:
-    """Whether a log shows that the source did not suffice after all, and lacks updates.
+    """Whether a log shows that the source did not suffice after all, because a later view was covered.
 
-    That happens when a disk is put back to an older copy, which has an older watermark, too.
+    That happens when a disk is put back to an older copy, which has an older watermark, too. The counts of updates say
+    nothing here: the source may end in updates that no other member got.
     """
-    return position(source) < log.covered and (source.starts < log.starts or source.updates < log.updates)
+    return position(source) < log.covered
 
 
 def may_be_same_start(one: Mark, other: Mark) -> bool:

@@ -55,9 +55,9 @@ REFUSALS: Final = {
         "the files of this log away. To go back to them, see `vsync restore`"
     ),
     Fate.LOST: (
-        "{name!r} has lost acknowledged updates, and {log} has them. This log shows that the service had gone farther "
-        "than the log from which it was restarted, so a disk was probably put back to an older copy. To go back to "
-        "these updates, see `vsync restore`. To join without them, move the files of this log away"
+        "{name!r} was restarted from a disk that had been put back to an older copy, so it has lost the updates that "
+        "were acknowledged since that copy. {log} has them. To go back to them, see `vsync restore`. To join without "
+        "them, move the files of this log away"
     ),
     Fate.UNLOGGED: (
         "{name!r} runs without logs, so it lacks what {log} has. To go back to the log, stop the members that have no "
