@@ -109,7 +109,7 @@ def _search(
     if arguments.again:
         due = list(mutants)
         for mutant in due:
-            if survey.kind(mutant) and not arguments.only:
+            if side == "spec" and survey.kind(mutant) and not arguments.only:
                 survey.store.forget(side, mutant.protocol, mutant.key)
     elif arguments.only:
         due = [mutant for mutant in mutants if survey.sought(mutant)]

@@ -65,6 +65,9 @@ async def test_filters_see_replies_direct_messages_and_news(live: Live) -> None:
         assert (await node.receive()).body == (await anext(postings)).body == 2
     assert set(seen) == {("reply", "rank"), ("message", ""), ("news", "n")}
     assert (await client.ask("rank")).bodies == [0, 1]
+    async with tools.filtering(node, lambda arrival: True), tools.filtering(node, lambda arrival: False):
+        with pytest.raises(tools.EntryFailed, match="filter"):
+            await client.ask("rank")
 
 
 @cluster_test(1, worlds=("virtual",), seconds=20)

@@ -196,6 +196,7 @@ async def test_a_holder_reclaims_its_lock_from_a_service_that_has_restarted(live
     assert (holder.error, waiter.error) == (None, None)
 
 
+@pytest.mark.guarantee("OneHolderInv")
 @one_node
 async def test_a_holder_that_cannot_reclaim_stops_before_the_grace_period_does(live: Live) -> None:
     """Its session is intact. The member that began the grace period leaves it to another."""
@@ -300,16 +301,19 @@ async def check_loss(live: Live, timeout: float, *, restarts: bool) -> None:
     assert (type(holder.error), successor.token > holder.token) == (tools.LockLost, True)
 
 
+@pytest.mark.guarantee("OneHolderInv")
 @cluster_test(worlds=VIRTUAL)
 async def test_a_partitioned_holder_stops_after_its_timeout_and_before_the_next_begins(live: Live) -> None:
     await check_loss(live, 4, restarts=False)
 
 
+@pytest.mark.guarantee("OneHolderInv")
 @cluster_test(worlds=("virtual",))
 async def test_a_service_that_has_restarted_waits_for_a_partitioned_holder(live: Live) -> None:
     await check_loss(live, 4, restarts=True)
 
 
+@pytest.mark.guarantee("OneHolderInv")
 @cluster_test(worlds=("virtual",))
 async def test_a_session_without_a_timeout_loses_its_lock_with_the_lease(live: Live) -> None:
     await check_loss(live, 0, restarts=False)

@@ -1,5 +1,6 @@
 """A mutant of the code counts as an error only if vsync raises, and as a timeout only if one step does not end."""
 
+import asyncio
 import os
 from itertools import repeat
 
@@ -29,6 +30,13 @@ def test_an_exception_counts_only_if_vsync_raises_it(call, failure):
     with pytest.raises((AssertionError, KeyError)) as raised:
         call()
     assert _raised(raised.value) == failure
+
+
+def test_a_failed_assertion_counts_in_a_group_and_behind_a_cancellation():
+    cancelled = asyncio.CancelledError()
+    cancelled.__context__ = AssertionError()
+    for error in (cancelled, ExceptionGroup("", [KeyError(), AssertionError()])):
+        assert _raised(error) == (Outcome.KILLED, "assertion")
 
 
 def test_a_scenario_that_cannot_be_followed_shows_nothing():

@@ -350,6 +350,15 @@ def test_each_guard_comparison_and_update_has_a_mutant_and_a_probe(tmp_path):
     }
 
 
+def test_a_target_has_mutants_in_async_code_and_in_loops():
+    """Those of a session include the one that renews it at only one of its services, which a guarantee kills."""
+    survey = Survey(spec_directory(), Store())
+    mutants = {each.key: each for each in survey.mutants("code", ["Ownership"])}
+    assert "_running: drop await keeper.close()" in mutants
+    assert survey.column(mutants["_renew: one list(self._holdings)"]) == Kind.GUARANTEE
+    assert survey.column(mutants["abort: drop self.is_closed = True"]) == "other test"
+
+
 @needs_fork
 @pytest.mark.slow
 def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):

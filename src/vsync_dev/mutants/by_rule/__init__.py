@@ -8,6 +8,8 @@ by a model or a test, or have a sentence that explains why none can. The two sid
     search        spec_search              code_search
     check with    evaluator, liveness      code_checks
 
+`code_targets` lists the code outside `vsync.protocols` that is mutated too, with its tests.
+
 Begin with `mutant`, which defines a mutant as an edit of the source text. `results` stores what became of each in
 `spec/mutants`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
 for them and stores each result as it comes.

@@ -4,11 +4,14 @@
 - Seeded runs of the simulator, as in a campaign.
 - The tests of the protocols and the site. A test that runs a Hypothesis state machine is cut into short numbered runs.
   Tests that compare the code with its indexed twin, or that plant bugs themselves, take no part.
-- For leases, watermarks, the lifecycle, the access checks and sessions, only their ``OWN_TESTS``.
+- For one of the ``TARGETS``, only its own tests.
 
-A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Another
-exception in vsync's own code is an error. A scenario that cannot be followed, and an exception in the code of a test,
-show only that the run has changed, so the mutant has survived them.
+A violated guarantee, an unmet expectation, a failed assertion, a run that does not settle and a test whose virtual time
+runs out are kills. Another exception in vsync's own code is an error. A scenario that cannot be followed, and an
+exception in the code of a test, show only that the run has changed, so the mutant has survived them.
+
+A test with the marker ``guarantee(NAME)`` asserts nothing but that guarantee of ``properties.toml``, so its failed
+assertion is a kill by the guarantee. An exception can name the violated property, too, in its attribute ``guarantee``.
 """
 
 from __future__ import annotations
@@ -33,25 +36,12 @@ from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
 from vsync_dev.checkout import checkout_tests
 from vsync_dev.machines import mutant_search
+from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.mutant import digest_of
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
 
 TESTS: Final = ("models/protocols", "models/site", "models/sim")
-OWN_FOLDERS: Final = ("models/node", "models/tools")
-OWN_TESTS: Final = {
-    "Lease": ("models/protocols/test_lease.py", "models/node/test_lease_rules.py"),
-    "Watermarks": ("models/node/test_watermark_rules.py",),
-    "Lifecycle": (
-        "models/node/test_lifecycle_model.py",
-        "models/node/test_lifecycle_rules.py",
-        "models/node/test_lifecycle_lists.py",
-        "models/node/test_lifecycle_records.py",
-    ),
-    "Ownership": ("models/tools/test_session_rules.py", "models/tools/test_sessions.py"),
-    "GracePeriod": ("models/tools/test_session_locks.py",),
-    "Access": ("models/tools/test_protection.py", "models/tools/test_callback_errors.py"),
-}
-"""The only checks of the protocols that nodes run, and the simulator of sites does not."""
+"""The folders with the tests of `vsync.protocols`."""
 LEFT_OUT: Final = (
     "test_indexed_", "mutant", "planted", "is_noticed", "it_shows_if", "replays", "every_action_is_reached",
     "recorded_with",
@@ -63,6 +53,9 @@ SEEDS: Final = 40
 BATCHES: Final = 8
 """The number of batches of runs of each state machine, for each unit of effort. A batch has two or four runs."""
 
+ASSERTION, EXPECTATION, SETTLING = "assertion", "expectation", "Settling"
+"""What kills a mutant, unless it is a property with a name."""
+
 Failure = tuple[Outcome, str]
 
 
@@ -70,17 +63,20 @@ Failure = tuple[Outcome, str]
 class Check:
     """A check. Those of one ``family``, such as a file of tests, are alike, so the families take turns.
 
-    ``digest`` changes with the text of the check.
+    ``digest`` changes with the text of the check. ``guarantee`` is the name in the marker of a test that has one.
     """
 
     name: str
     family: str
     digest: str = ""
+    guarantee: str = ""
     failure: Callable[[], Failure | None]
 
     def run(self) -> Finding:
         """Run the check on the code as it is now."""
         outcome, by = self.failure() or (Outcome.SURVIVED, "")
+        if by == ASSERTION and self.guarantee:
+            by = self.guarantee
         return Finding(outcome=outcome, check=self.name if by else "", by=by)
 
 
@@ -90,7 +86,7 @@ def with_checks(effort: int, work: Callable[[Sequence[Check]], None], protocols:
     Raises EngineError if the tests do not load.
     """
     tests = checkout_tests()
-    paths = sorted({path for protocol in protocols for path in OWN_TESTS.get(protocol, TESTS)})
+    paths = sorted({path for protocol in protocols for path in _tests_of(protocol)})
     paths = [path for path in paths if path.rpartition("/")[0] not in paths]
     if not all((tests / each).exists() for each in ("conftest.py", *TESTS)):
         raise EngineError("mutants of the code need the tests: run this command in a checkout of vsync")
@@ -106,9 +102,14 @@ def with_checks(effort: int, work: Callable[[Sequence[Check]], None], protocols:
 
 def is_for(check: Check, protocol: str) -> bool:
     """Whether a check takes part for the mutants of a protocol."""
-    if protocol in OWN_TESTS:
-        return any(path.endswith(f"/{check.family}") for path in OWN_TESTS[protocol])
-    return not any(f"{folder}/{check.family}" in paths for folder in OWN_FOLDERS for paths in OWN_TESTS.values())
+    if protocol in TARGETS:
+        return any(path.endswith(f"/{check.family}") for path in TARGETS[protocol].tests)
+    paths = (path.rpartition("/") for target in TARGETS.values() for path in target.tests)
+    return check.family not in {file for folder, _, file in paths if folder not in TESTS}
+
+
+def _tests_of(protocol: str) -> tuple[str, ...]:
+    return TARGETS[protocol].tests if protocol in TARGETS else TESTS
 
 
 def exists(name: str) -> bool:
@@ -126,7 +127,8 @@ def _scenarios() -> dict[str, Path]:
 
 @cache
 def _text_of(file: str) -> str:
-    paths = (checkout_tests() / folder / file for folder in (*TESTS, *OWN_FOLDERS))
+    folders = {*TESTS, *(path.rpartition("/")[0] for target in TARGETS.values() for path in target.tests)}
+    paths = (checkout_tests() / folder / file for folder in folders)
     return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
 
 
@@ -145,7 +147,7 @@ def _scenario(path: Path) -> Failure | None:
         return Outcome.KILLED, violations[0].guarantee
     reason = result.stopped.reason if result.stopped else ""
     if result.unmet or reason.startswith(("this never happens", "the run has not ended")):
-        return Outcome.KILLED, "expectation"
+        return Outcome.KILLED, EXPECTATION
     return _described(reason) if reason else None
 
 
@@ -155,13 +157,13 @@ def _seeded_run(seed: int) -> Failure | None:
         return Outcome.KILLED, violations[0].guarantee
     if run.error:
         return _described(run.error)
-    return None if run.settled or run.blocked else (Outcome.KILLED, "Settling")
+    return None if run.settled or run.blocked else (Outcome.KILLED, SETTLING)
 
 
 def _described(error: str) -> Failure | None:
     """The failure for an exception, as ``describe_error`` gives it."""
     if error.startswith("AssertionError") or "two primary components" in error:
-        return Outcome.KILLED, "assertion"
+        return Outcome.KILLED, ASSERTION
     kind = error.partition(" ")[0]
     return (Outcome.ERROR, kind) if kind.endswith("Error") else None
 
@@ -169,11 +171,19 @@ def _described(error: str) -> Failure | None:
 def _raised(error: BaseException) -> Failure | None:
     if isinstance(error, pytest.skip.Exception):
         return None
+    if isinstance(error, BaseExceptionGroup):
+        failures = filter(None, map(_raised, error.exceptions))
+        return max(failures, key=lambda failure: failure[0] is Outcome.KILLED, default=None)
     if isinstance(error, AssertionError | pytest.fail.Exception):
-        return Outcome.KILLED, getattr(error, "guarantee", "assertion")
+        return Outcome.KILLED, getattr(error, "guarantee", ASSERTION)
     modules = [frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_tb(error.__traceback__)]
     own = [name for name in modules if name.startswith(("vsync.", "support.", "models."))]
-    return (Outcome.ERROR, type(error).__name__) if own and own[-1].startswith("vsync.") else None
+    if own and own[-1].startswith("vsync."):
+        return Outcome.ERROR, type(error).__name__
+    if isinstance(error, TimeoutError):  # the test has waited in vain, in virtual time
+        return Outcome.KILLED, SETTLING
+    # What a test leaves running may replace its failed assertion with a cancellation.
+    return _raised(error.__context__) if error.__context__ else None
 
 
 class _Plugin:
@@ -219,7 +229,9 @@ class _Plugin:
             other_kind = any(map(item.get_closest_marker, ("java", "sockets", "browser")))
             if other_kind or any(part in name for part in LEFT_OUT) or not isinstance(item, pytest.Function):
                 continue
-            check = partial(Check, family=item.path.name, digest=_digest(item.path))
+            marker = item.get_closest_marker("guarantee")
+            guarantee = marker.args[0] if marker else ""
+            check = partial(Check, family=item.path.name, digest=_digest(item.path), guarantee=guarantee)
             if "run_state_machine_as_test(" not in inspect.getsource(item.function):
                 yield check(name=name, failure=partial(self._test, item, "mutants"))
                 continue

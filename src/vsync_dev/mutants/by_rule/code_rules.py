@@ -1,9 +1,10 @@
-"""Makes the mutants of the protocols' code, from its syntax trees.
+"""Makes the mutants of the protocols' code and of the other targets (`code_targets`), from their syntax trees.
 
-- ``drop``: an assignment to an attribute or an item, an augmented assignment, a ``del``, a call whose result is not
-  used, or a ``return``, ``break`` or ``continue`` that ends a longer branch, is skipped.
+- ``drop``: an assignment to an attribute or an item, an augmented assignment, a ``del``, a call or an ``await``
+  whose result is not used, or a ``return``, ``break`` or ``continue`` that ends a longer branch, is skipped.
 - ``always``: an operand of ``and``, a filter, a comparison for equality or membership, or a condition is true.
 - ``never``: an operand of ``or``, or the condition of an early return or of a choice between two branches, is false.
+- ``one``: a loop or a comprehension stops after its first item.
 - ``boundary``: ``<`` becomes ``<=``, and the like.
 - ``swap``: ``min`` becomes ``max``, and the reverse.
 
@@ -16,29 +17,16 @@ force one operand of a guard, and Cosmic Ray starts the tests again for each mut
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
 from vsync.locate import PACKAGE
+from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 PROTOCOLS: Final = PACKAGE / "protocols"
-ELSEWHERE: Final = {
-    "Lease": ("node/site/leases.py",),
-    "Watermarks": ("node/site/watermarks.py",),
-    "Lifecycle": ("node/lifecycle/*.py",),
-    "Ownership": ("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
-    "GracePeriod": ("tools/locking/grace_period.py", "tools/locking/session_*.py"),
-    "Access": (
-        "node/client/user_code.py",
-        "tools/rpc/access.py",
-        "tools/rpc/filter*.py",
-        "tools/members/protection.py",
-    ),
-}
-"""The files of other packages that have rules of a protocol, or decide who has access."""
 NOT_MUTATED: Final = ("__init__", "__attrs_post_init__", "__repr__", "__str__", "snapshot", "as_json")
 
 _BOUNDARIES: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {
@@ -46,6 +34,7 @@ _BOUNDARIES: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {
 }  # fmt: skip
 _EXITS: Final = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 
+_Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Change = tuple[Rule, ast.expr | ast.stmt, str]
 """The rule, the node, and for ``boundary`` and ``swap`` its new text."""
 
@@ -53,14 +42,14 @@ _Change = tuple[Rule, ast.expr | ast.stmt, str]
 def code_mutants(package: Path = PROTOCOLS) -> list[RuleMutant]:
     """All mutants of the modules in a package. Each module or package directly inside it is a protocol.
 
-    The files ``ELSEWHERE`` beside the package are mutated too.
+    The files of the ``TARGETS`` beside the package are mutated too.
     """
     files = {
         path: path.relative_to(package).parts[0].removesuffix(".py").title().replace("_", "")
         for path in sorted(package.rglob("*.py"))
     }
-    for protocol, patterns in ELSEWHERE.items():
-        paths = (path for pattern in patterns for path in sorted(package.parent.glob(pattern)))
+    for protocol, target in TARGETS.items():
+        paths = (path for pattern in target.files for path in sorted(package.parent.glob(pattern)))
         files |= {path: protocol for path in paths if path.stem != "snapshots"}
     return list(with_unique_keys(each for path, protocol in files.items() for each in _of_file(path, protocol)))
 
@@ -77,7 +66,10 @@ def probed(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
             before, after = f"probes_.reached({number}); ", ""
         elif mutant.rule in ("always", "never"):
             before, after = f"probes_.condition({number}, {mutant.rule == 'always'}, (", "))"
-        elif mutant.rule == "swap" or ":=" in mutant.replacement:  # to evaluate it twice might change something
+        elif mutant.rule == "one":
+            before, after = f"probes_.several({number}, (", "))"
+        elif mutant.rule == "swap" or ":=" in mutant.replacement or "await " in mutant.replacement:
+            # To evaluate it twice might change something.
             before, after = f"(probes_.reached({number}) or (", "))"
         else:
             before, after = "probes_.compared((", f"), {number}, lambda: {' '.join(mutant.replacement.split())})"
@@ -97,6 +89,12 @@ class Probes:
             self.affected.add(number)
         return value
 
+    def several(self, number: int, items: Iterable[object]) -> Iterator[object]:
+        for index, item in enumerate(items):
+            if index > 0:
+                self.affected.add(number)
+            yield item
+
     def compared(self, value: object, number: int, mutated: Callable[[], object]) -> object:
         if number not in self.affected and mutated() != value:
             self.affected.add(number)
@@ -110,6 +108,8 @@ def _of_file(path: Path, protocol: str) -> Iterator[RuleMutant]:
         body = function.body[1:] if ast.get_docstring(function) else function.body
         digest = digest_of("\n".join(map(_text, body)))
         changes = dict.fromkeys(change for statement in body for change in _changes(statement, function))
+        if protocol in TARGETS and TARGETS[protocol].loops:
+            changes |= dict.fromkeys(change for statement in body for change in _loops(statement))
         for rule, node, new in sorted(changes, key=lambda change: (change[1].lineno, change[1].col_offset)):
             start = starts[node.lineno - 1] + node.col_offset
             end = starts[(node.end_lineno or 0) - 1] + (node.end_col_offset or 0)
@@ -119,6 +119,7 @@ def _of_file(path: Path, protocol: str) -> Iterator[RuleMutant]:
                 "drop": f"if False: {old}",
                 "always": f"(({old}) or True)" if binds else f"(True or ({old}))",
                 "never": f"(({old}) and False)" if binds else f"(False and ({old}))",
+                "one": f"__import__('itertools').islice(({old}), 1)",
             }.get(rule, f"({new}{chr(10) * old.count(chr(10))})")
             yield RuleMutant(
                 side="code",
@@ -138,20 +139,20 @@ def _text(node: ast.AST) -> str:
     return ast.unparse(node).replace('"', "'")
 
 
-def _functions(node: ast.Module | ast.ClassDef) -> Iterator[ast.FunctionDef]:
+def _functions(node: ast.Module | ast.ClassDef) -> Iterator[_Function]:
     for child in node.body:
         if isinstance(child, ast.ClassDef):
             yield from _functions(child)
-        elif isinstance(child, ast.FunctionDef) and child.name not in NOT_MUTATED:
+        elif isinstance(child, _Function) and child.name not in NOT_MUTATED:
             yield child
 
 
-def _changes(node: ast.AST, function: ast.FunctionDef) -> Iterator[_Change]:
+def _changes(node: ast.AST, function: _Function) -> Iterator[_Change]:
     """The changes to a node and to all below it."""
     match node:
         case ast.Assert() | ast.Raise() | ast.Expr(value=ast.Call(func=ast.Name(id="assert_never"))):
             return
-        case ast.AugAssign() | ast.Delete() | ast.Expr(value=ast.Call()):
+        case ast.AugAssign() | ast.Delete() | ast.Expr(value=ast.Call() | ast.Await()):
             yield "drop", node, ""
         case ast.Assign(targets=targets) if any(map(_is_state, targets)):
             yield "drop", node, ""
@@ -183,6 +184,13 @@ def _changes(node: ast.AST, function: ast.FunctionDef) -> Iterator[_Change]:
         if isinstance(child, ast.Compare) and not isinstance(node, ast.BoolOp | ast.UnaryOp | ast.If | ast.While):
             yield "always", child, ""
         yield from _changes(child, function)
+
+
+def _loops(statement: ast.stmt) -> Iterator[_Change]:
+    """The changes that cut each loop and comprehension in a statement short."""
+    for node in ast.walk(statement):
+        if isinstance(node, ast.For) or (isinstance(node, ast.comprehension) and not node.is_async):
+            yield "one", node.iter, ""
 
 
 def _forced(test: ast.expr, *, always: bool, never: bool) -> Iterator[_Change]:

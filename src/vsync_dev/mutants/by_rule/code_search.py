@@ -3,10 +3,12 @@
 First each check runs once on probed code, which notes the mutants that would have changed a value. That map is cached.
 A mutant then gets only the checks that it affects: first those that killed others in the same function, then the
 cheapest of each family in turn, until its CPU time is used up. A family gets more of that time with each kill.
+Before all these, the tests that are marked as guarantees get as much time of their own, since their kills say more.
 
 Each mutant runs in a fork of this process, which has all modules and tests loaded, and replaces the code of one
 function there. A kill counts only if the same check passes without the mutant. A check that runs out of time counts as
-a timeout only if one call of the protocols or the site has taken half of that time; else it has shown nothing.
+a timeout only if one call of the protocols or the site has taken half of that time; else it has shown nothing. But a
+test of one of the ``TARGETS`` makes the same run each time, so it is stuck if it takes five times as long as usual.
 """
 
 from __future__ import annotations
@@ -30,6 +32,7 @@ from vsync.errors import EngineError
 from vsync.traces.writer import write_whole
 from vsync_dev.mutants.by_rule.code_checks import Check
 from vsync_dev.mutants.by_rule.code_rules import PROTOCOLS, Probes, probed
+from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, digest_of
 from vsync_dev.mutants.by_rule.results import Finding, Outcome
 
@@ -89,8 +92,13 @@ class CodeSearch:
 
     def search(self, mutant: RuleMutant, effort: int) -> Finding:
         """Try the checks that a mutant affects."""
-        checks = self._in_order(mutant)
-        finding = self.run(mutant, checks, SECONDS * effort) if checks else Finding(outcome=Outcome.NO_EFFECT)
+        affected = self._in_order(mutant)
+        finding = Finding(outcome=Outcome.NO_EFFECT)
+        guarantees = [check for check in affected if check.guarantee]
+        others = [check for check in affected if not check.guarantee]
+        for checks in (guarantees, others):
+            if checks and finding.outcome is not Outcome.KILLED:
+                finding = finding.or_stronger(self.run(mutant, checks, SECONDS * effort))
         if finding.outcome is Outcome.KILLED:
             self._killers[mutant.path, mutant.definition][finding.check] += 1
             self._family_kills[mutant.protocol, self._named(finding.check).family] += 1
@@ -103,7 +111,7 @@ class CodeSearch:
         for report in reports:
             running = report if isinstance(report, str) else ""
             finding = finding if running else finding.or_stronger(msgspec.convert(report, Finding))
-        if status == ENDLESS:
+        if status == ENDLESS or (running and mutant.protocol in TARGETS):
             finding = finding.or_stronger(Finding(outcome=Outcome.TIMEOUT, check=running))
         if finding.outcome is Outcome.KILLED and not self._passes_unmutated(finding.check):
             raise EngineError(f"{finding.check} fails without any mutant: fix that first")

@@ -8,7 +8,8 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync_dev.checkout import checkout_tests
-from vsync_dev.mutants.by_rule.code_checks import OWN_TESTS, Check, is_for, with_checks
+from vsync_dev.mutants.by_rule.code_checks import Check, is_for, with_checks
+from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.mutant import RuleMutant
 from vsync_dev.mutants.by_rule.properties import Kind
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result
@@ -69,7 +70,7 @@ def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
     from vsync_dev.mutants.by_rule.code_search import CodeSearch  # needs Unix
 
     def group_of(mutant: RuleMutant) -> str:
-        return mutant.protocol if mutant.protocol in OWN_TESTS else ""
+        return mutant.protocol if mutant.protocol in TARGETS else ""
 
     def work(checks: Sequence[Check]) -> None:
         names = _matching([check.name for check in checks], only, "check")

@@ -8,6 +8,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
+from vsync.check.guarantees import GUARANTEES
 from vsync.modelcheck.catalog.models import DEADLOCK, Model
 from vsync_dev.mutants.by_rule import code_checks
 from vsync_dev.mutants.by_rule.code_rules import code_mutants
@@ -83,10 +84,13 @@ class Survey:
         return "scenario" if finding.check.startswith("scenario ") else "seeded run"
 
     def kind(self, mutant: RuleMutant) -> Kind | None:
-        """The kind of the property that killed a mutant of the specification; None for all other mutants."""
+        """The kind of the property that killed a mutant, if any. For the code, only guarantees are told apart."""
         result = self.result(mutant)
-        if mutant.side == "code" or result is None or result.finding.outcome is not Outcome.KILLED:
+        if result is None or result.finding.outcome is not Outcome.KILLED:
             return None
+        if mutant.side == "code":
+            by = result.finding.by
+            return Kind.GUARANTEE if by in GUARANTEES or self.properties.kinds.get(by) is Kind.GUARANTEE else None
         return self.properties.kind(self.models[result.finding.check], result.finding.by)
 
     def sought(self, mutant: RuleMutant) -> tuple[Kind, ...]:
@@ -136,7 +140,7 @@ class Survey:
         for mutant in mutants:
             counts.setdefault(mutant.protocol, Counter()).update(("made", self.column(mutant)))
         counts["total"] = sum(counts.values(), Counter())
-        kills = (*(kind.value for kind in Kind), REASONED) if side == "spec" else KILLERS[side]
+        kills = (*(kind.value for kind in Kind), REASONED) if side == "spec" else (Kind.GUARANTEE.value, *KILLERS[side])
         columns = ("made", *kills, ERRORS, EXPLAINED, OPEN, UNEXPLAINED, NOT_RUN)
         rows = [[name, *(str(count[column] or "") for column in columns)] for name, count in counts.items()]
         return [["protocol", *columns], *rows]

@@ -1,0 +1,71 @@
+"""The code outside `vsync.protocols` that is mutated, and the tests that its mutants must not survive.
+
+To add a target, give it a line in `TARGETS`, and run `vsync dev mutants --by-rule --code NAME`. If a module of the
+specification has the same name, the two share their files in `spec/mutants`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from attrs import frozen
+
+
+@frozen(kw_only=True)
+class Target:
+    """Some files of the code, and their only checks.
+
+    Attributes:
+        files: Patterns of paths below `src/vsync`.
+        tests: Files below `tests`. Their tests take part unless they need sockets or Java, or take over a second.
+        loops: Whether loops are mutated, too. They need not be where TLC validates all that each step does.
+    """
+
+    files: tuple[str, ...]
+    tests: tuple[str, ...]
+    loops: bool = True
+
+
+TARGETS: Final = {
+    "Lease": Target(
+        files=("node/site/leases.py",),
+        tests=("models/protocols/test_lease.py", "models/node/test_lease_rules.py"),
+        loops=False,
+    ),
+    "Watermarks": Target(
+        files=("node/site/watermarks.py",),
+        tests=("models/node/test_watermark_rules.py",),
+        loops=False,
+    ),
+    "Lifecycle": Target(
+        files=("node/lifecycle/*.py",),
+        tests=(
+            "models/node/test_lifecycle_model.py",
+            "models/node/test_lifecycle_rules.py",
+            "models/node/test_lifecycle_lists.py",
+            "models/node/test_lifecycle_records.py",
+        ),
+        loops=False,
+    ),
+    "Ownership": Target(
+        files=("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
+        tests=(
+            "models/tools/test_session_guarantees.py",
+            "models/tools/test_session_rules.py",
+            "models/tools/test_sessions.py",
+        ),
+    ),
+    "GracePeriod": Target(
+        files=("tools/locking/grace_period.py", "tools/locking/session_*.py"),
+        tests=("models/tools/test_session_lock_rules.py", "models/tools/test_session_locks.py"),
+    ),
+    "Access": Target(
+        files=(
+            "node/client/user_code.py",
+            "tools/rpc/access.py",
+            "tools/rpc/filter*.py",
+            "tools/members/protection.py",
+        ),
+        tests=("models/tools/test_protection.py", "models/tools/test_callback_errors.py"),
+    ),
+}

@@ -1,0 +1,175 @@
+"""The rules by which a session keeps and releases a lock, at one node. These short tests kill the mutants by rule."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test
+from support.services import services, serving
+from vsync import tools
+from vsync.tools.locking import grace_period
+from vsync.tools.locking.claims import UNKNOWN
+from vsync.tools.locking.grace_period import GENERATION
+from vsync.tools.locking.session_entries import CLAIM, HOLDER
+from vsync.tools.locking.session_permits import SessionPermit, SessionPermits, next_holder
+
+one_node = cluster_test(1, worlds=("virtual",), seconds=20)
+
+
+def permits_of(session: tools.Session) -> SessionPermits:
+    return SessionPermits.of(session._keeper, "s")
+
+
+async def excluded(process) -> None:
+    raise vsync.Excluded("it has no lease")
+
+
+@one_node
+async def test_a_block_that_ends_after_its_lock_was_lost_raises(live: Live) -> None:
+    """It has not awaited anything since, so nothing could interrupt it."""
+    _, client = await services(live, tools.Semaphores, 1)
+    losses = (
+        lambda permit: setattr(permit, "_deadline", 0),
+        lambda permit: setattr(permit, "_refusal", UNKNOWN),
+        lambda permit: live.patch.setattr(type(client.node._process), "confirm", excluded),
+    )
+    for lose in losses:
+        async with tools.Session(client.node, timeout=0) as session:
+            with pytest.raises(vsync.Excluded):
+                async with tools.Semaphores(client).hold("x", session=session):
+                    lose(*permits_of(session).all)
+
+
+@one_node
+async def test_a_block_waits_for_its_release_and_so_does_the_next_claim(live: Live) -> None:
+    """If the release is slow, the task would otherwise wait for itself, and be told of a deadlock."""
+    (a,), client = await services(live, tools.Semaphores, 1)
+    locks, release = tools.Semaphores(client), SessionPermit._release
+
+    async def slow_release(permit: SessionPermit) -> None:
+        await asyncio.sleep(2.5)
+        await release(permit)
+
+    async with tools.Session(client.node) as session:
+        async with locks.hold("x", session=session):
+            pass
+        assert not a.tool._replica.machine.lines
+        async with locks.hold("w", session=session):
+            for name in "xy":
+                live.patch.setattr(SessionPermit, "_release", slow_release)
+                async with locks.hold(name, session=session):
+                    pass
+            live.patch.setattr(SessionPermit, "_release", release)
+            async with locks.hold("y", session=session):
+                pass
+    with pytest.raises(vsync.Excluded, match="closed") as raised:
+        await locks.hold("x", session=session).__aenter__()
+    assert raised.type is vsync.Excluded
+
+
+@one_node
+async def test_a_session_waits_for_the_release_of_each_of_its_permits(live: Live) -> None:
+    permits = SessionPermits()
+    permits.all = {type("Permit", (), {"has_ended": True})(): asyncio.Event() for _ in range(2)}
+    waiting = asyncio.create_task(permits.released(only_ended=True))
+    for event in permits.all.values():
+        await asyncio.sleep(0.01)
+        assert not waiting.done()
+        event.set()
+    await waiting
+
+
+@one_node
+async def test_a_claim_that_has_gone_with_the_members_needs_no_release(live: Live) -> None:
+    (a,), client = await services(live, tools.Semaphores, 1)
+    async with tools.Session(client.node) as session:
+        async with tools.Semaphores(client).hold("x", session=session):
+            a.stop()
+            await a.task
+        assert not permits_of(session).all
+
+
+@one_node
+async def test_a_holder_repeats_its_claim_only_for_a_new_generation_and_needs_a_lease(live: Live) -> None:
+    (a,), client = await services(live, tools.Semaphores, 1)
+    claims, process = [], await client.node._running()
+    a._member.entries.observe(CLAIM, claims.append)
+    async with tools.Session(client.node, timeout=1) as session:
+        with pytest.raises(tools.LockLost, match="not confirmed"):  # noqa: PT012
+            async with tools.Semaphores(client).hold("x", session=session):
+                await asyncio.sleep(0.3)
+                assert len(claims) == 1
+                await grace_period.raise_mark(process, "s", 5 * GENERATION)
+                await asyncio.sleep(0.3)
+                assert len(claims) == 2
+                live.patch.setattr(type(process), "confirm", lambda process: asyncio.Event().wait())
+                await asyncio.sleep(1.1)
+
+
+@one_node
+async def test_a_confirmation_that_took_longer_than_the_timeout_is_repeated(live: Live) -> None:
+    _, client = await services(live, tools.Semaphores, 1)
+    delays, read_mark = [0, 1.5], grace_period.read_mark  # the first call is for the claim
+
+    async def slowly(*given) -> int:
+        await asyncio.sleep(delays.pop(0) if delays else 0)
+        return await read_mark(*given)
+
+    live.patch.setattr(grace_period, "read_mark", slowly)
+    async with tools.Session(client.node, timeout=1) as session, tools.Semaphores(client).hold("x", session=session):
+        await asyncio.sleep(0.1)
+        assert not delays
+
+
+@one_node
+async def test_all_who_wait_in_a_cycle_of_three_are_told(live: Live) -> None:
+    _, client = await services(live, tools.Semaphores, 1)
+    locks, told = tools.Semaphores(client), []
+
+    async def both(first: str, second: str) -> None:
+        async with locks.hold(first, session=session):
+            await asyncio.sleep(0.1)
+            with pytest.raises(tools.Deadlock):
+                await locks.hold(second, session=session).__aenter__()
+            told.append(first)
+
+    async with tools.Session(client.node) as session:
+        await asyncio.gather(both("x", "y"), both("y", "z"), both("z", "x"))
+    assert sorted(told) == ["x", "y", "z"]
+
+
+@one_node
+async def test_an_observer_waits_for_a_holder_without_polling_and_for_members_if_asked_to(live: Live) -> None:
+    (node,) = await live.start()
+    with pytest.raises(tools.Unanswered):
+        await next_holder(tools.Client(node, "s"), "x", 0, persists=False)
+    observer = asyncio.create_task(next_holder(tools.Client(node, "s"), "x", 0, persists=True))
+    patient = asyncio.create_task(next_holder(tools.Client(node, "s", wait=True), "x", 0, persists=False))
+    member, asked = serving(await node.spawn().__aenter__(), tools.Semaphores), []
+    member._member.entries.observe(HOLDER, asked.append)
+    await asyncio.sleep(0.9)
+    assert (observer.done(), len(asked)) == (False, 2)
+    async with tools.Session(node) as session, tools.Semaphores(tools.Client(node, "s")).hold("x", session=session):
+        assert await observer == await patient
+
+
+@pytest.mark.parametrize(
+    ("mark", "raised", "begun"), [(0, [], 0), (GENERATION, [GENERATION], 0), (5, [5, GENERATION + 5], GENERATION + 5)]
+)
+def test_a_start_spreads_the_mark_and_has_a_grace_period_only_if_that_has_a_timeout(mark, raised, begun) -> None:
+    """The member that raised the mark may have failed before all nodes had it."""
+    values = []
+
+    async def raise_watermark(name: str, value: int) -> SimpleNamespace:
+        values.append(value)
+        return SimpleNamespace(value=mark)
+
+    assert asyncio.run(grace_period.begin(SimpleNamespace(raise_watermark=raise_watermark), "s")) == begun
+    assert values == [0, *raised]
+
+
+def test_an_old_daemon_cannot_cover_a_lock() -> None:
+    with pytest.raises(vsync.Refused, match="too old"):
+        asyncio.run(grace_period.cover(SimpleNamespace(line=SimpleNamespace(version=1)), "s", 1))
