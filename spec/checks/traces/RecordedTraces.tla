@@ -6,7 +6,7 @@
 (* configuration, because TLC evaluates such a constant again at each use.) *)
 (*                                                                          *)
 (* Python: src/vsync/modelcheck/validation/recorded,                        *)
-(* src/vsync/modelcheck/validation/service.py                               *)
+(* src/vsync/modelcheck/validation/service.py, histories.py                 *)
 (****************************************************************************)
 EXTENDS Naturals, Sequences
 

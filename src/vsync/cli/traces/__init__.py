@@ -6,6 +6,7 @@ They read traces with `vsync.traces`, and get their verdicts from `vsync.check`;
   JSON object, `check_report` prints them, and `junit` writes them as XML. `conflicts` shows why a trace is undecided.
 - `unused` finds the input that a check could not use, which also leaves a trace undecided.
 - `check_histories` is `vsync check --model`, for client histories (`vsync.testing.histories`).
+  With `--spec`, `histories_by_spec` adds TLC's verdict.
 - `explain` says why a trace violates a guarantee, with as few events as possible.
 - `show` draws a trace as a space-time diagram (`vsync.check.show`).
 - `import_logs` is `vsync import`, which converts the logs of other systems (`vsync.traces.adapters`). The module has

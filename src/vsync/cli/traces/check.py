@@ -79,7 +79,7 @@ EXIT_CODES = {
 PROGRESS_FILES_MIN = 100
 """From this number of files on, progress is shown."""
 NAMED_LOGS_MAX = 5
-TRACE_OPTIONS = ("--merge", "--guarantee", "--require", "--views", "--junit", "--spec", "--profile", "--complete")
+TRACE_OPTIONS = ("--merge", "--guarantee", "--require", "--views", "--junit", "--profile", "--complete")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -103,7 +103,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--budget", type=positive, metavar="N", help="with --model: the most steps of the search for a key")
     add("--views", action="store_true", help="list what happened in each view")
     add("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
-    add("--spec", action="store_true", help="also check with TLC, including protocol events (slower; needs Java)")
+    add("--spec", action="store_true", help="also check with TLC: protocol events, or a history (slower; needs Java)")
     add("--prefix", type=positive, metavar="N", help="with --spec: give TLC only the first N lines")
     add("--cores", type=positive, metavar="N", help="with --spec: the cores for TLC (default: all)")
 

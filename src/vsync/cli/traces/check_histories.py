@@ -1,11 +1,12 @@
 """`vsync check --model`: checks client histories for linearizability, in our format or in Jepsen's.
 
 JSON: `files`, a list of objects with `file`, `verdict`, `reason`, `operations`, which contradict each other,
-and `minimal`: whether they were reduced until none can be left out.
+and `minimal`: whether they were reduced until none can be left out. With `--spec` there is also `spec`, which is null
+if the file could not be read. It has TLC's `verdict` and `reason`, the `unexplained` operation, and any `disagreement`.
 """
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from shlex import quote
 
@@ -16,6 +17,7 @@ from rich.text import Text
 from vsync.check.unused import CUT_OFF
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.histories_by_spec import SpecResult, check_by_store, without_watches
 from vsync.cli.traces.unused import undecided_because, unexcused
 from vsync.errors import InputError
 from vsync.testing.histories import History, Model, Operation, Verdict, check_linearizable
@@ -33,23 +35,57 @@ MINIMAL = "A minimal contradiction, whatever the other operations did:"
 NOT_MINIMAL = "These operations are involved. A larger --budget may reduce them to a minimal contradiction:"
 
 
+@attrs.frozen(kw_only=True)
+class _Checked:
+    """The verdict of the Python checker on a file, the operations to show, and whether they are minimal.
+
+    `lines` has the line at which each operation starts. It is empty if the file could not be checked.
+    """
+
+    verdict: Verdict
+    operations: Sequence[str] = ()
+    is_minimal: bool = False
+    lines: Mapping[Operation, int] = attrs.field(factory=dict)
+
+
 def check_histories(files: Sequence[tuple[str, Path]], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Check each file as a history of its own."""
     model, exits, entries = _model(arguments.model, arguments.initial), [], []
-    problems: tuple[type[Exception], ...] = (InputError, *unreadable())
-    for name, path in files:
-        try:
-            verdict, operations, is_minimal = _check(path, model, arguments)
-        except problems as error:
-            reason = getattr(error, "strerror", None) or str(error).removeprefix(f"{path}: ").replace(str(path), name)
-            verdict, operations, is_minimal = Verdict(property=NAME, status="undecided", reason=reason), [], False
-        exits.append(code := EXITS[verdict.status])
-        terminal.show(Text(f"{name}: {attrs.evolve(verdict, operations=())}", style=STYLES[code]))
-        if operations:
-            terminal.show(Text(MINIMAL if is_minimal else NOT_MINIMAL), *(Text(f"  {each}") for each in operations))
-        entry = {"file": name, "verdict": code.verdict, "reason": verdict.reason}
-        entries.append(entry | {"operations": operations, "minimal": is_minimal})
+    checked = (_check_file(name, path, model, arguments) for name, path in files)
+    results = _with_spec([*checked], model, arguments) if arguments.spec else ((each, None) for each in checked)
+    for (name, _), (each, spec) in zip(files, results, strict=True):
+        code = EXITS[each.verdict.status]
+        terminal.show(Text(f"{name}: {attrs.evolve(each.verdict, operations=())}", style=STYLES[code]))
+        if each.operations:
+            heading = MINIMAL if each.is_minimal else NOT_MINIMAL
+            terminal.show(Text(heading), *(Text(f"  {operation}") for operation in each.operations))
+        entry = {"reason": each.verdict.reason, "operations": list(each.operations), "minimal": each.is_minimal}
+        if spec:
+            terminal.show(Text(f"{name}: {spec.sentence}", style=STYLES[spec.exit]))
+            # A violation stands even if the other checker has no verdict.
+            code = Exit.VIOLATED if Exit.VIOLATED in (code, spec.exit) else Exit.worst([code, spec.exit])
+        if arguments.spec:
+            entry["spec"] = spec.as_json() if spec else None
+        exits.append(code)
+        entries.append({"file": name, "verdict": code.verdict, **entry})
     return Outcome(exit=Exit.worst(exits), fields={"files": entries})
+
+
+def _with_spec(
+    checked: Sequence[_Checked], model: Model, arguments: argparse.Namespace
+) -> Iterator[tuple[_Checked, SpecResult | None]]:
+    """Add TLC's result for each file that could be checked."""
+    results = iter(check_by_store([(each.lines, each.verdict) for each in checked if each.lines], model, arguments))
+    return ((each, next(results) if each.lines else None) for each in checked)
+
+
+def _check_file(name: str, path: Path, model: Model, arguments: argparse.Namespace) -> _Checked:
+    problems: tuple[type[Exception], ...] = (InputError, *unreadable())
+    try:
+        return _check(path, model, arguments)
+    except problems as error:
+        reason = getattr(error, "strerror", None) or str(error).removeprefix(f"{path}: ").replace(str(path), name)
+        return _Checked(verdict=Verdict(property=NAME, status="undecided", reason=reason))
 
 
 def _model(name: str, initial: str | None) -> Model:
@@ -61,15 +97,18 @@ def _model(name: str, initial: str | None) -> Model:
         raise InputError(f"--initial {initial} is not JSON: put text in double quotes") from None
 
 
-def _check(path: Path, model: Model, arguments: argparse.Namespace) -> tuple[Verdict, list[str], bool]:
-    """Return the verdict, the operations to show, and whether they are minimal. Raises InputError if undecided."""
+def _check(path: Path, model: Model, arguments: argparse.Namespace) -> _Checked:
+    """Raises InputError if the file cannot be checked."""
     lines, cut_lines = _read(path)
     if not any(each.outcome == "ok" for each in lines):
         raise InputError("the history has no operation that succeeded")
+    calls = without_watches(lines)
+    if len(calls) < len(lines) and not arguments.spec:
+        raise InputError("the history has watch events, which only TLC checks: add --spec")
     budget = arguments.budget or BUDGET
     try:
-        verdict = check_linearizable(lines, model, budget=budget)
-        smallest = smallest_contradiction(lines, model, verdict, budget) if verdict.unexplained else None
+        verdict = check_linearizable(calls, model, budget=budget)
+        smallest = smallest_contradiction(calls, model, verdict, budget) if verdict.unexplained else None
     except (ValueError, TypeError, LookupError, RecursionError) as error:
         raise InputError(f"the history does not fit the model: {error}") from None
     unused = {CUT_OFF: f"line {cut_lines[0]} is cut off"} if cut_lines else {}
@@ -78,7 +117,8 @@ def _check(path: Path, model: Model, arguments: argparse.Namespace) -> tuple[Ver
     if smallest and len(smallest) == 1 and arguments.initial is None and smallest[0].result in ("", 0):
         hint = f"if that is the initial value, pass --initial {quote(msgspec.json.encode(smallest[0].result).decode())}"
         verdict = attrs.evolve(verdict, reason=f"{verdict.reason} ({hint})")
-    return verdict, [f"line {lines[each]}: {each}" for each in smallest or verdict.operations], bool(smallest)
+    shown = [f"line {lines[each]}: {each}" for each in smallest or verdict.operations]
+    return _Checked(verdict=verdict, operations=shown, is_minimal=bool(smallest), lines=lines)
 
 
 def _read(path: Path) -> tuple[dict[Operation, int], Sequence[int]]:

@@ -12,6 +12,8 @@ A trace has two kinds of events, and each has its own check. Both write the trac
 Begin with `agreement.check_by_spec`, which runs both checks, and compares TLC's verdict on the guarantees with that of
 the Python checker in `vsync.check`. If they differ, one of the two has a bug.
 
+`histories` is for what clients see of a logged service, and not for traces. It has TLC check that against `Store`.
+
 The guarantees alone would miss mistakes. A process that installs a view before the flush is complete violates none of
 them in a run where no message happens to be in flight. Its step is forbidden in that run too, so the replay reports it.
 """
