@@ -217,11 +217,12 @@ IsWitnessed(marks, holders, list) ==
     ELSE IsMajority(Intact(marks), holders \cup (Expected(list, DOMAIN marks) \ Intact(marks)))
 
 (* If the watermarks are lost or in doubt, the logs have to vouch for each  *)
-(* other.                                                                   *)
+(* other. (In an action, TLC takes a local definition for a variable of the *)
+(* same name, so this one must not be called holders.)                      *)
 SufficesByTheLogs(marks, known, list) ==
-    LET holders == IF list.strict THEN Counted(Best(marks), list) ELSE {}
+    LET counted == IF list.strict THEN Counted(Best(marks), list) ELSE {}
     IN  /\ Missing(marks, list) = {} /\ Reaches(Best(marks), known)
-        /\ IF IsNew(marks, known) THEN holders \subseteq DOMAIN marks ELSE IsWitnessed(marks, holders, list)
+        /\ IF IsNew(marks, known) THEN counted \subseteq DOMAIN marks ELSE IsWitnessed(marks, counted, list)
 
 (* Node n is the one to restart the group.                                  *)
 Restarts(n, survey) ==
