@@ -240,9 +240,16 @@ class Notify(Effect, frozen=True, kw_only=True):
     event: SiteEvent | ProcessEvent
 
 
+class DeliverReply(Effect, frozen=True, kw_only=True):
+    """Hand a process the bytes that another one has sent it with ``Site.reply``."""
+
+    sender: Address
+    data: bytes
+
+
 ToProcess = (
     RecordMulticast | Deliver | InstallView | CompleteFlush | Leave | Refuse
-    | CorrectCache | LackDestinations | Reconfigure | Kill | Notify
+    | CorrectCache | LackDestinations | Reconfigure | Kill | Notify | DeliverReply
 )  # fmt: skip
 """An event for one process, as ``ForProcess`` carries it."""
 

@@ -65,11 +65,11 @@ PROTOCOLS: Final = {
     "vsync.symbol_table": "Field FieldType ItemType Scalar SymbolTable Value",
     "vsync.actions": "ActionTaken",
     "vsync.effects": (
-        "AwaitWelcome BeginEpoch CallFlush Cease CompleteFlush CorrectCache Deliver DeliverPayload EndLink "
-        "FailureDetectorEffect ForProcess GiveState GroupViewInstalled GroupsEffect InstallSiteView InstallView Kill "
-        "LackDestinations Leave LinkEffect MulticastToSites NeverJoined Notify OpenBulk ProcessEffect Reconfigure "
-        "RecordMulticast RecordSiteView Refuse ResumeSending Send SendDatagram SendToSite SetTimer SetTimerFor "
-        "SiteEffect SiteViewsEffect StateLost Suspect TakeState ToProcess TransferEffect Trust Welcomed"
+        "AwaitWelcome BeginEpoch CallFlush Cease CompleteFlush CorrectCache Deliver DeliverPayload DeliverReply "
+        "EndLink FailureDetectorEffect ForProcess GiveState GroupViewInstalled GroupsEffect InstallSiteView "
+        "InstallView Kill LackDestinations Leave LinkEffect MulticastToSites NeverJoined Notify OpenBulk ProcessEffect "
+        "Reconfigure RecordMulticast RecordSiteView Refuse ResumeSending Send SendDatagram SendToSite SetTimer "
+        "SetTimerFor SiteEffect SiteViewsEffect StateLost Suspect TakeState ToProcess TransferEffect Trust Welcomed"
     ),
     "vsync.messages": (
         "Change Configure Content Delivered DirectoryShown EnrolProcess GroupChange GroupChanges JoinAsked LeaveGroup "

@@ -27,6 +27,7 @@ from attrs import frozen
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.locate import spec_file, traces_directory
+from vsync.messages import DirectReply
 from vsync.sim.campaign import base_configuration_for, configuration_for
 from vsync.sim.replaying.replay import replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
@@ -169,7 +170,7 @@ class RunCoverage:
         self._missed_by_scripts = self.missing()
 
     def run_scripted(self) -> None:
-        """Run the scenarios and the recipes, replay the traces of earlier releases, and send a packet in parts."""
+        """Run the scenarios and the recipes, replay the traces of earlier releases, and send what they lack."""
         with self.code.measuring():
             for path in bundled_scenarios().values():
                 self.exercised.take(run_scenario(read_scenario(path)).lines)
@@ -179,6 +180,7 @@ class RunCoverage:
                 with open_trace(path) as reader:
                     deque(replay(reader), maxlen=0)
             _multicast_in_parts()
+            _hold_replies()
         self._missed_by_scripts = self.missing()
 
     def run_round(self, seeds: Sequence[int]) -> None:
@@ -236,6 +238,21 @@ def _multicast_in_parts() -> None:
     assert group
     payload = SymbolTable.of({"bytes": bytes(PART_BYTES)})
     sites.ask(sender, lambda site: site.multicast(sender, (group.address,), payload))
+    sites.run()
+
+
+def _hold_replies() -> None:
+    """Send a site a direct reply that has to wait for a view, and one that has to wait for a state. Few runs do."""
+    sites = DrivenSites(2)
+    donor, joiner = (who.process(1) for who in sites.linked)
+    for process in (donor, joiner):
+        sites.ask(process, partial(Site.start, process=process))
+        sites.ask(process, partial(Site.join_group, process=process, name="all", create=True, with_state=True))
+        sites.run()
+    sites.ask(donor, lambda site: site.reply(donor, joiner, b""))
+    sites.ask(joiner, lambda site: site.reply(joiner, joiner, b""))
+    sites.ask(joiner, lambda site: site.received(donor.at, DirectReply(view=2, sender=donor, to=joiner, data=b"")))
+    sites.ask(donor, lambda site: site.received(joiner.at, DirectReply(view=1, sender=joiner, to=donor, data=b"")))
     sites.run()
 
 

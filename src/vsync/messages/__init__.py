@@ -11,8 +11,8 @@ nest, so that each layer reads only its own part. A multicast of a process looks
 A message outlasts the packet that first carried it: sites hold it until it is stable, and forward it in other packets,
 for example in the flush before a new view. Begin with ``multicast``.
 
-- ``multicast``: messages with their ordering information; the packets of CBCAST, ABCAST, GBCAST and the flush; and
-  those that confirm a process's call of ``flush``.
+- ``multicast``: messages with their ordering information; the packets of CBCAST, ABCAST, GBCAST and the flush;
+  those that confirm a process's call of ``flush``; and direct replies.
 - ``content``: what is multicast: the multicasts of processes, batches of them, and changes of the groups, such as joins
   and leaves.
 - ``site_views``: the proposals, votes and commits by which sites agree on a view.
@@ -35,5 +35,5 @@ from vsync.messages.multicast import *
 from vsync.messages.site_views import *
 from vsync.messages.state_transfer import *
 
-Payload = SiteMessage | Packet | TransferPacket | FlushPacket | Heartbeat | Unheard
+Payload = SiteMessage | Packet | TransferPacket | FlushPacket | DirectReply | Heartbeat | Unheard
 """What the protocols of one site send to another site."""

@@ -194,6 +194,15 @@ class DeliveryConfirmed(WireStruct, frozen=True, kw_only=True, tag=0x39):
     number: Natural
 
 
+class DirectReply(WireStruct, frozen=True, kw_only=True, tag=0x3B):
+    """Bytes from one process to another, outside the multicast protocols, to be delivered after the site ``view``."""
+
+    view: Natural
+    sender: Address
+    to: Address
+    data: bytes
+
+
 FlushPacket = DeliveryAsked | DeliveryConfirmed
 EpochPacket = Close | Settled | Handover | Taken | AllSettled
 OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | EpochPacket

@@ -25,6 +25,7 @@ Begin with ``site``, and then read ``layers``.
 - ``delivery_queue``: keeps all events of a process in order while it waits for a state or a welcome.
 - ``flush_calls``: completes a process's call of ``flush`` when its multicasts are delivered everywhere. The flush
   before a view change is another thing, and is in ``vsync.protocols.flush``.
+- ``replies``: sends a reply over the link alone, and delivers it after the site view that it names.
 - ``monitors``: turns view changes into notifications that a site or a process has joined, left or failed.
 - ``indexed_multicast``, ``indexed_groups``: subclasses of the protocols that answer their scans from an index. They
   override no action, so the rules stay in ``vsync.protocols``.

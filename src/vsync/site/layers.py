@@ -57,6 +57,7 @@ from vsync.site.flush_calls import FlushCalls, Returned
 from vsync.site.indexed_groups import IndexedGroups
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.site.monitors import MonitorsMachine
+from vsync.site.replies import DirectReplies
 from vsync.types import Address, Group, SiteView, View
 
 Effect = SiteViewsEffect | ProcessEffect | GroupsEffect
@@ -78,6 +79,7 @@ class Layers:
         self.deliveries = DeliveryQueue(self.transfers)
         self.monitors = MonitorsMachine()
         self.flush_calls = FlushCalls(who)
+        self.replies = DirectReplies(who)
         self.now_ms = 0
         self.ceased = False
         self._unreported: list[View] = []  # the site views that are installed, while the site has no directory
@@ -101,6 +103,14 @@ class Layers:
         """The same for the effects of a state transfer, after which a process may wait no longer."""
         out: list[SiteEffect] = []
         return self.run(self._release(self.deliveries.from_transfers(effects), out), out)
+
+    def pass_replies(self, effects: Iterable[SendToSite | ForProcess], out: list[SiteEffect]) -> list[SiteEffect]:
+        """The same for direct replies, which change nothing in the protocols."""
+        if self.deliveries.is_empty():  # so no process has to get something else first
+            out += effects
+        else:
+            self._dispatch(effects, out)
+        return out
 
     def flush_batches(self) -> list[SiteEffect]:
         """Begin the multicasts that are held back only for batching."""
@@ -204,6 +214,7 @@ class Layers:
                     self._dispatch(self.view_agreed(effect.view, effect.previous.sites), out)
                 case InstallView():
                     self._dispatch(self._site_view_installed(effect.view, out), out)
+                    self._dispatch(self.replies.site_view_installed(effect.view.id), out)
                 case AwaitWelcome():
                     self.transfers.await_welcome(effect.process, effect.group)
                 case Welcomed():

@@ -18,6 +18,7 @@ from vsync.errors import InputError, LocalProtocolError
 from vsync.messages import (
     WITH_MESSAGES,
     Configure,
+    DirectReply,
     EnrolProcess,
     FlushPacket,
     Heartbeat,
@@ -132,6 +133,8 @@ class Site(SiteQueries):
         if is_packet(payload):
             self.multicasts.check(source, payload)
             self.groups.check(payload)
+        elif isinstance(payload, DirectReply):
+            self._layers.replies.check(source, payload)
         elif isinstance(payload, TransferPacket):
             self.transfers.check(source, payload)
         elif isinstance(payload, FlushPacket):
@@ -157,6 +160,8 @@ class Site(SiteQueries):
             return layers.run(self.multicasts.take(source, payload), out)
         self.check(source, payload)
         out = self.heard(source, now_ms)
+        if isinstance(payload, DirectReply):
+            return layers.pass_replies(layers.replies.received(payload), out)
         if isinstance(payload, Heartbeat):
             return out
         if isinstance(payload, Unheard):
@@ -316,6 +321,29 @@ class Site(SiteQueries):
         if more and not requests.is_full(process):
             return [*requests.expect_more()]
         return self._layers.run(()) if requests.has_news_of(process) else []
+
+    def reply(self, process: Address, to: Address, data: bytes) -> list[SiteEffect]:
+        """Send bytes to one process over the link alone. It gets ``DeliverReply``, unless one of the two sites fails.
+
+        That is ordered only after the site views that this site knows, and not with any multicast.
+
+        Args:
+            process: The sender.
+            to: The receiver. Its site must know the packet ``DirectReply``.
+            data: The bytes.
+
+        Returns:
+            The effects.
+
+        Raises:
+            LocalProtocolError: The receiver is not a process, or the bytes are too many.
+        """
+        layers, view = self._layers, self.views.view
+        if process not in self.groups.running or view is None:
+            raise LocalProtocolError(f"{process} cannot reply: start it at this site, when that is in a view")
+        if to.kind is not Kind.PROCESS or len(data) > self.call_bytes_max:
+            raise LocalProtocolError(f"cannot reply to {to}: send at most {self.call_bytes_max} bytes, to a process")
+        return layers.pass_replies(layers.replies.send(process, to, data, view), [])
 
     def flush(self, process: Address, ticket: int) -> list[SiteEffect]:
         """Give a process ``CompleteFlush`` with this ticket when all its multicasts so far are delivered everywhere."""

@@ -15,7 +15,7 @@ from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
 from vsync import Node, tools
-from vsync.testing import simulate
+from vsync.testing import Cluster, simulate
 
 DELAY_SECONDS: Final = 0.0004
 """With this, a put takes about as long as on real nodes, and so gets the same share of the periodic work."""
@@ -37,8 +37,12 @@ OPERATIONS: Final[dict[str, Operation]] = {
 
 
 class Cost(NamedTuple):
-    """The mean work of a call, for all nodes together, and the number of files in which it is done."""
+    """The mean work of a call, for all nodes together, and the number of files in which it is done.
 
+    ``delays`` is its duration, in units of the time that a packet takes, with disks that take none.
+    """
+
+    delays: float
     multicasts: float
     packets: float
     calls: float
@@ -66,10 +70,11 @@ class _Tracer:
 
 def cost_of(operation: Operation, times: int = 50) -> Cost:
     """Have one member of a logged map repeat an operation, one at a time."""
-    tracer, done = _Tracer(), asyncio.Event()
+    tracer, done, seconds = _Tracer(), asyncio.Event(), 0.0
 
     async def main(node: Node) -> None:
-        service = tools.Service(node, "service")
+        nonlocal seconds
+        service, time = tools.Service(node, "service"), asyncio.get_running_loop().time
         table = tools.Map(service, "table", bytes)
         tools.Recovery(service)
         async with service:
@@ -77,17 +82,25 @@ def cost_of(operation: Operation, times: int = 50) -> Cost:
             if node.number == 1:
                 await _put_and_get(table)
                 previous, sys._getframe().f_trace_opcodes = sys.gettrace(), True  # Python 3.12 needs that first
+                began = time()
                 sys.settrace(tracer)
                 try:
                     for _ in range(times):
                         await operation(table)
                 finally:
                     sys.settrace(previous)
+                seconds = time() - began
                 done.set()
             await done.wait()
 
-    simulate(main, directories=True, delay_seconds=(DELAY_SECONDS, DELAY_SECONDS))
+    async def without_disk_latency(cluster: Cluster) -> None:
+        if hasattr(cluster, "slow_disk"):  # the disks of earlier releases have none
+            for number in cluster.numbers:
+                cluster.slow_disk(number, 0)
+
+    simulate(main, faults=without_disk_latency, directories=True, delay_seconds=(DELAY_SECONDS, DELAY_SECONDS))
     return Cost(
+        delays=round(seconds / times / DELAY_SECONDS, 1),
         multicasts=tracer.calls_of("Site.multicast") / times,
         packets=(tracer.calls_of("LinkMachine.transmit") + tracer.calls_of("ViewChecks.received")) / times,
         calls=tracer.calls.total() / times,

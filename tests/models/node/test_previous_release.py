@@ -1,4 +1,4 @@
-"""Release a663a14: its files open, and its nodes work in one cluster with these."""
+"""Earlier releases: their files open, and their nodes work in one cluster with these."""
 
 import asyncio
 import gzip
@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from models.node.a663a14 import shop
+from models.node.dad1e19e import tickets
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from support.previous_release import command_of_previous_release
 from vsync.node.net.peers import Peers
@@ -54,6 +55,40 @@ def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
                 await sees_all(number)
 
     asyncio.run(run())
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_a_cluster_of_dad1e19e_is_upgraded_node_by_node_under_load(tmp_path):
+    """All nodes draw tickets from a logged counter all the time. A lost update would show as a ticket drawn twice."""
+    old, new = command_of_previous_release(tmp_path, tickets.__file__, "dad1e19e"), [*PYTHON, tickets.__file__]
+    drawn = []
+
+    async def each_draws(cluster, numbers):
+        """Wait until each of these nodes has drawn five tickets in a view with just them."""
+        missing = dict.fromkeys(numbers, 5)
+        while any(count > 0 for count in missing.values()):
+            number, line = await cluster.line()
+            members, ticket = map(int, line.split())
+            drawn.append(ticket)
+            if number in missing and members == len(numbers):
+                missing[number] -= 1
+
+    async def run():
+        async with LocalCluster((), 3, directory=f"{tmp_path}/{{number}}") as cluster, asyncio.timeout(120):
+            cluster.commands = dict.fromkeys(cluster.addresses, old)
+            await cluster.start()
+            await each_draws(cluster, {1, 2, 3})
+            for number in cluster.addresses:
+                await cluster.kill(number)
+                await each_draws(cluster, {1, 2, 3} - {number})
+                cluster.commands[number] = new
+                await cluster.start(number)
+                await each_draws(cluster, {1, 2, 3})
+            assert not any(b"Traceback" in errors for errors in cluster.errors.values())
+
+    asyncio.run(run())
+    assert len(set(drawn)) == len(drawn)
 
 
 @pytest.fixture

@@ -83,6 +83,8 @@ def _detail(packet: object, names: Names, contents: dict[MessageId, str]) -> str
             return "(a new coordinator takes over)"
         case packets.Commitment(views=(*_, latest)):
             return f"{'by' if isinstance(packet, packets.Dismissal) else 'to'} {_site_view(latest, names)}"
+        case packets.DirectReply():
+            return f"from {names.of(packet.sender)} to {names.of(packet.to)}"
         case packets.StateBlock():
             return f"{packet.number} of {packet.total} for {names.of(packet.joiner)} in {names.of_group(packet.group)}"
         case packets.StateAsked() | packets.BlockReceived() | packets.TransferDone() | packets.StateDeclined():

@@ -15,7 +15,7 @@ import attrs
 from vsync.actions import as_json
 from vsync.check.narration import Names, listed, sentence_of, view_text, words_for
 from vsync.cli.simulation.replay_steps import ActionFormatter, ToldEvent, ToldStep, shown
-from vsync.effects import Cease, Deliver, ForProcess, RecordMulticast, RecordSiteView
+from vsync.effects import Cease, Deliver, DeliverReply, ForProcess, RecordMulticast, RecordSiteView
 from vsync.messages import Heartbeat, ProcessMessage, Unheard
 from vsync.node.site.recorder import names_of
 from vsync.node.site.replay import ClusterReplay, Replayed
@@ -206,7 +206,7 @@ class RecordingTeller:
         process, name = line["process"], line["message"]
         sent = self.sent[name]
         groups = listed(self.names.of_all(sent.groups))
-        replies = self._awaited_replies(process, sent) if line["event"] == "deliver" else []
+        replies = self._awaited_replies(process, sent.body) if line["event"] == "deliver" else []
         is_own_copy = bool(sent.call) and line.get("sender") == process and not self._is_member(process, sent.groups)
 
         def sentence(*, with_bodies: bool, characters_max: int | None) -> str:
@@ -226,9 +226,9 @@ class RecordingTeller:
         whole = sentence(with_bodies=True, characters_max=None)
         return text, whole, not replies and (sent.is_internal or is_own_copy)
 
-    def _awaited_replies(self, process: str, sent: Sent) -> list[tuple[Call, Answer]]:
+    def _awaited_replies(self, process: str, body: bytes) -> list[tuple[Call, Answer]]:
         """Return the replies in a message that are the first to one of the application's calls at this process."""
-        match envelope_in(sent.body):
+        match envelope_in(body):
             case Answer(heir=None, what="reply" | "error") as answer:
                 answers = [answer]
             case Answers(caller=caller, number=first, bodies=bodies):
@@ -258,6 +258,8 @@ class RecordingTeller:
             if type(effect) is RecordSiteView:
                 text = f"site {site} installs site {view_text(effect.view.as_json(), self.names)}"
                 yield ToldEvent(process=str(site), text=text, is_hidden=not self._with_internal)
+            elif type(effect) is ForProcess and type(reply := effect.effect) is DeliverReply:
+                yield from self._direct_replies(str(effect.process), reply)
             elif type(effect) is Cease:
                 self._excluded.add(site)
                 yield ToldEvent(process=str(site), text=f"site {site} learns that it is excluded, and shuts down")
@@ -265,6 +267,18 @@ class RecordingTeller:
         if running and not step.site.cut_off and not step.error:
             text = f"site {site} crashes with {listed(running)}: its recording ends here, without a shutdown"
             yield ToldEvent(process=str(site), text=text, is_crash=True)
+
+    def _direct_replies(self, process: str, reply: DeliverReply) -> Iterator[ToldEvent]:
+        """Yield the first reply to each call of the application. A direct reply is no multicast, so no trace has it."""
+        for body in bodies_in(reply.data):
+            if replies := self._awaited_replies(process, body):
+                told = [_reply_text(call, answer, self._with_bodies, CHARACTERS_MAX) for call, answer in replies]
+                whole = [_reply_text(call, answer, True, None) for call, answer in replies]
+                yield ToldEvent(
+                    process=process,
+                    text=f"{process} gets {listed(told)} from {reply.sender}",
+                    other_wordings=(f"{process} gets {listed(whole)} from {reply.sender}",),
+                )
 
     def _wall_clock(self, step: Replayed) -> str:
         """Return the time of day, by which logs and journals know a moment; nothing if the clock is not a real one."""
@@ -281,6 +295,8 @@ class RecordingTeller:
         match entry.name.partition(".")[2], entry.keywords:
             case "multicast", {"process": process}:
                 return f"Process {process} hands a multicast to its site"
+            case "reply", {"process": process, "to": to}:
+                return f"Process {process} hands its site a reply to {to}"
             case "join_group" | "create_group", {"process": process, "name": name}:
                 return f"Process {process} asks to join group {name}"
             case "leave_group", {"process": process, "group": group}:

@@ -140,6 +140,8 @@ class ProcessProxy:
             if m.id == self._timed:
                 self._timed = None
                 self.driver.host.latencies["multicast_seconds"].observe(self._loop.time() - self._timed_at)
+        elif type(effect) is effects.DeliverReply:
+            self._emit(calls.Messages((self.address,), "cbcast", effect.sender, effect.data))
         elif type(effect) is effects.RecordMulticast:
             if self._timed is None and (now := self._loop.time()) >= self._timed_at + SAMPLE_SECONDS:
                 self._start_timing(effect.message, now)
@@ -245,12 +247,9 @@ class ProcessProxy:
         return type(call) is not calls.Join or not self.memberships.is_given_up(call.group)
 
     def _make(self, call: calls.Call) -> None:
-        site, me, do = self.site, self.address, self.driver.do
+        site, me = self.site, self.address
         if type(call) is calls.Multicast:
-            count = count_of(call.bodies)
-            to = call.to if len(call.to) == 1 else tuple(dict.fromkeys(call.to))
-            do(site.multicast(me, to, SymbolTable.of_bytes(call.bodies), call.kind, more=bool(self.calls)))
-            self._counts["multicasts"] += count
+            self._multicast(call)
             self._emit(calls.Done(call.id))
             return
         match call:
@@ -270,6 +269,21 @@ class ProcessProxy:
                 self.services.raise_watermark(call, self.notices)
             case _:
                 self._emit(self._answer(call))
+
+    def _multicast(self, call: calls.Multicast) -> None:
+        count, to, kind = count_of(call.bodies), call.to, call.kind  # that also refuses what is no batch
+        if kind == "reply":
+            if len(to) != 1:
+                raise LocalProtocolError(f"a reply has {len(to)} destinations: give it one process")
+            if self.services.takes_replies(to[0].at):
+                self.driver.do(self.site.reply(self.address, to[0], call.bodies))
+                return
+            kind = "cbcast"
+        if len(to) != 1:
+            to = tuple(dict.fromkeys(to))
+        payload = SymbolTable.of_bytes(call.bodies)
+        self.driver.do(self.site.multicast(self.address, to, payload, kind, more=bool(self.calls)))
+        self._counts["multicasts"] += count
 
     def _answer(self, call: calls.Call) -> calls.Done:
         """Answer a call that needs no other site."""

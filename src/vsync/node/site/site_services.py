@@ -25,7 +25,7 @@ from vsync.node.site.view_checks import ViewChecks
 from vsync.node.site.watermarks import Watermarks
 from vsync.node.values import calls
 from vsync.node.values.events import LOBBY
-from vsync.node.values.frames import Fetch, Frame, Hello
+from vsync.node.values.frames import REPLIES_VERSION, Fetch, Frame, Hello
 from vsync.node.values.settings import Settings, unread_ticks_max
 from vsync.node.values.watermark_names import MIXED, VIEW, logged_services
 from vsync.types import Address, SiteView
@@ -129,6 +129,14 @@ class SiteServices:
         if not self.driver.check_activity():
             return 0
         return min((self.driver.lease_ends_ms - self.driver.now_ms()) / 1000, self.settings.lease_seconds)
+
+    def takes_replies(self, site: Address) -> bool:
+        """Return whether a site may be sent a direct reply. A node of an older release would stop at that packet."""
+        peers = self._owner.peers
+        if site == self._site.who:
+            return True
+        hello = peers.hello_of(site, self.system)
+        return hello is not None and min(hello.versions[1], peers.hello.versions[1]) >= REPLIES_VERSION
 
     def raise_watermark(self, call: calls.Advance, notices: Notices) -> None:
         """Raise a watermark, and answer once all sites have it. Raise ``LocalProtocolError`` beyond a limit.

@@ -17,8 +17,12 @@ import msgspec
 from vsync.messages import Primitive
 from vsync.types import Address
 
-VERSION: Final = 2
-"""The newest version of the calls and notices. Version 1 is also supported."""
+VERSION: Final = 3
+"""The newest version of the calls and notices. The earlier ones are also supported."""
+REPLIES_VERSION: Final = 3
+"""The version that adds multicasts of the kind "reply"."""
+
+Kind = Literal["cbcast", "abcast", "uniform", "gbcast", "reply"]
 
 Cause = Literal["", "no group", "credentials", "lost", "again"]
 
@@ -69,10 +73,13 @@ class Leave(_Call, frozen=True):
 
 
 class Multicast(_Call, frozen=True):
-    """Multicast a batch of ``bodies`` (see ``vsync.node.values.bodies``)."""
+    """Multicast a batch of ``bodies`` (see ``vsync.node.values.bodies``).
+
+    A "reply" goes to one process, and arrives as a CBCAST, but need not be in causal order (``vsync.site.replies``).
+    """
 
     to: tuple[Address, ...]
-    kind: Primitive
+    kind: Kind
     bodies: bytes
 
 

@@ -21,12 +21,14 @@ from vsync.node.values.calls import Piece
 from vsync.types import INCARNATION_MAX, SITE_MAX, Address, NodeList, SiteView
 from vsync.wire.codec import trimmed
 
-VERSIONS = (4, 6)
+VERSIONS = (4, 7)
 """The oldest and the newest wire version that this release speaks."""
 LEASES_VERSION: Final = 5
 """The version that adds leases, watermarks, flow control by destination and streamed states."""
 NODES_VERSION: Final = 6
 """The version that adds changes of the list of nodes, and incarnations above 65,535."""
+REPLIES_VERSION: Final = 7
+"""The version that adds the packet ``DirectReply``."""
 
 LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25

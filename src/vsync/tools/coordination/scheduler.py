@@ -102,7 +102,7 @@ class Scheduler:
             raise Refused(f"the scheduler {name!r} of a member needs a function to run: pass action=")
         self._clock = clock
         self._decode = checked_decoder_of(type_of_first(action) if action is not None else Any, "the argument")
-        self._hosted = Hosted(clock.service, f"schedule {name}", Schedule)
+        self._hosted = Hosted(clock.service, f"schedule {name}", Schedule, uniform=True)
         self._hosted.check_updates(self._check)
         if (service := self._hosted.service) and action is not None:
             service._member.background.append(lambda: self._keep_running(service, action))

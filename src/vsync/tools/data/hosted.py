@@ -18,6 +18,7 @@ from vsync.node.values.bodies import encoded
 from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.member import RARE
 from vsync.tools.members.reconnecting import ClientOfProcess
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
@@ -100,12 +101,13 @@ class Signals:
 class Hosted(Generic[W]):
     """An item with a replica at this process if ``client`` is a ``Service``; else a handle on that of the members."""
 
-    def __init__(self, client: Client, name: str, new: Callable[[Signals], W]) -> None:
+    def __init__(self, client: Client, name: str, new: Callable[[Signals], W], *, uniform: bool = False) -> None:
         self.client = client
         self.name = name
         self.signals = Signals()
         self.service = service = client if isinstance(client, Service) else None
-        self.item = item_of_tool(client, name, lambda: new(self.signals))
+        self.item = item_of_tool(client, name, lambda: new(self.signals), uniform=uniform)
+        self._is_uniform = uniform
         self._is_closed = False
         self._reaping: Callable[[str], object] = str
         if service:
@@ -176,7 +178,8 @@ class Hosted(Generic[W]):
 
     def item_as(self, caller: Caller) -> Item[Any]:
         """Return a handle that calls as one process only, and also when that is no longer a member."""
-        return item_of_tool(ClientOfProcess(self.client.node, self.client.name, caller), self.name, object)
+        client = ClientOfProcess(self.client.node, self.client.name, caller)
+        return item_of_tool(client, self.name, object, uniform=self._is_uniform)
 
     async def wait(self, topic: str, since: int = 0, *, caller: Caller | None = None) -> tuple[bool, int]:
         """Wait for a change under a topic. Return whether one came, and the revision up to which there was none."""
@@ -204,7 +207,7 @@ class Hosted(Generic[W]):
     async def _until_closed(self, service: Service) -> None:
         self._is_closed = False
         try:
-            await service.until(lambda: service._is_stopped)
+            await service._member.until(lambda: service._is_stopped, topic=RARE)
             self.signals.wake_all()  # a member that stops waits for its tasks, and so for the long polls
             await asyncio.Event().wait()
         finally:

@@ -141,6 +141,7 @@ class Item(Generic[D]):
         self.client = checked_client(client)
         self.name = name
         self._entry = f"update {name}"
+        self._is_always_uniform = True  # see ``item_of_tool``
         self._own: Replica | None = None  # the replica of this process, if it is a member
         self._resolved: tuple[Caller, GroupWatch, Primitive] | None = None
 
@@ -186,11 +187,11 @@ class Item(Generic[D]):
         caller, watch, kind = self._resolved
         if caller.process.must_wait(to := (watch.address,)):
             await caller.process.wait_for_capacity(to)
-        if (own := self._own) is None:
-            return await update_everywhere(caller, watch, self._entry, change, kind, returns)
-        before = own.changes
-        result = await update_everywhere(caller, watch, self._entry, change, kind, returns)
-        own.own_update_returned(before)
+        uniform = self._is_always_uniform or not watch.is_gated
+        before = self._own.changes if self._own else 0
+        result = await update_everywhere(caller, watch, self._entry, change, kind, returns, uniform=uniform)
+        if self._own:
+            self._own.own_update_returned(before)
         return result
 
     def _is_excluded(self) -> bool:
@@ -385,17 +386,30 @@ class _UnfilteredItem(Item[Any]):
         return await self.client._call_unfiltered(f"read {self.name}", query, returns)
 
 
-def item_of_tool(client: Client, name: str, new: Callable[[], Any]) -> Item[Any]:
-    """Return the item of a tool: a replica for a ``Service``, else a handle whose replies no filter sees."""
-    return Replicated(client, name, new) if isinstance(client, Service) else _UnfilteredItem(client, name)
+def item_of_tool(client: Client, name: str, new: Callable[[], Any], *, uniform: bool = False) -> Item[Any]:
+    """Return the item of a tool: a replica for a ``Service``, else a handle whose replies no filter sees.
+
+    Its updates save the third phase of a uniform ABCAST while all members are gated (``rpc.envelopes.Answers``). A tool
+    that runs code of the application on its data keeps them ``uniform``.
+    """
+    item: Item[Any] = Replicated(client, name, new) if isinstance(client, Service) else _UnfilteredItem(client, name)
+    item._is_always_uniform = uniform
+    return item
 
 
 async def update_everywhere(
-    caller: Caller, watch: GroupWatch, entry: str, change: object, kind: Primitive, returns: Any
+    caller: Caller,
+    watch: GroupWatch,
+    entry: str,
+    change: object,
+    kind: Primitive,
+    returns: Any,
+    *,
+    uniform: bool = True,
 ) -> Any:
     """Send an update at once, wait until all members have applied and logged it, and return its result."""
     decode = checked_decoder_of(returns, "the result")
-    batch = caller.batches.ask(watch, entry, change, kind)
+    batch = caller.batches.ask(watch, entry, change, kind, uniform=uniform)
     await batch.waiting[index := len(batch.waiting) - 1]
     if batch.results:
         try:

@@ -23,7 +23,8 @@ from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.logs.backup_format import Begin, Chunk, Complete, RecordWriter
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.rpc.access import check_credentials, passes_filters
-from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.envelopes import ENTRIES, OWN
+from vsync.tools.rpc.replies import ALL
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -128,7 +129,8 @@ class BackupSource:
         records.write(Complete())
         ((mark, settled),) = taken
         await settled()
-        await service.group.flush()
+        # Once all members have answered, they have these updates in this order, also the non-uniform ones.
+        await service._member.caller.ask(service._member.watch, ENTRIES, None, "cbcast", ALL)
         return mark.updates
 
     def _fetch(self, request: Request[Order]) -> bytes | None:

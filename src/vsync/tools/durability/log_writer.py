@@ -32,7 +32,7 @@ from vsync.tools.rpc.envelopes import LOGGED, Ask, raw
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
-UNIFORM: Final = ("abcast", "uniform")
+ORDERED: Final = ("abcast", "uniform")
 OLDER, WRITTEN = "older", "written"
 """With these bodies, ``LOGGED`` is answered after the write, even in an uncovered view: by older members, or all."""
 
@@ -112,7 +112,7 @@ class LogWriter:
         if not self._member.is_logged:
             return
         self._driver.record(self._machine.apply(len(changes)))
-        self._needs_flush |= ask.kind not in UNIFORM and sender == self._member.group.me
+        self._needs_flush |= ask.kind not in ORDERED and sender == self._member.group.me
         self._has_work.set()
 
     def _logged(self, request: Request[str | None]) -> None:
@@ -149,9 +149,10 @@ class LogWriter:
                 self._member.process.outbox.send(at_once=True)
 
     async def _write(self) -> None:
-        """Write the updates so far, when they are sure to be those of the group.
+        """Write the updates so far. An own CBCAST is delivered at once, so a flush first passes it on to the others.
 
-        A uniform update is, once it is delivered. An own CBCAST is delivered at once, and needs a flush.
+        A member that is about to be excluded may log non-uniform ABCASTs in another order than the survivors. None of
+        these is acknowledged, and its log is replaced when it joins again.
         """
         self._driver.record(self._machine.begin_write())
         mark, write = self._machine.writing, self.checkpoints.next_write()

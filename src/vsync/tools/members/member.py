@@ -16,7 +16,7 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Hashable, Iterator
 from contextlib import AbstractAsyncContextManager
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from msgspec import Raw
 
@@ -48,6 +48,9 @@ if TYPE_CHECKING:
     from vsync.tools.members.service import Service
 
 P = TypeVar("P")
+
+RARE: Final = "view or stop"
+"""The topic for conditions that only a view or ``Service.stop`` changes, so that no update has to evaluate them."""
 
 
 class Member:
@@ -227,7 +230,7 @@ class Member:
                 for initialise in self.on_create if self.group.brought_state else ():
                     await initialise()
                 self._dispatch(await anext(self.group))
-                async with in_background(self._read, lambda: self.until(lambda: False), *self.background):
+                async with in_background(self._read, lambda: self.until(lambda: False, topic=RARE), *self.background):
                     try:
                         yield
                     except Exception as error:
@@ -323,8 +326,10 @@ class Member:
         if not self.replies.add_all(sender, asks[: len(results)], results):
             for ask, result in zip(asks, results, strict=False):
                 self.replies.add(self._request(ask, sender), result)
-        last = self._request(asks[-1], sender)
+        if sender == self.group.me:
+            self._last_own_request = max(self._last_own_request, asks[-1].number)
         if failure:
+            last = self._request(asks[-1], sender)
             last._is_update, last._post = True, self.replies.post
             self.entries._failed(last, failure)
 
@@ -336,6 +341,7 @@ class Member:
             case View():
                 self.doubts.view_changed()
                 self.update_ranks()
+                self.waiters.wake(RARE)
             case Unreadable(reason, sender):
                 self.log.warning(
                     "ignored a message that is not a request", group=self.name, sender=sender, reason=reason

@@ -1,6 +1,9 @@
 """A member's half of batched calls: it answers consecutive updates of one caller in one message.
 
 `vsync.tools.rpc.batches` has the caller's half, and the rules.
+
+The answers go as a direct reply, which unlike a CBCAST does not tell the caller's site what has caused them. So that is
+done only if the site knows it anyway: it has a member, and so has delivered the same updates in the same order.
 """
 
 from __future__ import annotations
@@ -15,7 +18,7 @@ from msgspec import Raw
 
 from vsync.node.client.outbox import Route
 from vsync.node.values.events import Excluded
-from vsync.tools.rpc.envelopes import Answers, Ask
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, Answers, Ask
 from vsync.tools.rpc.request import Request
 from vsync.types import Address
 
@@ -24,7 +27,8 @@ if TYPE_CHECKING:
 
 ANSWERS_BYTES_MAX: Final = 1 << 16
 
-Held = list[Answers | Callable[[], None]]
+HeldReply = tuple[Route, Answers] | Callable[[], None]
+Held = list[HeldReply]
 
 
 class ReplyBatch:
@@ -34,6 +38,7 @@ class ReplyBatch:
         self._member = member
         self._held: Held = []
         self._open: Answers | None = None
+        self._route: Route | None = None  # of the open answers
         self._next = self._size = 0  # the number of the request that continues the open answers, and their bytes
 
     def add(self, request: Request, result: Raw) -> None:
@@ -47,15 +52,28 @@ class ReplyBatch:
         size = sum(map(len, results))
         if not asks or size > ANSWERS_BYTES_MAX or asks[-1].number - asks[0].number != len(asks) - 1:
             return False
-        answers = self._open
-        if not (
-            answers and answers.caller == caller and asks[0].number == self._next and self._size < ANSWERS_BYTES_MAX
-        ):
-            self._open, self._size = (answers := Answers(caller, asks[0].number, [])), 0
-            self._hold(answers)
+        answers, first = self._open, asks[0]
+        route: Route = (caller,), "reply" if self._may_be_direct(caller, first) else "cbcast"
+        if not (answers and route == self._route and first.number == self._next and self._size < ANSWERS_BYTES_MAX):
+            answers = Answers(caller, first.number, [], first.takes_direct and self._is_gated())
+            self._open, self._route, self._size = answers, route, 0
+            self._hold((route, answers))
         answers.bodies.extend(results)
         self._next, self._size = asks[-1].number + 1, self._size + size
         return True
+
+    def _may_be_direct(self, caller: Address, ask: Ask) -> bool:
+        member = self._member
+        if not (ask.takes_direct and member.caller.batches.takes_direct):
+            return False
+        if ask.kind == "cbcast" and ask.entry not in (LOGGED, ENTRIES):
+            return False  # its result may show concurrent updates that the caller's site has yet to deliver
+        return caller in member.members or any(each.at == caller.at for each in member.members)
+
+    def _is_gated(self) -> bool:
+        """A filter is code of the application, and would see updates in an order that a failure can still undo."""
+        member = self._member
+        return member.is_logged and member.caller.batches.takes_direct and not member.entries.filters
 
     def _add_single(self, request: Request, result: object) -> None:
         """Hold a reply that is a message of its own."""
@@ -81,20 +99,30 @@ class ReplyBatch:
         """Send replies, unless this member has failed."""
         with contextlib.suppress(Excluded):
             for each in held:
-                if not isinstance(each, Answers):
-                    each()
-                elif each.caller == self._member.process.address and self._member.doubts.are_none():
-                    self._member.process.raise_if_ended()
-                    self._member.caller.batches.answered(each.caller, each)  # its own reply needs no multicast
+                if isinstance(each, tuple):
+                    self._send_answers(*each)
                 else:
-                    self._member.doubts.post(((each.caller,), "cbcast"), each)
+                    each()
+
+    def _send_answers(self, route: Route, answers: Answers) -> None:
+        """A member's answer to itself needs no message, unless updates may be non-uniform.
+
+        Then it goes through the site like the others, so that it comes after the failures that have preceded it.
+        """
+        member = self._member
+        needs_site = route[1] == "reply" and member.is_logged
+        if not needs_site and answers.caller == member.process.address and member.doubts.are_none():
+            member.process.raise_if_ended()
+            member.caller.batches.answered(answers.caller, answers)
+        else:
+            member.doubts.post(route, answers)
 
     def flush(self) -> None:
         """Send the replies so far, unless they wait for a log."""
         if self._held and not self._member.is_logged:
             self.send(self.take())
 
-    def _hold(self, reply: Answers | Callable[[], None]) -> None:
+    def _hold(self, reply: HeldReply) -> None:
         if not self._held and not self._member.is_logged:
             asyncio.get_running_loop().call_soon(self.flush)
         self._held.append(reply)

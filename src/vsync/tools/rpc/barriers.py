@@ -36,7 +36,7 @@ async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> No
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
     while True:
         await caller.process.wait_for_capacity((watch.address,))
-        batch = caller.batches.ask(watch, entry, body, "cbcast")  # so that a member's own reply needs no multicast
+        batch = caller.batches.ask(watch, entry, body, "cbcast")  # batched, so that the replies need no multicasts
         await batch.waiting[index := len(batch.waiting) - 1]
         if not batch.is_over:
             raise Excluded(caller.process.ended)

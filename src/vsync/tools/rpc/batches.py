@@ -4,6 +4,14 @@ Each update is still a request of its own, with its own id, filters and errors. 
 understands ``Answers``. A member may always answer singly: it does so for errors and large results, and one of an older
 release knows no other way. This is the caller's half; ``vsync.tools.members.reply_batch`` has the member's.
 
+``Answers`` usually come as direct replies (``vsync.site.replies``), which are not ordered with multicasts. So they may
+come before the caller's own copy of the requests. They are kept until that has come: it says who has to answer, and it
+makes the caller's later multicasts follow the update.
+
+An answer counts only if its member is still there when the call is over. A member that is about to be excluded may have
+applied non-uniform updates in another order than the survivors will. Those answer in the next view then, so the caller
+hears of the failure first.
+
 Spec: CoordinatorCohort (Answered, Unanswered).
 Paper: Birman and Joseph 1987, section 3.2.
 """
@@ -18,6 +26,7 @@ from msgspec import Raw
 
 from vsync.messages import Primitive
 from vsync.node.client.process import Process
+from vsync.node.values.calls import REPLIES_VERSION
 from vsync.tools.rpc.envelopes import Answer, Answers
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import ALL, CallMachine
@@ -37,7 +46,9 @@ class BatchCall:
         self.results: list[Any] | None = None
         self._answers: dict[Address, list[Raw | Answer | None]] = {}  # by member, oldest first
         self._missing: dict[Address, int] | None = None  # known when the requests have been delivered
+        self._early: list[tuple[Address, int, list[Raw] | list[Answer]]] = []  # the answers that came before that
         self._is_plain = True
+        self.is_gated = True  # whether all answers so far have said so
 
     @property
     def is_over(self) -> bool:
@@ -45,30 +56,37 @@ class BatchCall:
         return self._missing == {}
 
     def delivered(self, members: Iterable[Address]) -> None:
-        """Record who received the requests. That is known before any answer."""
+        """Record who received the requests."""
         if self._missing is None:
             self._answers = {each: [None] * len(self.waiting) for each in members}
             self._missing = dict.fromkeys(self._answers, len(self.waiting))
+            for early in self._early:
+                self.answered(*early)
 
     def answered(self, member: Address, number: int, answers: list[Raw] | list[Answer]) -> None:
         """Record a member's answers to the requests from this number on. It answers each request once."""
-        if self._missing and member in self._missing:
+        if self._missing is None:
+            self._early.append((member, number, answers))
+        elif member in self._missing:
             self._is_plain &= type(answers[0]) is Raw
             self._answers[member][number - self.first : number - self.first + len(answers)] = answers
             self._missing[member] -= len(answers)
             if not self._missing[member]:
                 del self._missing[member]
 
-    def gone(self, member: Address) -> None:
-        """Note that a member has failed or left."""
+    def gone(self, member: Address, *, discard: bool) -> None:
+        """Note that a member has failed or left. With ``discard``, it counts as one that has answered nothing."""
         if self._missing and self._missing.pop(member, 0):
             self._is_plain = False
+        if discard and member in self._answers:
+            self._answers[member], self._is_plain = [None] * len(self.waiting), False
 
     def finish(self) -> None:
         """Wake those who wait."""
         answers = list(self._answers.values())
         if self.is_over and self._is_plain and answers and answers.count(answers[0]) == len(answers):
             self.results = answers[0]
+            self.watch.is_gated = self.is_gated and [*self._answers] == self.watch.members
         for each in self.waiting:
             if not each.done():
                 each.set_result(None)
@@ -90,13 +108,14 @@ class BatchCalls:
 
     def __init__(self, process: Process, post: Callable[..., int]) -> None:
         self.by_number: dict[int, BatchCall] = {}  # each under the numbers of all its requests
+        self.takes_direct = process.line.version >= REPLIES_VERSION  # and then its site does, too
         self._process = process
         self._post = post
         self._loop = asyncio.get_running_loop()
 
-    def ask(self, watch: GroupWatch, entry: str, body: object, kind: Primitive) -> BatchCall:
+    def ask(self, watch: GroupWatch, entry: str, body: object, kind: Primitive, *, uniform: bool = True) -> BatchCall:
         """Send a request that wants all replies, without waiting. It is the last one of the call that is returned."""
-        number = self._post(watch, entry, body, kind, wants_replies=True, batched=True)
+        number = self._post(watch, entry, body, kind, wants_replies=True, batched=True, uniform=uniform)
         call, batch = self.by_number.get(number - 1), self._process.outbox.batches
         if call is None or call.batch != batch:
             call = BatchCall(watch, number, batch)
@@ -113,9 +132,11 @@ class BatchCalls:
     def answered(self, member: Address, answer: Answer | Answers) -> None:
         """Note a member's answers. It does not know where one batch ends, so they may cover several calls."""
         number, rest = answer.number, answer.bodies if isinstance(answer, Answers) else [answer]
+        is_gated = isinstance(answer, Answers) and answer.is_gated
         while rest and (call := self.by_number.get(number)):
             size = call.first + len(call.waiting) - number
             call.answered(member, number, rest[:size])
+            call.is_gated &= is_gated
             if call.is_over:
                 self._finish(call)
             number, rest = number + size, rest[size:]
@@ -124,7 +145,7 @@ class BatchCalls:
         """Stop waiting for a member that has failed or left a group."""
         for call in dict.fromkeys(self.by_number.values()):
             if call.watch is watch:
-                call.gone(member)
+                call.gone(member, discard=self.takes_direct)
                 if call.is_over:
                     self._finish(call)
 

@@ -18,9 +18,10 @@ Why the own copy? A caller sends an update to the members a and b, and c joins b
 waited for the members it knew when sending would return while c has yet to apply the update. If c joins just after the
 delivery instead, a caller that waited for the latest members would wait forever, because c never got the request.
 
-Why is each ABCAST sent as a *uniform* one, whose order binds even a member that fails? Otherwise a could deliver the
+Why is an ABCAST sent as a *uniform* one, whose order binds even a member that fails? Otherwise a could deliver the
 request x before y, reply, and fail, while b and c deliver y before x. The caller would hold a result that no surviving
-replica has computed.
+replica has computed. The exception is an update of a map, counter or queue whose members are all *gated*: nothing of it
+is shown before all members have logged it, and ``batches`` discards the reply of a member that fails before then.
 
 Spec: CoordinatorCohort (the caller).
 Paper: Birman and Joseph 1987, sections 3.2 and 4.
@@ -106,14 +107,16 @@ class Caller:
         *,
         wants_replies: bool = False,
         batched: bool = False,
+        uniform: bool = True,
     ) -> int:
         """Send a request without waiting, and return its number. Raises ``Refused``, ``Excluded`` or ``Unanswered``."""
         if watch.is_gone or not watch.address:
             raise Unanswered(f"all members of {watch.name!r} have failed or left")
         to = (watch.address, self.process.address) if wants_replies else (watch.address,)
-        route: Route = to, "uniform" if kind == "abcast" else kind
+        route: Route = to, "uniform" if kind == "abcast" and uniform else kind
         number = self._number + 1  # a request that cannot be sent uses up no number
-        self.process.post(route, Ask(number, entry, kind, wants_replies, raw(body), batched))
+        takes_direct = batched and self.batches.takes_direct
+        self.process.post(route, Ask(number, entry, kind, wants_replies, raw(body), batched, None, takes_direct))
         watch.last_request = self._number = number
         if self._repeating and asyncio.current_task() in self._repeating:
             self.process.outbox.repeated += 1

@@ -30,6 +30,8 @@ class Ask(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, ta
 
     A request to a list has ``single``: the destinations that are processes, each with the service at which it is to
     serve the request. That may be empty. The answers to such a request name their services.
+
+    If it ``takes_direct``, its caller copes with ``Answers`` that come as direct replies; see ``batches``.
     """
 
     number: int
@@ -39,6 +41,7 @@ class Ask(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, ta
     body: Raw
     takes_batches: bool = False
     single: dict[Address, str] | None = None
+    takes_direct: bool = False
 
 
 class Answer(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "answer"):
@@ -67,12 +70,17 @@ class Answer(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True,
     service: str = ""
 
 
-class Answers(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answers"):
-    """A member's replies to consecutive requests of one caller, from the request with this ``number`` on."""
+class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "answers"):
+    """A member's replies to consecutive requests of one caller, from the request with this ``number`` on.
+
+    A member that ``is_gated`` shows nothing of a map, counter or queue before all members have logged it: it has a log,
+    its reads wait for the logs, and no filter sees its requests. Only a request that ``takes_direct`` is told so.
+    """
 
     caller: Address
     number: int
     bodies: list[Raw]
+    is_gated: bool = False
 
 
 Envelope = Ask | Answer

@@ -33,6 +33,7 @@ class GroupWatch:
     members: list[Address] = Factory(list)
     is_gone: bool = False
     entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
+    is_gated: bool = False  # whether all these members have said so in their ``Answers``
     last_request: int = 0  # the number of this process's last request to the group
     ended: asyncio.Event = Factory(asyncio.Event)  # set when the group is gone, or this process has ended
 
@@ -87,6 +88,7 @@ class GroupWatches:
                 self._forget(watch)
             case calls.Happened(id, "ProcessJoined", member) if watch := self._by_monitor.get(id):
                 watch.members.append(member)
+                watch.is_gated = False  # the joiner may be of an older release
             case calls.Happened(id, _, member) if watch := self._by_monitor.get(id):
                 watch.members.remove(member)
                 self._on_gone(watch, member)

@@ -1,0 +1,53 @@
+"""Direct replies: bytes from one process to another that use only the link, and none of the multicast protocols.
+
+A reply needs no atomicity, since it has one destination, and its caller learns of the sender's failure anyway. So it is
+neither stamped, nor kept until it is stable, nor forwarded in a flush. It may overtake multicasts, or be overtaken.
+
+One order is kept: a reply names the latest site view that its sender knows, and is delivered only after that view.
+Suppose that a delivers the ABCASTs x and y, answers y, and fails, while the flush makes b deliver y before x. Without
+the rule, the caller of y could have both answers before it hears of the failure, and return the one of a, which no
+survivor has computed. With it, the failure comes before the answer of b, and the caller discards that of a.
+
+Spec: Reads (Acknowledge).
+"""
+
+from __future__ import annotations
+
+from vsync.effects import DeliverReply, ForProcess, SendToSite
+from vsync.errors import RemoteProtocolError
+from vsync.messages import DirectReply
+from vsync.types import Address, Kind, SiteView
+
+
+class DirectReplies:
+    """The direct replies of one site."""
+
+    def __init__(self, who: Address) -> None:
+        self.who = who
+        self.installed = 0  # the number of the last site view of which the local processes have been told
+        self.early: list[DirectReply] = []  # those that name a later one
+
+    def send(self, sender: Address, to: Address, data: bytes, view: SiteView) -> list[SendToSite] | list[ForProcess]:
+        """Send a reply in the latest agreed view. One to a process outside that view is dropped."""
+        reply, site = DirectReply(view=view.id, sender=sender, to=to, data=data), to.at
+        if site == self.who:
+            return self.received(reply)
+        return [SendToSite(to=site, payload=reply)] if site in view.sites else []
+
+    def check(self, site: Address, reply: DirectReply) -> None:
+        """Raise ``RemoteProtocolError`` unless the reply is from a process of that site to one of this site."""
+        sender, to = reply.sender, reply.to
+        if sender.at != site or to.at != self.who or not sender.kind is to.kind is Kind.PROCESS:
+            raise RemoteProtocolError(f"{site} sent a reply from {sender} to {to} to the site {self.who}: drop it")
+
+    def received(self, reply: DirectReply) -> list[ForProcess]:
+        """Deliver a reply, or keep it until its view is installed."""
+        if reply.view > self.installed:
+            self.early.append(reply)
+            return []
+        return [ForProcess(process=reply.to, effect=DeliverReply(sender=reply.sender, data=reply.data))]
+
+    def site_view_installed(self, number: int) -> list[ForProcess]:
+        """Deliver the replies that have waited for this view. Call it after the failures of the view are reported."""
+        self.installed, early, self.early = number, self.early, []
+        return [effect for reply in early for effect in self.received(reply)]
