@@ -314,9 +314,18 @@ Replacing(log, group) ==
 (* older copies.                                                            *)
 ProvesLoss(log, source) == Before(PositionOf(source), log.covered)
 
+(* The log is of the start that a forced quorum has ended. It may be from   *)
+(* the other side of a partition, which has counted its own views and       *)
+(* updates. So however short it is, it may have updates that the group      *)
+(* lacks.                                                                   *)
+IsOverruled(log, group) ==
+    LET earlier == SelectSeq(group.restarts, LAMBDA source : source.starts < group.era)
+    IN  /\ log.updates > 0 /\ earlier # <<>>
+        /\ earlier[Len(earlier)].sufficed /\ MayBeSameStart(log, earlier[Len(earlier)])
+
 (* What becomes of the log of a joiner.                                     *)
 Fate(log, group, known) ==
-    IF ~ IsAhead(log, group) THEN "contained"
+    IF ~ IsAhead(log, group) THEN (IF IsOverruled(log, group) THEN "given up" ELSE "contained")
     ELSE IF log.starts < known.era \/ Replacing(log, group) = {} THEN "ahead"
     ELSE IF log.era < group.era THEN "given up"
     ELSE IF \E source \in Replacing(log, group) : ProvesLoss(log, source) THEN "lost"

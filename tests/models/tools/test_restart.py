@@ -1,6 +1,6 @@
 """A logged service restarts without the members whose nodes are down, if a log has every acknowledged update.
 
-Spec: Recovery (RestartWithoutOthers).
+Spec: DurabilityDecisions (SufficesByTheWatermark).
 """
 
 import asyncio
@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from support.node_clusters import until
 from vsync import tools
-from vsync.node.durability.joins import replacing
-from vsync.node.durability.marks import Mark
+from vsync.node.durability.joins import Fate, fate_of, replacing
+from vsync.node.durability.marks import Known, Mark, restarted
 from vsync.node.net.peers import Peers
 from vsync.testing import simulate
 from vsync.tools.logs.log import CHANGES, LogFile
@@ -163,6 +163,23 @@ def test_a_service_waits_for_all_members_while_an_older_release_takes_part(monke
 def test_which_logs_are_ahead_only_by_unacknowledged_updates(log, restarts, expected):
     """The group is in its third start."""
     assert bool(replacing(log, Mark(3, 2, 20, restarts=restarts))) == expected
+
+
+@pytest.mark.parametrize(
+    ("log", "sufficed", "expected"),
+    [
+        (Mark(2, 4, 1, starter="a"), True, Fate.GIVEN_UP),  # the same numbers, but from the other side of the partition
+        (Mark(2, 3, 1, starter="a"), True, Fate.GIVEN_UP),  # that side has made fewer views
+        (Mark(2, 4, 0, starter="a"), True, Fate.CONTAINED),
+        (Mark(1, 2, 1, starter="b"), True, Fate.CONTAINED),
+        (Mark(2, 4, 1, starter="a"), False, Fate.CONTAINED),  # a forced recovery continues one history
+    ],
+)
+def test_a_log_that_a_forced_quorum_has_overruled_is_kept_however_short_it_is(log, sufficed, expected):
+    """Both sides of a partition count their own views and updates, so the numbers do not show what the group lacks."""
+    minority = replace(restarted(Mark(1, 2, 1, starter="b"), 2, "a", sufficed=True), view=4)
+    group = replace(restarted(minority, 90, "a forced quorum", sufficed=sufficed), era=90, view=5)
+    assert fate_of(log, group, Known()) is expected
 
 
 def test_a_member_reports_the_updates_that_a_rolled_back_disk_has_lost():

@@ -21,7 +21,7 @@ class Fate(StrEnum):
 
     CONTAINED = "contained"  # the group has all that was acknowledged of it, and all else that it can have
     UNACKNOWLEDGED = "unacknowledged"  # it has further updates, of which nobody was told
-    GIVEN_UP = "given up"  # it has further updates, which a forced quorum has given up
+    GIVEN_UP = "given up"  # it may have further updates, which a forced quorum has given up
     AHEAD = "ahead"  # the group was restarted from an older log, which was not known to suffice
     LOST = "lost"  # it proves that the group was restarted from a log that only seemed to suffice
     UNLOGGED = "unlogged"  # the group has run without logs
@@ -40,7 +40,7 @@ class Fate(StrEnum):
 def fate_of(log: Mark, group: Mark, known: Known) -> Fate:
     """Compare the log of a joiner with its group.  Spec: DurabilityDecisions!Fate."""
     if not is_ahead(log, group):
-        return Fate.CONTAINED
+        return Fate.GIVEN_UP if is_overruled(log, group) else Fate.CONTAINED
     sources = replacing(log, group)
     if log.starts < known.era or not sources:  # the numbers of a log from before a restore say nothing
         return Fate.AHEAD
@@ -65,6 +65,16 @@ def is_ahead(log: Mark, group: Mark) -> bool:
     if log.starts < oldest.starts:
         return log.updates > oldest.updates
     return all(source.reach < log.reach for source in group.restarts if may_be_same_start(log, source))
+
+
+def is_overruled(log: Mark, group: Mark) -> bool:
+    """Whether a log is of the start that a forced quorum has ended.
+
+    It may be from the other side of a partition, which has counted its own views and updates. So however short it is,
+    it may have acknowledged updates that the group lacks.
+    """
+    earlier = [source for source in group.restarts if source.starts < group.era]
+    return bool(log.updates and earlier) and earlier[-1].sufficed and may_be_same_start(log, earlier[-1])
 
 
 def replacing(log: Mark, group: Mark) -> list[Mark]:

@@ -252,7 +252,7 @@ class Recovery:
             return
         if machine.fate is Fate.GIVEN_UP:
             suffix = f".before-era-{machine.replica.era}"
-            event = "the log has updates that were given up by a forced quorum"
+            event = "the log may have updates that were given up by a forced quorum"
         else:
             suffix, event = DISCARDED, "the group has restarted without unacknowledged updates"
         copy = self.path.with_name(self.path.name + suffix)
