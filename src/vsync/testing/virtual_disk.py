@@ -32,6 +32,9 @@ PAGE_BYTES: Final = 4096
 COMMIT_BYTES: Final = 2 * (FRAME_HEADER.size + PAGE_BYTES)
 """Even a commit that only deletes adds pages to the write-ahead log."""
 
+Work = Callable[[float], object]
+"""It is called when the disk has done it, with the seconds that this has taken."""
+
 
 class VirtualDisk:
     """The disk with the data directory ``folder``. It stays as it is when the processes of its host restart."""
@@ -63,12 +66,12 @@ class VirtualDisk:
         self.foreign_bytes = 0
         self.set_latency(HEALTHY_SECONDS)
 
-    def submit(self, thread: object, work: Callable[[], object], done: asyncio.Future[Any]) -> None:
+    def submit(self, thread: object, work: Work, done: asyncio.Future[Any]) -> None:
         """Do work of the running process after the earlier work of this thread. The work sets ``done``."""
         process = PROCESS.get()
         assert process is not None
         if process.is_killed:  # its cancelled tasks close their files
-            self._do(work)
+            self._do(work, 0)
         elif thread in self._queues:
             self._queues[thread].jobs.append((work, done))
         else:
@@ -90,7 +93,7 @@ class VirtualDisk:
         for place, (work, done) in enumerate(queue.jobs):
             # Work for which a task waits even when it is cancelled closes a file, which the next start has to open.
             if not done.cancelled() or (place == 0 and is_half_done):
-                self._do(work)
+                self._do(work, 0)
 
     def _latency_of(self, queue: _Queue) -> float:
         return math.inf if queue.process in self._hung else self.seconds
@@ -112,16 +115,16 @@ class VirtualDisk:
     def _end(self, thread: object) -> None:
         queue = self._queues[thread]
         work, _ = queue.jobs.popleft()
-        self._do(work)
+        self._do(work, _loop().time() - queue.began)
         if queue.jobs:
             self._begin(thread)
         else:
             del self._queues[thread]
 
-    def _do(self, work: Callable[[], object]) -> None:
+    def _do(self, work: Work, seconds: float) -> None:
         self._is_in_thread = True
         try:
-            work()
+            work(seconds)
         finally:
             self._is_in_thread = False
 
@@ -172,7 +175,7 @@ class VirtualDisk:
 class _Queue:
     """The work of one thread. The first job ``began`` at that time, and ends with ``timer``."""
 
-    def __init__(self, process: VirtualProcess, jobs: deque[tuple[Callable[[], object], asyncio.Future[Any]]]) -> None:
+    def __init__(self, process: VirtualProcess, jobs: deque[tuple[Work, asyncio.Future[Any]]]) -> None:
         self.process = process
         self.jobs = jobs
         self.began = 0.0

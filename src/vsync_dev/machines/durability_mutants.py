@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from typing import Any, Final
 from unittest import mock
@@ -19,7 +18,7 @@ from vsync.node.storage.database import DamagedError
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery
-from vsync.tools.durability.health import Health
+from vsync.tools.durability.sickness import SicknessMachine
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
 
@@ -78,7 +77,7 @@ def restart_needs_the_last_view(plant: Planting) -> None:
 @_mutant("A majority runs, and waits", WAITS)
 def disk_has_no_deadline(plant: Planting) -> None:
     """A member whose disk hangs stays in its group."""
-    plant.setattr(Health, "watch", lambda self, file: asyncio.Event().wait())
+    plant.setattr(SicknessMachine, "ticked", lambda *_: [])
 
 
 @_mutant("A majority runs, and waits", WAITS)

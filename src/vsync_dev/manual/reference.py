@@ -11,7 +11,7 @@ import msgspec
 
 from vsync import Settings
 from vsync.check.guarantees.properties import GUARANTEES
-from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS
+from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS, LABELLED_GAUGES
 from vsync.symbol_table import FieldType, SymbolTable
 from vsync.testing.campaign.progress import PROGRESS
 from vsync.types import WireStruct
@@ -38,7 +38,7 @@ def _default(value: object) -> str:
 
 def metrics() -> str:
     """The metrics of a node."""
-    gauges = [(f"`vsync_{name}`", "gauge", text) for name, text in GAUGES.items()]
+    gauges = [(f"`vsync_{name}`", "gauge", text) for name, text in (GAUGES | LABELLED_GAUGES).items()]
     counters = [(f"`vsync_{name}_total`", "counter", text) for name, text in COUNTERS.items()]
     histograms = [(f"`vsync_{name}`", "histogram", text) for name, text in HISTOGRAMS.items()]
     return table(["Metric", "Type", "Meaning"], gauges + counters + histograms)

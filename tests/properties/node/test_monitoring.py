@@ -20,7 +20,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 import vsync
 from vsync.cli import main
 from vsync.node.host import systemd
-from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS
+from vsync.node.host.metrics import COUNTERS, GAUGES, HISTOGRAMS, LABELLED_GAUGES
 from vsync.node.storage import append_file
 from vsync.node.values.settings import split
 from vsync.testing import simulate
@@ -64,7 +64,7 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str], tmp_path: Path) 
     assert "\nvsync_deliveries_total 1\n" in scraped
     assert scraped.endswith("# EOF\n")
     families = {family.name: family for family in text_string_to_metric_families(scraped.partition("\r\n\r\n")[2])}
-    assert list(families) == [f"vsync_{name}" for name in (*GAUGES, *COUNTERS, *HISTOGRAMS)]
+    assert list(families) == [f"vsync_{name}" for name in (*GAUGES, *LABELLED_GAUGES, *COUNTERS, *HISTOGRAMS)]
     assert all(family.documentation and family.samples for family in families.values())
     counts = {each.name: each.value for family in families.values() for each in family.samples}
     assert counts["vsync_multicast_seconds_count"] == 1

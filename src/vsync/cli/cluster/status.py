@@ -22,6 +22,7 @@ from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
 from vsync.node.values.events import LOBBY
 from vsync.node.values.settings import PREFIX, split_list
+from vsync.node.values.sick_members import SICK, SickMember
 
 DESCRIPTION = "Show the state of a running node: its view, groups, suspected nodes, queues and message rates."
 EXIT_CODES = {0: "the node is ready", 1: "the node is running, but not ready", 2: "the node does not answer"}
@@ -69,11 +70,14 @@ def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
         yield "" if index else f"view {status['view']}", f"site {site} at {address}{remark}"
     for address, reason in status["unconnected"].items():
         yield "no connection", f"{address}: {reason}"
+    for fields in status.get("sick_members", ()):
+        sick = SickMember(fields["service"], fields["node"], fields["cause"])
+        yield "sick member", f"{sick.service} at {sick.node}: {sick.explanation}"
     for name, view in status["groups"].items():
         members = " ".join(view["members"])
         if name.startswith(LOBBY):
             yield "service", f"{name.removeprefix(LOBBY)} waits to restart from its logs: {members}"
-        else:
+        elif not name.startswith(SICK):
             yield "group", f"{name}, view {view['id']}: {members}"
     queues = ", ".join(f"{number:,} {name}" for name, number in status["queues"].items())
     yield "queues", queues + ("; senders are blocked by backpressure" if status["slows_senders"] else "")

@@ -30,8 +30,14 @@ GAUGES: Final = {
     "groups": "Groups in the cluster.",
     "processes": "Processes at this node.",
     "lacks_states": "Groups whose state a process at this node is waiting for.",
+    "sick_members": "Members of logged services, at any node, that have left because they are sick.",
 }
 """The help text of each gauge, by its name without the prefix ``vsync_``."""
+
+LABELLED_GAUGES: Final = {
+    "sick_member": "1 for each of the sick members, with the labels service, node and cause.",
+}
+"""The same for the gauges that have a sample for each of several things."""
 
 COUNTERS: Final = {
     "multicasts": "Messages that the processes of this node have multicast.",
@@ -76,6 +82,8 @@ def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) 
     for name, text in GAUGES.items():
         value = int(figures[name]) if isinstance(figures[name], int) else len(figures[name])
         lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} gauge", f"vsync_{name} {value}"]
+    lines += [f"# HELP vsync_sick_member {LABELLED_GAUGES['sick_member']}", "# TYPE vsync_sick_member gauge"]
+    lines += [f"vsync_sick_member{{{_labels(each)}}} 1" for each in status["sick_members"]]
     for name, text in COUNTERS.items():
         value = status["counts"][name]
         lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} counter", f"vsync_{name}_total {value}"]
@@ -85,6 +93,11 @@ def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) 
         lines += [f'vsync_{name}_bucket{{le="{le}"}} {n}' for le, n in zip((*BUCKETS, "+Inf"), totals, strict=True)]
         lines += [f"vsync_{name}_count {totals[-1]}", f"vsync_{name}_sum {latencies[name].sum:.6f}"]
     return "\n".join([*lines, "# EOF\n"])
+
+
+def _labels(labels: Mapping[str, str]) -> str:
+    escapes = str.maketrans({"\\": "\\\\", '"': '\\"', "\n": "\\n"})
+    return ",".join(f'{name}="{value.translate(escapes)}"' for name, value in labels.items())
 
 
 def http_response(

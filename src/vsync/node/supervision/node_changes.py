@@ -29,6 +29,7 @@ from vsync.node.site.site_services import SiteServices
 from vsync.node.supervision.data_guard import DataGuard
 from vsync.node.values.frames import NODES_VERSION, Nodes, NodesAnswer
 from vsync.node.values.settings import is_loopback, split
+from vsync.node.values.sick_members import HUNG_SECONDS
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128
@@ -169,7 +170,8 @@ class NodeChanges:
 
     def _has_waited_for_logs(self) -> bool:
         """Whether a member here has had the time to write its log, even if the disk of another has hung meanwhile."""
-        return self._ready_seconds >= self._roster.settings.disk_seconds_max + 2 * PROMOTION_SECONDS
+        disk_seconds = self._roster.settings.disk_seconds_max or HUNG_SECONDS
+        return self._ready_seconds >= disk_seconds + 2 * PROMOTION_SECONDS
 
     def _absent_half(self, driver: Driver) -> str:
         """Name the voters that are down, if they are half of those of a cluster with a logged service.

@@ -12,6 +12,7 @@ from vsync.node.host.metrics import COUNTERS
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.supervision.supervisor import SiteSupervisor
 from vsync.node.values.events import LOBBY, TOO_FEW
+from vsync.node.values.sick_members import SickMember, sick_members
 from vsync.node.values.watermark_names import starts_in
 from vsync.types import Address
 
@@ -48,7 +49,11 @@ class StatusReporter:
         if lacking and supervisor.driver:
             members = {group.name: group.view.members for group in supervisor.driver.site.all_groups()}
             causes += _awaited_states(lacking, members, supervisor.roster)
-        if absent := [repr(name) for name in self._missing_services() if name not in lacking]:
+        address = supervisor.roster.address_of(supervisor.roster.number)
+        sick = [each for each in self._sick_members() if each.node == address]
+        causes += [f"the recovery of its member of {each.service!r}: {each.explanation}" for each in sick]
+        explained = {*lacking, *(each.service for each in sick)}
+        if absent := [repr(name) for name in self._missing_services() if name not in explained]:
             remedy = "start the application, without waiting for the node to be ready, or correct the setting services"
             causes.append(f"a member of {', '.join(absent)} at this node: {remedy}. If it has left, its log says why")
         for name in starts_in(supervisor.watermarks.values):
@@ -79,6 +84,7 @@ class StatusReporter:
             "has_majority": bool(supervisor.driver and supervisor.driver.is_active),
             "lacks_states": self._lacking_states(),
             "lacks_services": self._missing_services(),
+            "sick_members": [each._asdict() for each in self._sick_members()],
             "prefer_availability": supervisor.settings.prefer_availability,
             "era": roster.listed.era,
             "system": supervisor.discovery.system,
@@ -99,6 +105,10 @@ class StatusReporter:
             "counts": {name: counts[name] for name in COUNTERS},
             "rates": dict(self._rates),
         }
+
+    def _sick_members(self) -> list[SickMember]:
+        driver = self.supervisor.driver
+        return sick_members(group.name for group in driver.site.all_groups()) if driver else []
 
     def _lacking_states(self) -> list[str]:
         return sorted({name for client in self.supervisor.clients() for name in client.awaited()})

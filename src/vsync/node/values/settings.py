@@ -66,8 +66,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             a member at this node that has its state. With a daemon, this is a setting of the daemon.
         prefer_availability: Keep a cluster with logged services working with fewer than half of its voters, as far as
             views can shrink. One lost disk can then lose acknowledged updates. Set it at all nodes or daemons.
-        disk_seconds_max: How long a write to the log of a service may take before its member leaves, so that the
-            others can continue.
+        disk_seconds_max: How long a write to the log of a service may take before its member leaves, however the other
+            disks do. Without it, a member leaves when its disk lags far behind the others.
         record: A folder in which to record all inputs of the node, including message bodies, for ``vsync replay``.
 
     Raises:
@@ -99,7 +99,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     voting: bool = True
     services: tuple[str, ...] = ()
     prefer_availability: bool = False
-    disk_seconds_max: Annotated[float, msgspec.Meta(ge=1)] = 10
+    disk_seconds_max: Annotated[float, msgspec.Meta(ge=1)] | None = None
     record: str = ""
 
     def __post_init__(self) -> None:

@@ -1,26 +1,155 @@
-"""A member whose disk hangs leaves its service, so that the others can continue."""
+"""Drives the rule for a sick member (``sickness``): it measures the disk, asks the others, leaves, and waits to return.
+
+It samples the thread of the log a few times a second, so an update costs nothing extra. A member that leaves ends the
+block of its service with ``Excluded``. The probation is part of the next join.
+
+Spec: Sickness.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import AsyncIterator, Callable, Iterator
+from functools import partial
+from pathlib import Path
+from typing import Final, assert_never
 
+from vsync.node import Excluded, View
 from vsync.node.client.inputs import sampled
+from vsync.node.storage.database import DiskFullError
+from vsync.node.values.sick_members import SickMember
+from vsync.tools.durability.driver import MachineDriver
+from vsync.tools.durability.sickness import (
+    FACTOR,
+    PROBATION_SECONDS_MIN,
+    TICK_SECONDS,
+    AskToVouch,
+    Cause,
+    Leave,
+    Probation,
+    SicknessMachine,
+    Situation,
+    Standing,
+)
 from vsync.tools.logs.log import LogFile
+from vsync.tools.logs.marks import Mark
 from vsync.tools.members.service import Service
+from vsync.tools.rpc.access import check_is_member
+from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import ALL, CallFailed, Replies
+from vsync.tools.rpc.request import Request
 
+VOUCH, SICK, STANDING = OWN + "vouch", OWN + "sick", OWN + "standing"
+"""The entries by which a member asks the others to vouch, says why it leaves, and asks whether it may join."""
+ANSWER_SECONDS: Final = 2
+"""How long these calls wait. A member that loads or saves a state answers nothing meanwhile."""
+EXAMINATION_SECONDS: Final = 0.5
+"""How often a node on probation tries its disk, and asks whether it is needed."""
 COPIED_BYTES_PER_SECOND: Final = 1 << 22
-"""A disk that copies a whole log at least so fast does not count as hung."""
+"""A disk that copies a whole log at least so fast does not count as slow."""
 
 
 class Health:
-    """Watches the disk of one member. It sees all work in the thread of the log, so the writer need not report any."""
+    """The health of one member, whose log is at ``path``. ``mark`` returns the position of its replicas."""
 
-    def __init__(self, service: Service) -> None:
-        self._member = service._member
+    def __init__(self, service: Service, driver: MachineDriver, path: Path, mark: Callable[[], Mark]) -> None:
+        self._node, self._member = service.node, service._member
+        self._driver, self._path, self._mark = driver, path, mark
+        settings = service.node.settings
+        self._machine = SicknessMachine(
+            service.node.address, max(1, settings.failure_seconds), settings.disk_seconds_max
+        )
+        self._file: LogFile | None = None  # while it is a member
         self._copy_seconds = 0.0  # what the disk may take in addition, while it copies a log
+        self._questions: asyncio.Queue[AskToVouch] = asyncio.Queue()
+        self._sick: list[SickMember] = []
+        self._sick_changed = asyncio.Event()
+        self._member.on_views.append(self._view_changed)
+        self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
+        self._member.add_entry(SICK, Entry(handler=self._sickness_announced, body=Cause), None)
+        self._member.add_entry(STANDING, Entry(handler=self._asked_for_standing, body=None), None)
+
+    # -- Before a join --------------------------------------------------------------------------
+
+    @contextlib.asynccontextmanager
+    async def retrying_when_full(self) -> AsyncIterator[None]:
+        """If the block finds no room for the log while the service runs elsewhere, pause, and raise ``Excluded``."""
+        try:
+            yield
+        except DiskFullError as error:
+            if str(self._path) not in str(error) or not await self._node.lookup(self._member.name):
+                raise
+            sick = SickMember(self._member.name, self._node.address, "full_disk")
+            async with self._node.join(sick.group):
+                await asyncio.sleep(PROBATION_SECONDS_MIN)
+            raise Excluded(str(error)) from None
+
+    async def pass_probation(self, file: LogFile) -> None:
+        """Wait until this node may join the service, or that is not running. Usually that is at once."""
+        probation, reported = Probation(self._node.settings.disk_seconds_max), ""
+        async with contextlib.AsyncExitStack() as shown:
+            while await self._node.lookup(self._member.name):
+                seconds, standings = await self._probe(file), await self._standings()
+                if probation.examined(asyncio.get_running_loop().time(), seconds, standings):
+                    return
+                if probation.cause != reported:
+                    reported = probation.cause
+                    await shown.aclose()
+                    await self._report_probation(reported, standings, shown)
+                await asyncio.sleep(EXAMINATION_SECONDS)
+
+    async def _standings(self) -> dict[str, Standing]:
+        """Ask the members. Without answers, as from an older release, nothing speaks against a join."""
+        caller, replies = Caller.of(await self._node._running()), Replies[Standing]()
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                watch = await caller.watches.of(self._member.name)
+                replies = await caller.ask(watch, STANDING, None, "cbcast", ALL, Standing)
+        except CallFailed as error:
+            replies = error.replies
+        except TimeoutError:
+            pass
+        return {self._node.address_of(sender): standing for standing, sender in replies}
+
+    async def _report_probation(
+        self, cause: str, standings: dict[str, Standing], shown: contextlib.AsyncExitStack
+    ) -> None:
+        if not cause:
+            return
+        sick = SickMember(self._member.name, self._node.address, cause)
+        event = "the member is sick, and joins when it has recovered or is needed"
+        self._member.log.warning(event, group=sick.service, cause=cause, reason=sick.explanation)
+        if all(standing.cause != cause for standing in standings.values()):  # else the members show it
+            await shown.enter_async_context(self._node.join(sick.group))
+
+    async def _probe(self, file: LogFile) -> float | None:
+        """Make a write, and return how long it has taken; None if there is no room for it."""
+        try:
+            await file.run("probe log", file.probe, None)
+        except DiskFullError:
+            return None
+        return sampled("log latency", lambda: file.thread.last_seconds, 0.0)
+
+    # -- As a member ----------------------------------------------------------------------------
+
+    @contextlib.asynccontextmanager
+    async def watching(self, file: LogFile) -> AsyncIterator[None]:
+        """Apply the rule during a block that begins just after the join, and ends before the member leaves."""
+        self._file = file
+        try:
+            async with in_background(partial(self._keep_ticking, file), self._keep_asking, self._keep_showing):
+                yield
+        except DiskFullError as error:
+            if str(self._path) not in str(error) or len(self._member.group.view.members) == 1:
+                raise
+            self._leave("full_disk", str(error))
+            raise Excluded(str(error)) from None
+        finally:
+            self._file = None
 
     @contextlib.contextmanager
     def copying(self, size: int) -> Iterator[None]:
@@ -31,14 +160,106 @@ class Health:
         finally:
             self._copy_seconds = 0
 
-    async def watch(self, file: LogFile) -> None:
-        """Leave if the disk keeps other members waiting. Seconds in which this process was paused do not count."""
-        member, work, seconds = self._member, 0, 0
-        limit = member.service.node.settings.disk_seconds_max
-        while seconds < limit + self._copy_seconds or len(member.group.view.members) == 1:
-            await asyncio.sleep(1)
-            before, work = work, sampled("log work", lambda: file.thread.current, 0)
-            seconds = seconds + 1 if work and work == before else 0
-        reason = f"the disk of {file._path} has not answered for {seconds} s: repair it, or raise disk_seconds_max"
-        member.log.warning("the member leaves", group=member.name, reason=reason)
+    def _situation(self) -> Situation:
+        nodes = tuple(map(self._node.address_of, self._member.group.view.members))
+        listing = self._driver.listing()
+        return Situation(holders=tuple(sorted(listing.counted(self._mark()))), needs_half=listing.strict, nodes=nodes)
+
+    async def _keep_ticking(self, file: LogFile) -> None:
+        work, running_seconds = 0, 0.0
+        sampled("log work", file.thread.take_sample, (0, None))  # nobody has waited for the work before the join
+        while True:
+            await asyncio.sleep(TICK_SECONDS)
+            before, (work, ended) = work, sampled("log work", file.thread.take_sample, (0, None))
+            running_seconds = running_seconds + TICK_SECONDS if work and work == before else 0
+            last_seconds, slowest_seconds = ended or (None, 0)
+            counted_seconds = max(0, running_seconds - self._copy_seconds)
+            for effect in self._machine.ticked(counted_seconds, last_seconds, slowest_seconds, self._situation()):
+                self._carry_out(effect)
+            self._review_sick()
+
+    def _carry_out(self, effect: AskToVouch | Leave) -> None:
+        match effect:
+            case AskToVouch():
+                self._questions.put_nowait(effect)
+            case Leave(write_seconds=seconds):
+                limit = self._node.settings.disk_seconds_max
+                measure = "far longer than at the other members" if limit is None else f"disk_seconds_max is {limit:g}"
+                self._leave("slow_disk", f"a write to {self._path} takes {seconds:.2g} s or more, {measure}")
+            case _:
+                assert_never(effect)
+
+    def _leave(self, cause: Cause, reason: str) -> None:
+        member = self._member
+        member.log.warning("the member leaves", group=member.name, cause=cause, reason=reason)
+        with contextlib.suppress(CallFailed):
+            # An older release logs an error for an unknown entry, unless it can send that as a reply.
+            member.caller.post(member.watch, SICK, cause, "cbcast", wants_replies=True)
         member.exclude(reason)
+
+    async def _keep_asking(self) -> None:
+        member, address_of = self._member, self._node.address_of
+        while True:
+            question, replies = await self._questions.get(), Replies[bool]()
+            holders = set(self._situation().holders) - {self._node.address}
+            among = [each for each in member.group.view.members if address_of(each) in holders]
+            try:
+                async with asyncio.timeout(ANSWER_SECONDS):
+                    replies = await member.caller.ask(
+                        member.watch, VOUCH, question.write_seconds, "cbcast", question.wanted, bool, among=among
+                    )
+            except CallFailed as error:
+                replies = error.replies
+            except TimeoutError:
+                pass
+            vouching = [address_of(reply.sender) for reply in replies]
+            older = [address_of(sender) for sender in replies.errors]
+            for effect in self._machine.answers_received(vouching, older, self._situation()):
+                self._carry_out(effect)
+
+    async def _asked_to_vouch(self, request: Request[float]) -> bool | None:
+        """Reply True, or not at all. An idle member has to make a write: its disk may have become slow, too."""
+        if not self._file or request.sender not in self._member.group.view.members:
+            return None
+        if not self._machine.may_vouch(request.body):
+            return None
+        try:
+            async with asyncio.timeout(min(request.body / FACTOR, ANSWER_SECONDS)):
+                seconds = await self._probe(self._file)
+        except TimeoutError:
+            return None
+        return True if seconds is not None and self._machine.may_vouch(request.body, seconds) else None
+
+    # -- The other nodes ------------------------------------------------------------------------
+
+    def _asked_for_standing(self, request: Request[None]) -> Standing:
+        return self._machine.standing_of(self._node.address_of(request.sender), self._situation())
+
+    def _sickness_announced(self, request: Request[Cause]) -> None:
+        check_is_member(request.sender, self._member.group.view.members)
+        self._machine.sickness_announced(self._node.address_of(request.sender), request.body)
+
+    def _view_changed(self, view: View) -> None:
+        self._machine.view_changed([self._node.address_of(each) for each in self._member.group.view.members])
+        self._review_sick()
+
+    def _review_sick(self) -> None:
+        causes, name = self._machine.sick_nodes(), self._member.name
+        sick = [SickMember(name, node, cause) for node, cause in causes.items() if node in self._node.cluster]
+        if sick == self._sick:
+            return
+        for each in sick:
+            if each not in self._sick:
+                event = "continuing without a sick member"
+                self._member.log.warning(event, group=name, peer=each.node, cause=each.cause, reason=each.explanation)
+        self._sick = sick
+        self._sick_changed.set()
+
+    async def _keep_showing(self) -> None:
+        """Be in the groups by which the nodes know of the sick members."""
+        while True:
+            self._sick_changed.clear()
+            async with contextlib.AsyncExitStack() as shown:
+                for each in self._sick:
+                    await shown.enter_async_context(self._node.join(each.group))
+                await self._sick_changed.wait()

@@ -1,7 +1,7 @@
 """The recovery manager: members log their items, and one of the last to fail restarts the group.
 
 Whoever finds no group waits in the ``lobby``. A member whose log is damaged sets it aside, and joins like a new one. A
-member whose disk hangs leaves, so that the others can continue.
+sick member leaves, so that the others can continue (``health``).
 
 Logs can be added to a running service (``members.rollout``). To the specification, that is a forced start from an empty
 log by whichever member writes first, which the others join, and one update that has the state so far.
@@ -142,7 +142,7 @@ class Recovery:
         self._backups = BackupSource(self._writer, self.path.parent)
         self._retained = RetainedItems(service._member)
         self._discard = {discard} if isinstance(discard, str) else set(discard)
-        self._health = Health(service)
+        self._health = Health(service, self._driver, self.path, lambda: self._writer.mark)
         self._is_added = False  # whether the group got its logs while this was a member
         service._member.enter = self._serving
         service._member.rollout.guard(RECOVERY, LOGGED)
@@ -157,10 +157,10 @@ class Recovery:
     async def _serving(self) -> AsyncIterator[None]:
         member, states = self.service._member, self.service._member.transferable
         fresh = await states.save_whole()
-        async with self._opened() as (file, mark):
-            member.background.append(partial(self._health.watch, file))
+        async with self._health.retrying_when_full(), self._opened() as (file, mark):
             self._driver.record(self._machine.open(mark))
             while True:
+                await self._health.pass_probation(file)
                 if restarts := await self._lobby.wait():
                     await states.load_whole(fresh)
                     await self._reload(await file.run("read log", file.read, Batch()))
@@ -169,6 +169,7 @@ class Recovery:
                 async with contextlib.AsyncExitStack() as block:
                     try:
                         await block.enter_async_context(member.serving(create=restarts))
+                        await block.enter_async_context(self._health.watching(file))
                         self.has_restarted = member.group.brought_state
                         await (self._claim() if self.has_restarted else self._compare(file))
                         await self._admit()

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import threading
+import time
 from collections.abc import Callable
+from functools import partial
 from queue import SimpleQueue
 from typing import Any, Self, TypeVar
 
@@ -23,6 +25,8 @@ class FileThread:
         self._loop: Any = asyncio.get_running_loop()
         self._is_direct = getattr(self._loop, "is_virtual", False)
         self._begun = self._ended = 0
+        self.last_seconds = 0.0  # how long the last work has taken, without its wait for earlier work
+        self._slowest_seconds: float | None = None  # of the work that has ended since the last sample
         self._queue: SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = SimpleQueue()
 
     def __enter__(self) -> Self:
@@ -33,10 +37,14 @@ class FileThread:
     def __exit__(self, *error: object) -> None:
         self._queue.put(None)
 
-    @property
-    def current(self) -> int:
-        """The number of the work that is being done; 0 if there is none. It stays the same while a disk hangs."""
-        return self._ended + 1 if self._begun > self._ended else 0
+    def take_sample(self) -> tuple[int, tuple[float, float] | None]:
+        """Return the number of the work that is being done, or 0; it stays the same while a disk hangs.
+
+        If any work has ended since the last sample, also return how long the last and the slowest have taken.
+        """
+        slowest, self._slowest_seconds = self._slowest_seconds, None
+        current = self._ended + 1 if self._begun > self._ended else 0
+        return current, None if slowest is None else (self.last_seconds, slowest)
 
     def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
         """Do work after that which was begun before. Cancelling the future does not stop it."""
@@ -46,7 +54,7 @@ class FileThread:
             self._queue.put((work, done))
         elif disk := self._loop.disk():
             self._begun += 1
-            disk.submit(self, lambda: _report(done, *self._outcome_of(work)), done)
+            disk.submit(self, partial(self._simulate, work, done), done)
         else:
             done.set_result(work())
         return done
@@ -63,9 +71,20 @@ class FileThread:
 
     def _work(self) -> None:
         while job := self._queue.get():
+            began = time.perf_counter()
+            outcome = self._outcome_of(job[0])
+            self._note_latency(time.perf_counter() - began)
             with contextlib.suppress(RuntimeError):  # the loop is closed
-                self._loop.call_soon_threadsafe(_report, job[1], *self._outcome_of(job[0]))
-            del job  # it may hold a whole log
+                self._loop.call_soon_threadsafe(_report, job[1], *outcome)
+            del job, outcome  # they may hold a whole log
+
+    def _simulate(self, work: Callable[[], object], done: asyncio.Future[Any], seconds: float) -> None:
+        self._note_latency(seconds)
+        _report(done, *self._outcome_of(work))
+
+    def _note_latency(self, seconds: float) -> None:
+        self.last_seconds = seconds
+        self._slowest_seconds = max(seconds, self._slowest_seconds or 0)
 
     def _outcome_of(self, work: Callable[[], object]) -> tuple[object, BaseException | None]:
         try:

@@ -145,6 +145,11 @@ class LogFile:
                 _put(sql, "records", values)
         self._records = count
 
+    def probe(self) -> None:
+        """Write and sync as little as an update does, without changing the log."""
+        with self._database.transaction() as sql:
+            sql.execute("UPDATE format SET version = version")
+
     def replace(self, content: Batch) -> None:
         """Replace the log in one step."""
         records = [(CHUNKS, item, some) for item, all in (content.checkpoint or {}).items() for some in parts_of(all)]
