@@ -8,6 +8,7 @@ Spec: Lifecycle (disk).
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import time
 import zlib
@@ -30,6 +31,7 @@ FILE: Final = "memory.sqlite"
 FORMAT: Final = "memory of a vsync node"  # stored in the file
 VERSION: Final = 1
 CHECKSUM_BYTES: Final = 4
+RECENT_SECONDS: Final = 30
 
 
 class PersistentState:
@@ -39,12 +41,19 @@ class PersistentState:
         self._machine = machine
         self._latencies = latencies or Histogram()
         self._written: StoredState | None = None
+        self._last_write = 0.0, 0.0  # when it began and ended
         self._database: Database | None = None
 
     @property
     def stored(self) -> StoredState:
         """The state of the machine."""
         return self._machine.stored
+
+    @property
+    def recent_write_seconds(self) -> float:
+        """How long the last write has kept the node from doing anything else; 0 if that was long ago."""
+        began, ended = self._last_write
+        return ended - began if _now() - ended < RECENT_SECONDS else 0
 
     def open(self) -> list[Effect]:
         """Start the machine with what an earlier start has stored, and return its effects."""
@@ -75,10 +84,11 @@ class PersistentState:
     def write(self) -> None:
         """Write the state, if it has changed."""
         if self._database and (stored := self.stored) != self._written:
-            began = time.perf_counter()
+            began = _now()
             _write(self._database, stored)
             self._written = stored
-            self._latencies.observe(time.perf_counter() - began)
+            self._last_write = began, _now()
+            self._latencies.observe(self.recent_write_seconds)
 
     def store_watermarks(self, watermarks: dict[str, int], logs: dict[str, int]) -> None:
         """Store the watermarks, and the positions of the logs."""
@@ -109,6 +119,12 @@ def store_restored(directory: Path, watermarks: dict[str, int]) -> None:
     """Store watermarks in a new data directory, for whichever node opens it first. Raise ``StorageError``."""
     with contextlib.closing(_open(directory / FILE)) as database:
         _write(database, StoredState("", 0, watermarks=watermarks))
+
+
+def _now() -> float:
+    """The time of the event loop, which may be virtual. A node can also be created without one."""
+    loop = asyncio._get_running_loop()
+    return loop.time() if loop else time.monotonic()
 
 
 def _open(path: Path) -> Database:

@@ -200,7 +200,8 @@ class SiteSupervisor:
 
     def waits_for(self) -> str:
         """Return why the node cannot work, with the remedy; empty if it can."""
-        return readiness.waits_for(self.machine, self.peers, self.driver, self._enrolment.problem)
+        cause = readiness.waits_for(self.machine, self.peers, self.driver, self._enrolment.problem)
+        return cause and (readiness.slow_disk(self.storage.recent_write_seconds, self.machine) or cause)
 
     def tick(self) -> None:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""

@@ -91,9 +91,11 @@ class Health:
     async def pass_probation(self, file: LogFile) -> None:
         """Wait until this node may join the service, or that is not running. Usually that is at once."""
         probation, reported = Probation(self._node.settings.disk_seconds_max), ""
+        process = await self._node._running()
         async with contextlib.AsyncExitStack() as shown:
             while await self._node.lookup(self._member.name):
-                seconds, standings = await self._probe(file), await self._standings()
+                process.raise_if_ended()  # else a node that is paused again and again would count as well all along
+                seconds, standings = await self._probe(file), await self._standings(Caller.of(process))
                 if probation.examined(asyncio.get_running_loop().time(), seconds, standings):
                     return
                 if probation.cause != reported:
@@ -102,9 +104,9 @@ class Health:
                     await self._report_probation(reported, standings, shown)
                 await asyncio.sleep(EXAMINATION_SECONDS)
 
-    async def _standings(self) -> dict[str, Standing]:
+    async def _standings(self, caller: Caller) -> dict[str, Standing]:
         """Ask the members. Without answers, as from an older release, nothing speaks against a join."""
-        caller, replies = Caller.of(await self._node._running()), Replies[Standing]()
+        replies = Replies[Standing]()
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 watch = await caller.watches.of(self._member.name)
