@@ -1,0 +1,25 @@
+--------------------------- MODULE MCSickness_Bugs ---------------------------
+(****************************************************************************)
+(* Planted bugs of Sickness. Each is put in place of a definition by a      *)
+(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(****************************************************************************)
+EXTENDS MCSickness
+
+(* A member vouches while it asks.                                          *)
+VouchesWhileAsking(q) == TRUE
+
+(* A member vouches as soon as a burst has ended.                           *)
+ForgetsBurst(q) == q \notin slow
+
+(* One voucher is enough.                                                   *)
+TrustsOne(S) == S # {}
+
+(* A member waits until all holders have vouched.                           *)
+WaitsForAll(S) == S = Holder
+
+(* A node sits out its probation although it is needed.                     *)
+IsNeverNeeded(p) == FALSE
+
+(* The probation does not grow.                                             *)
+StaysShort(n) == 1
+=============================================================================
