@@ -17,6 +17,7 @@ from typing import Final, assert_never
 
 from vsync.node import Excluded, View
 from vsync.node.client.inputs import sampled
+from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability.driver import MachineDriver
@@ -32,8 +33,8 @@ from vsync.tools.durability.sickness import (
     Situation,
     Standing,
 )
+from vsync.tools.logs.file_thread import Sample
 from vsync.tools.logs.log import LogFile
-from vsync.tools.logs.marks import Mark
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.access import check_is_member
 from vsync.tools.rpc.background import in_background
@@ -51,6 +52,7 @@ EXAMINATION_SECONDS: Final = 0.5
 """How often a node on probation tries its disk, and asks whether it is needed."""
 COPIED_BYTES_PER_SECOND: Final = 1 << 22
 """A disk that copies a whole log at least so fast does not count as slow."""
+IDLE: Final[Sample] = 0, None
 
 
 class Health:
@@ -169,10 +171,10 @@ class Health:
 
     async def _keep_ticking(self, file: LogFile) -> None:
         work, running_seconds = 0, 0.0
-        sampled("log work", file.thread.take_sample, (0, None))  # nobody has waited for the work before the join
+        sampled("log work", file.thread.take_sample, IDLE)  # nobody has waited for the work before the join
         while True:
             await asyncio.sleep(TICK_SECONDS)
-            before, (work, ended) = work, sampled("log work", file.thread.take_sample, (0, None))
+            before, (work, ended) = work, sampled("log work", file.thread.take_sample, IDLE)
             running_seconds = running_seconds + TICK_SECONDS if work and work == before else 0
             last_seconds, slowest_seconds = ended or (None, 0)
             counted_seconds = max(0, running_seconds - self._copy_seconds)

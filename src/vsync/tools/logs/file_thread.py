@@ -12,6 +12,8 @@ from queue import SimpleQueue
 from typing import Any, Self, TypeVar
 
 T = TypeVar("T")
+Sample = tuple[int, tuple[float, float] | None]
+"""The result of ``FileThread.take_sample``."""
 
 
 class FileThread:
@@ -37,7 +39,7 @@ class FileThread:
     def __exit__(self, *error: object) -> None:
         self._queue.put(None)
 
-    def take_sample(self) -> tuple[int, tuple[float, float] | None]:
+    def take_sample(self) -> Sample:
         """Return the number of the work that is being done, or 0; it stays the same while a disk hangs.
 
         If any work has ended since the last sample, also return how long the last and the slowest have taken.
