@@ -72,11 +72,12 @@ class World:
             self.members[node] = Member(DurabilityMachine(Address.of_site(1), "kv", recording=self.recording))
             self._take(node, "open", self.disks[node].mark)
 
-    def crash(self, nodes):
+    def crash(self, nodes, *, cleanly=False):
         """A write in flight may get to the disk. So may an update that the survivors never get."""
         for node in sorted(self.members.keys() & set(nodes)):
             member = self.members[node]
-            if member.written and not member.writing and not member.events and self.random.random() < 0.2:
+            is_idle = member.written and not member.writing and not member.events
+            if is_idle and not cleanly and self.random.random() < 0.2:
                 self._apply(node, ("update", next(self._numbers)))
                 self._begin_write(node)
             if member.writing and self.random.random() < 0.5:
@@ -154,21 +155,22 @@ class World:
 
     # -- Running --------------------------------------------------------------------------------
 
-    def run(self, steps=1000):
-        """Take so many steps, or as many as are possible."""
+    def run(self, steps=1000, *, only=None, until=lambda: False):
+        """Take so many steps, or as many as are possible. With ``only``, the other members pause."""
         for _ in range(steps):
-            possible = [(step, node) for node in self.members for step in self._steps_of(node)]
+            nodes = [] if until() else [node for node in self.members if only is None or node in only]
+            possible = [(step, node) for node in nodes for step in self._steps_of(node)]
             if not possible:
                 return
             step, node = self.random.choice(possible)
             self.seconds += 1
             step(node)
 
-    def serves(self):
+    def serves(self, only=None):
         """Whether an update is acknowledged, if no further fault comes."""
-        self.run()
+        self.run(only=only)
         number = self.update()
-        self.run()
+        self.run(only=only)
         return number in self.acknowledged
 
     def _steps_of(self, node):
@@ -234,7 +236,7 @@ class World:
         self.members[node].updates = self.disks[node].updates
         if survey.forced:
             self.acknowledged &= set(self.disks[node].updates)
-            self.order, self.may_refuse = (set(), 0), True
+            self.may_refuse = True
 
     def _create(self, node):
         self.group, self.view = [node], 0
@@ -261,7 +263,7 @@ class World:
         self._take(node, "compare", self.known, True)
         fate = self.fates[node] = member.machine.fate
         if fate.is_refused:
-            require("NoRefusal", self.may_refuse, f"{node} is refused as {fate}")
+            require("NoRefusalInv", self.may_refuse, f"{node} is refused as {fate}")
             self.crash([node])
 
     def _is_vouched_for(self, node):

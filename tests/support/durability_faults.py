@@ -107,7 +107,7 @@ def quorum_is_forced(world):
     world.force_quorum({staying := one(world)})
     churn(world, 3)
     must_serve(world, staying)
-    require("Eras", world.disks[staying].mark.era >= world.listing.era, "the service stays in its era")
+    require("ErasInv", world.disks[staying].mark.era >= world.listing.era, "the service stays in its era")
     world.relist(listed=nodes)
     must_serve(world, nodes)
     any_majority_restarts(world)
@@ -122,7 +122,7 @@ def a_backup_is_restored(world):
     world.restore(node)
     world.start(world.listing.listed)
     world.run()
-    require("Eras", world.disks[node].mark.era >= world.known.era, "the restored log has not begun an era")
+    require("ErasInv", world.disks[node].mark.era >= world.known.era, "the restored log has not begun an era")
     churn(world)
 
 

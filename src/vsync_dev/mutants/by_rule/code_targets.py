@@ -47,6 +47,10 @@ TARGETS: Final = {
         ),
         loops=False,
     ),
+    "Durability": Target(
+        files=("node/durability/*.py",),
+        tests=("models/node/test_durability_model.py", "models/node/test_durability_rules.py"),
+    ),
     "Ownership": Target(
         files=("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
         tests=(
