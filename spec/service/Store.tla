@@ -80,7 +80,7 @@ Lose(d) == /\ copies' = copies \ {d} /\ lost' = lost \cup {d}
 
 (* An operator forces a quorum or a recovery, or restores a backup. This is *)
 (* the only way to give data up.                                            *)
-Force == forced' = TRUE /\ UNCHANGED <<calls, replies, history, seen, disks>>
+Force == forced' = TRUE /\ DisksChange /\ UNCHANGED <<calls, replies, history, seen>>
 
 (* The era begins with the updates s: those of whichever log was left.      *)
 BeginEra(s) ==

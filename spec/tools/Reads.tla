@@ -1,146 +1,176 @@
 -------------------------------- MODULE Reads --------------------------------
 (****************************************************************************)
-(* Linearizable reads at a member, without clocks.                          *)
+(* The callers of a logged service: updates, reads and watches. With them,  *)
+(* Recovery refines Store.                                                  *)
 (*                                                                          *)
-(* A member reads its replica, and must then rule out two things: that it   *)
-(* has read an update which another member still lacks, and that it has     *)
-(* been excluded and so missed one. A barrier, which is a multicast that    *)
-(* all members answer, rules out both.                                      *)
+(* A member applies an update before it logs it, and may be excluded        *)
+(* without noticing. So a read takes its result from the replica first, and *)
+(* then passes a gate. If the replica has an update that is not known to be *)
+(* confirmed, the read waits for a barrier: a multicast that each member    *)
+(* answers once it has logged, in a covered view, all that the reader has   *)
+(* seen.                                                                    *)
 (*                                                                          *)
-(* If the member has applied nothing since its last barrier, only the       *)
-(* second is left. A view check suffices for that: a majority of the sites  *)
-(* confirms that it has accepted no proposal for a next view.               *)
+(* A plain read needs no more. An ordered read is a plain one that the      *)
+(* member makes when the request is delivered. A linearizable read must     *)
+(* also rule out that its member is excluded, and so has missed an update.  *)
+(* A barrier does that, too; where none is due, a view check does.          *)
 (*                                                                          *)
-(* Here each site has one member, an update is applied and logged in one    *)
-(* step, and views only shrink. A joiner begins with a barrier.             *)
+(* Each client is at a member, which bears its name. Every call returns the *)
+(* updates that it finds: the result for any other data type is a function  *)
+(* of those.                                                                *)
 (*                                                                          *)
-(* Source: Ongaro, Consensus: Bridging Theory and Practice, 2014, section   *)
-(* 6.4; Terrace and Freedman, Object Storage on CRAQ, 2009.                 *)
-(* Python: src/vsync/tools/data/replicated.py,                              *)
-(* src/vsync/node/site/view_checks.py                                       *)
+(* Refines: Store.                                                          *)
+(* Source: Terrace and Freedman, Object Storage on CRAQ, 2009.              *)
+(* Needs: ViewChecks.                                                       *)
+(* Python: src/vsync/tools/members/read_gate.py,                            *)
+(* src/vsync/tools/data/replicated.py                                       *)
 (****************************************************************************)
-EXTENDS Integers, FiniteSets
+EXTENDS Recovery
 
-CONSTANT Member
+CONSTANT CallId
 
 VARIABLES
-    members,       \* the latest view that is committed: seen by no site
-    view,          \* the view of each site
-    accepted,      \* the sites that have accepted a proposal in their views
-    applied,       \* how many updates each member has applied
-    everywhere,    \* how many of them all members had at its last barrier
-    read,          \* its current or last read
-    returned       \* the most updates that a call has shown: seen by no site
+    reads,         \* the reads that wait at the gate
+    everywhere,    \* for each member, how many updates its last barrier in this view has confirmed; -1 before the first
+    calls,         \* as in Store
+    replies,       \* as in Store
+    seen           \* as in Store
 
-views == <<members, view, accepted>>
-vars  == <<views, applied, everywhere, read, returned>>
+gate      == <<reads, everywhere>>
+shown     == <<calls, replies, seen>>
+readsVars == <<vars, gate, shown>>
 
-(* A read has seen so many updates, and is due to show so many. The sites   *)
-(* in confirmed have answered its view check.                               *)
-Read(phase, seen, due, sites, confirmed) ==
-    [phase |-> phase, seen |-> seen, due |-> due, view |-> sites, confirmed |-> confirmed]
+Found(version, op) == version
 
-Max(a, b)      == IF a < b THEN b ELSE a
-Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
+Store == INSTANCE Store WITH
+    Client <- Node, Operation <- CallId, Initial <- <<>>, After <- Append, Result <- Found, Disk <- Node,
+    forced <- IsForced, copies <- Copies
 
 (****************************************************************************)
 (* Decisions                                                                *)
 (****************************************************************************)
-AllHave(n)           == \A m \in members : applied[m] >= n
-IsEverywhere(m)      == read[m].seen <= everywhere[m]
-MayConfirm(s, sites) == view[s] = sites /\ s \notin accepted
-IsConfirmed(m)       == Majority(read[m].confirmed, read[m].view)
 
-(* Each check has a number, so the answers to earlier ones do not count.    *)
-EarlierAnswers(m) == {}
+(* A barrier has shown that all members have logged the first k updates of  *)
+(* member n.                                                                *)
+IsEverywhere(n, k) == k <= everywhere[n]
+
+(* Member n may answer the barrier of the read r with its first k updates.  *)
+(* The barrier is a CBCAST, so it comes after all that the reader has seen. *)
+MayAnswerBarrier(n, k, r) ==
+    /\ PositionOf(replica[n]) = PositionOf(replica[r.member])
+    /\ Elements(r.version) \subseteq Elements(Prefix(data[n], k))
+
+HasPassedBarrier(r) == NodesIn(replica[r.member]) \subseteq r.heard
+
+(* What ViewChecks guarantees of a check that passes: no later view has     *)
+(* been agreed without its site.                                            *)
+PassesCheck(n) == n \in group /\ AgreedView(n).view = replica[n].view
+
+(* The answer a settles the update c. Either all members of its view have   *)
+(* answered c in that view, or c is from an earlier view, whose flush has   *)
+(* settled the order. After a failure, a barrier gets such an answer.       *)
+Settles(a, c) ==
+    \/ c \in Elements(Prefix(a.version, a.inherited))
+    \/ c \in Elements(a.version) /\ AllAnswered(answers, a, LAMBDA version : c \in Elements(version))
+
+(****************************************************************************)
+(* What the clients see, in the terms of Store                              *)
+(****************************************************************************)
+
+Record(p, c, kind) ==
+    /\ c \notin DOMAIN calls
+    /\ calls' = Store!With(calls, c, [client |-> p, kind |-> kind, op |-> c,
+                                      oldest |-> IF kind = "plain" THEN seen[p] ELSE Len(history)])
+    /\ UNCHANGED <<replies, seen>>
+
+(* The last position of a version in the history; one beyond its end if the *)
+(* version is not confirmed.                                                *)
+PlaceOf(version) ==
+    LET places == {i \in DOMAIN history : history[i] = version}
+    IN  IF places = {} THEN Len(history) + 1 ELSE Greatest(places)
+
+Show(c, result, version) ==
+    /\ c \notin DOMAIN replies /\ replies' = Store!With(replies, c, result)
+    /\ seen' = [seen EXCEPT ![calls[c].client] = Larger(@, PlaceOf(version))]
+    /\ UNCHANGED calls
 
 (****************************************************************************)
 (* Actions                                                                  *)
 (****************************************************************************)
+
 ReadsInit ==
-    /\ members = Member /\ view = [m \in Member |-> Member] /\ accepted = {}
-    /\ applied = [m \in Member |-> 0] /\ everywhere = applied /\ returned = 0
-    /\ read = [m \in Member |-> Read("done", 0, 0, {}, {})]
+    /\ RecoveryInit /\ reads = {} /\ everywhere = [n \in Node |-> -1]
+    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1]
 
-(* Member m begins a read.                                                  *)
-Begin(m) ==
-    /\ read' = [read EXCEPT ![m] = Read("waiting", applied[m], returned, view[m], EarlierAnswers(m))]
-    /\ UNCHANGED <<views, applied, everywhere, returned>>
+(* With each step of Recovery: the reads of a member end with it. In a new  *)
+(* view, it begins its barriers again.                                      *)
+GateFollows ==
+    LET Runs(n)  == phase'[n] = "serving"
+        Stays(n) == Runs(n) /\ PositionOf(replica'[n]) = PositionOf(replica[n])
+    IN  /\ reads' = {IF Stays(r.member) THEN r ELSE [r EXCEPT !.heard = {}] : r \in {q \in reads : Runs(q.member)}}
+        /\ everywhere' = [n \in Node |-> IF Stays(n) THEN everywhere[n] ELSE -1]
 
-Return(m) ==
-    /\ read[m].phase = "waiting"
-    /\ read' = [read EXCEPT ![m].phase = "done"]
-    /\ returned' = Max(returned, read[m].seen)
-    /\ UNCHANGED <<views, applied>>
+(* Client p multicasts the update c.                                        *)
+Update(p, c) == p \in group /\ Record(p, c, "update") /\ Order(c) /\ UNCHANGED gate
 
-(* Member m returns its read after a barrier.                               *)
-Barrier(m) ==
-    /\ m \in members /\ AllHave(read[m].seen)
-    /\ Return(m) /\ everywhere' = [everywhere EXCEPT ![m] = read[m].seen]
+(* The update c returns, with the result in an answer. Answers reach only a *)
+(* caller that is in their view. Its own replica may not have the update    *)
+(* yet.                                                                     *)
+ReturnUpdate(c, a) ==
+    /\ c \in sent /\ calls[c].client \in a.nodes /\ Settles(a, c)
+    /\ \E k \in DOMAIN a.version : a.version[k] = c /\ Show(c, Prefix(a.version, k - 1), Prefix(a.version, k))
+    /\ UNCHANGED <<vars, gate>>
 
-(* Site s confirms the view in which member m reads.                        *)
-Confirm(s, m) ==
-    /\ MayConfirm(s, read[m].view)
-    /\ read' = [read EXCEPT ![m].confirmed = @ \cup {s}]
-    /\ UNCHANGED <<views, applied, everywhere, returned>>
+(* Client p begins the read c, and takes the result from its replica.       *)
+Read(p, c, kind) ==
+    /\ phase[p] = "serving" /\ Record(p, c, kind)
+    /\ reads' = reads \cup {[id |-> c, member |-> p, version |-> data[p], heard |-> {}]}
+    /\ UNCHANGED <<vars, everywhere>>
 
-(* The read at member m passes its check, and returns.                      *)
-PassCheck(m) == IsEverywhere(m) /\ IsConfirmed(m) /\ Return(m) /\ UNCHANGED everywhere
+(* Member n answers the barrier of the read `r.id`.                         *)
+AnswerBarrier(n, k, r) ==
+    /\ n \notin r.heard /\ MayAnswerBarrier(n, k, r) /\ Answer(n, k)
+    /\ reads' = (reads \ {r}) \cup {[r EXCEPT !.heard = @ \cup {n}]}
+    /\ UNCHANGED <<everywhere, shown>>
 
-(****************************************************************************)
-(* The environment: updates, and the agreement on views                     *)
-(****************************************************************************)
+Return(r) == Show(r.id, r.version, r.version) /\ reads' = reads \ {r} /\ UNCHANGED vars
 
-(* Member m applies the next update.                                        *)
-Apply(m) ==
-    /\ applied' = [applied EXCEPT ![m] = @ + 1]
-    /\ UNCHANGED <<views, everywhere, read, returned>>
+(* The read `r.id` returns after its barrier.                               *)
+PassBarrier(r) ==
+    /\ HasPassedBarrier(r) /\ Return(r)
+    /\ Set(everywhere, r.member, Larger(everywhere[r.member], Len(r.version)))
 
-(* The next update is acknowledged to its caller.                           *)
-Acknowledge ==
-    /\ AllHave(returned + 1) /\ returned' = returned + 1
-    /\ UNCHANGED <<views, applied, everywhere, read>>
+(* The read `r.id` returns without a barrier, because it has seen only      *)
+(* confirmed updates.                                                       *)
+PassGate(r) ==
+    /\ IsEverywhere(r.member, Len(r.version))
+    /\ calls[r.id].kind = "linearizable" => PassesCheck(r.member)
+    /\ Return(r) /\ UNCHANGED everywhere
 
-(* Site s accepts the proposal of a next view.                              *)
-Accept(s) ==
-    /\ accepted' = accepted \cup {s}
-    /\ UNCHANGED <<members, view, applied, everywhere, read, returned>>
-
-(* Member m is excluded from the view.                                      *)
-Exclude(m) ==
-    /\ Majority({s \in accepted \ {m} : view[s] = members}, members)
-    /\ members' = members \ {m}
-    /\ UNCHANGED <<view, accepted, applied, everywhere, read, returned>>
-
-(* Site s installs the latest view.                                         *)
-Install(s) ==
-    /\ view[s] # members
-    /\ view' = [view EXCEPT ![s] = members] /\ accepted' = accepted \ {s}
-    /\ UNCHANGED <<members, applied, everywhere, read, returned>>
-
-(****************************************************************************)
-(* Guarantees                                                               *)
-(****************************************************************************)
-
-(* Fresh Read. A read shows each update that was acknowledged, or shown by  *)
-(* another read, before it began.                                           *)
-FreshReadInv == \A m \in Member : read[m].phase = "done" => read[m].seen >= read[m].due
-
-(* Everywhere. All members have what a call has shown.                      *)
-EverywhereInv == AllHave(returned)
+(* A watch shows client p the first k updates of its replica.               *)
+Watch(p, k) ==
+    /\ phase[p] = "serving" /\ k \in 1..Len(data[p]) /\ IsEverywhere(p, k)
+    /\ Set(seen, p, Larger(seen[p], PlaceOf(Prefix(data[p], k))))
+    /\ UNCHANGED <<vars, gate, calls, replies>>
 
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)
-Reading(m) == Begin(m) \/ Barrier(m) \/ PassCheck(m) \/ \E s \in Member : Confirm(s, m)
 
-Agreeing(s) == Accept(s) \/ Exclude(s) \/ Install(s)
+Calling ==
+    \/ \E p \in Node, c \in CallId : Update(p, c) \/ Read(p, c, "plain") \/ Read(p, c, "linearizable")
+    \/ \E c \in CallId, a \in answers : ReturnUpdate(c, a)
+    \/ \E r \in reads : PassBarrier(r) \/ PassGate(r) \/ \E n \in Node : \E k \in 0..Len(data[n]) : AnswerBarrier(n, k, r)
+    \/ \E p \in Node : \E k \in DOMAIN data[p] : Watch(p, k)
 
-ReadsNext ==
-    \/ \E m \in Member : Reading(m)
-    \/ Acknowledge \/ \E m \in members : Apply(m) \/ Agreeing(m)
+ReadsNext == Calling \/ (ServiceStep /\ GateFollows /\ UNCHANGED shown)
 
-ReadsSpec == ReadsInit /\ [][ReadsNext]_vars
+ReadsSpec == ReadsInit /\ [][ReadsNext]_readsVars
 
-THEOREM ReadsSpec => [](FreshReadInv /\ EverywhereInv)
+(* Store. Every step is one that Store allows: a reply shows a confirmed    *)
+(* version that is recent enough, and the latest version stays on half of   *)
+(* the holders.                                                             *)
+StoreProp == Store!Init /\ [][UNCHANGED Store!vars \/ Store!Next]_readsVars
+
+THEOREM ReadsSpec /\ []Assumptions => Store!Spec
 =============================================================================

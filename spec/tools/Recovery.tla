@@ -1,351 +1,336 @@
 ------------------------------ MODULE Recovery -------------------------------
 (****************************************************************************)
-(* Logs, and the restart of a group after all its members have failed.      *)
+(* A logged service: a group of the members of Durability, with their       *)
+(* disks, the watermarks, faults and an operator. It has no rules of its    *)
+(* own. Each step of a member is an action of Durability, whose parameters  *)
+(* come from here.                                                          *)
 (*                                                                          *)
-(* Each member logs views and updates, in their order and at its own pace.  *)
-(* The holders are the nodes that the first start has waited for, and those *)
-(* that have had a member since. A view is covered in three steps: its      *)
-(* members are at least half of the holders; all of them have logged it;    *)
-(* and only then a watermark, which is kept outside the logs (see           *)
-(* Watermarks), is raised to it. An update is acknowledged when all members *)
-(* of a covered view have logged it.                                        *)
+(* RecoveryGroup has the steps of a running group. This part has how        *)
+(* members enter it, how it restarts after all have failed, what can happen *)
+(* to disks and to the cluster, and the guarantees. Reads adds the callers, *)
+(* and refines Store.                                                       *)
 (*                                                                          *)
-(* So a log that reaches the watermark has every acknowledged update, and   *)
-(* every majority of the holders has such a log. It restarts the group. A   *)
-(* damaged log counts as lost. A second watermark numbers the restarts, so  *)
-(* that no two get the same number.                                         *)
+(* The cluster appears as two variables: the watermarks and the list of     *)
+(* nodes, as any node that acts has them. LoggedCluster ties them to        *)
+(* Lifecycle.                                                               *)
 (*                                                                          *)
-(* If the watermarks are lost or in doubt, the logs have to vouch for each  *)
-(* other. A joiner writes nothing until an older member has logged a view   *)
-(* with it, so each logged view leads to the members that may have logged   *)
-(* the next. The farthest log restarts the group when all members of its    *)
-(* view are back, and more than half of the holders have intact logs.       *)
-(*                                                                          *)
-(* The state of the group lists the logs that it was restarted from. By     *)
-(* that list a joiner sees whether its own log has updates that the group   *)
-(* lacks. If they were never acknowledged, it keeps a copy and continues.   *)
-(* Otherwise it writes nothing, and fails.                                  *)
-(*                                                                          *)
-(* Not specified here: holders that are removed from the list of nodes, and *)
-(* evicted nodes that keep running after a forced quorum.                   *)
+(* Not specified here: the settings nodes and prefer_availability, members  *)
+(* of older releases, and logs that are added to a running service.         *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
-(* Python: src/vsync/tools/durability/recovery.py, log_writer.py,           *)
-(* coverage.py, lobby.py, src/vsync/tools/logs/log.py, restart.py           *)
+(* Python: src/vsync/tools/durability/                                      *)
 (****************************************************************************)
-EXTENDS Integers, Sequences, FiniteSets
+EXTENDS RecoveryGroup
 
-CONSTANT Node      \* the nodes that may have a member: numbers
+NoBackup == [node |-> 0, mark |-> NoMark, version |-> <<>>]
 
-VARIABLES
-    history,       \* the states of the group so far: seen by no node
-    logged,        \* for each node, the position of the state in its log; 0 if none
-    joined,        \* the position at which its member has joined; 0 if none runs
-    watermark,     \* the latest <<starts, view>> to which a raise is complete
-    started,       \* the second watermark: the number of the latest restart
-    doubted,       \* whether the watermarks are known to be possibly stale
-    acknowledged,  \* the updates whose callers have their answer: seen by no node
-    damaged,       \* the nodes whose logs are lost or outdated: seen by no node
-    putBack        \* those of them whose logs are older copies: seen by no node
-
-marks == <<watermark, started, doubted>>
-disks == <<logged, damaged, putBack>>
-vars  == <<history, disks, joined, marks, acknowledged>>
-
-(* The nodes that are listed at the first start. Others are added later.    *)
-Founders == Node
-
-(* A state has the number of its restart; its view, counted from that       *)
-(* restart; the members, oldest first; the holders; the updates; for each   *)
-(* restart so far, the starts and the number of updates of the log that it  *)
-(* came from; and the starts whose further updates may be discarded.        *)
-Empty == [starts |-> 0, view |-> 0, members |-> <<>>, holders |-> Founders,
-          updates |-> {}, sources |-> {}, discarded |-> {}]
-
-Now        == history[Len(history)]
-States     == {history[i] : i \in DOMAIN history}
-Log(n)     == IF logged[n] = 0 THEN Empty ELSE history[logged[n]]
-Members(s) == {s.members[i] : i \in DOMAIN s.members}
-Rank(s, n) == CHOOSE i \in DOMAIN s.members : s.members[i] = n
-Count(s)   == Cardinality(s.updates)
-ViewOf(s)  == <<s.starts, s.view>>
-Max(a, b)  == IF a < b THEN b ELSE a
-Before(v, w) == v[1] < w[1] \/ (v[1] = w[1] /\ v[2] < w[2])
-
-IsHalf(Q, H)     == 2 * Cardinality(Q \cap H) >= Cardinality(H)
-IsMajority(Q, H) == 2 * Cardinality(Q \cap H) > Cardinality(H)
-
-(****************************************************************************)
-(* Decisions                                                                *)
-(****************************************************************************)
-
-(* The three steps by which the view of a state is covered. The setting     *)
-(* prefer_availability leaves out the first.                                *)
-HasHalf(s)    == IsHalf(Members(s), s.holders)
-ViewLogged(s) == \A n \in Members(s) : ~ Before(ViewOf(Log(n)), ViewOf(s))
-Covered(s)    == ~ Before(watermark, ViewOf(s))
-
-(* n has restarted the group, or somebody has logged a view with it.        *)
-MayWrite(n) == history[joined[n]].members = <<n>> \/ \E m \in Node : logged[m] >= joined[n]
-
-(* All members of the state at this position have logged it.                *)
-AllLogged(i) == \A n \in Members(history[i]) : logged[n] >= i
-
-(* Those of these nodes whose logs go farthest.                             *)
-Shorter(s, t) ==
-    Before(ViewOf(s), ViewOf(t)) \/ (ViewOf(s) = ViewOf(t) /\ Count(s) < Count(t))
-Farthest(Q) == {n \in Q : \A m \in Q : ~ Shorter(Log(n), Log(m))}
-
-Awaited(n) == IF logged[n] = 0 THEN Node ELSE Members(Log(n))
-Older(n, m) ==
-    IF logged[n] = 0 THEN n <= m
-    ELSE m \in Members(Log(n)) => Rank(Log(n), n) <= Rank(Log(n), m)
-
-(* n is the one to restart the group, when it has heard from these nodes.   *)
-Restarts(n, Q) ==
-    n \in Farthest(Q) /\ Awaited(n) \subseteq Q /\ \A m \in Farthest(Q) : Older(n, m)
-
-Reaches(n) == ~ Before(ViewOf(Log(n)), watermark)
-Known      == started > 0
-Trusted    == Known /\ ~ doubted
-
-(* The watermark shows that the log of n has every acknowledged update.     *)
-Suffices(n) == Trusted /\ Reaches(n)
-
-(* The service is new, or has failed as it began.                           *)
-IsNew(s) == Before(ViewOf(s), <<1, 2>>) /\ s.updates = {}
-
-(* Any node without an intact log here may have become a holder since.      *)
-Intact(Q)             == {m \in Q : logged[m] > 0}
-PossibleHolders(n, Q) == Log(n).holders \cup (Node \ Intact(Q))
-
-(* Half of the holders may have gone farther than these logs show.          *)
-Unwitnessed(n, Q) ==
-    IF IsNew(Log(n)) /\ ~ Known THEN Q # Node ELSE ~ IsMajority(Intact(Q), PossibleHolders(n, Q))
-
-(* The log of n may lack acknowledged updates, so n waits.                  *)
-MayBeBehind(n, Q) == ~ Reaches(n) \/ (~ Trusted /\ Unwitnessed(n, Q))
-
-(* Assumption. An era is taken from the clock, and exceeds the number of    *)
-(* every start so far, even of one that nobody present knows of.            *)
-Era == 1 + CHOOSE k \in {s.starts : s \in States} : \A s \in States : s.starts <= k
-
-(* Without a trusted watermark, an absent log may have the next number.     *)
-NeedsEra(n) == ~ Trusted /\ logged[n] > 0
-
-NextStarts(n, jumps) == Max(Max(Log(n).starts, started) + 1, IF jumps THEN Era ELSE 0)
-
-(* Lost watermarks become known by a restart, so that of the views has to   *)
-(* cover the log. Otherwise it stays: that view may be in this log only.    *)
-RaisedAtRestart(n) == IF Known THEN watermark ELSE ViewOf(Log(n))
-
-(* Whatever other logs have of these starts, beyond a log that suffices,    *)
-(* was not acknowledged.                                                    *)
-Unacknowledged(n) == IF Trusted THEN Log(n).starts..(NextStarts(n, FALSE) - 1) ELSE {}
-
-(* This log may have updates that are not in this state of the group.       *)
-IsAhead(log, state) ==
-    ~ \/ log.starts = 0
-      \/ log.starts = state.starts /\ Count(log) <= Count(state)
-      \/ \E source \in state.sources : source[1] = log.starts /\ Count(log) <= source[2]
-
-(* The member at n has not written yet, and its log is not to be lost. It   *)
-(* keeps a copy before it writes; or it is refused, and never writes.       *)
-Preserves(n) == logged[n] < joined[n] /\ IsAhead(Log(n), history[joined[n]])
-Refused(n)   == Preserves(n) /\ Log(n).starts \notin history[joined[n]].discarded
-
-(****************************************************************************)
-(* Actions                                                                  *)
-(****************************************************************************)
+(* A node that is down is one whose member waits, and takes no step. So the *)
+(* members begin as they are after Open.                                    *)
 RecoveryInit ==
-    /\ history = <<Empty>>
-    /\ logged = [n \in Node |-> 0] /\ joined = [n \in Node |-> 0]
-    /\ watermark = <<0, 0>> /\ started = 0 /\ doubted = FALSE
-    /\ acknowledged = {} /\ damaged = {} /\ putBack = {}
+    /\ phase = [n \in Node |-> "waiting"] /\ fate = [n \in Node |-> ""] /\ replied = [n \in Node |-> 0]
+    /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
+    /\ surveyed = [n \in Node |-> NoPosition] /\ raising = surveyed /\ covered = surveyed
+    /\ group = {} /\ inbox = [n \in Node |-> <<>>] /\ sent = {} /\ answers = {}
+    /\ data = inbox /\ stored = inbox /\ inherited = replied /\ backup = NoBackup
+    /\ known = NothingKnown /\ list = Voting(Founders) /\ relisting = {}
+    /\ history = << <<>> >> /\ served = Founders /\ holders = Founders /\ forcedFrom = 0
+    /\ lost = {} /\ rolledBack = {}
 
-Enter(n, state) ==
-    /\ history' = Append(history, state)
-    /\ joined' = [joined EXCEPT ![n] = Len(history')]
-    /\ UNCHANGED disks
+Waiting == {n \in list.listed : phase[n] = "waiting"}
 
-Continued(s, starts, holders, discarded) ==
-    [s EXCEPT !.starts = starts, !.holders = holders,
-              !.sources = @ \cup {<<s.starts, Count(s)>>}, !.discarded = @ \cup discarded]
-
-(* The watermarks are raised completely before anything is logged.          *)
-ReloadWith(n, starts, holders, discarded) ==
-    /\ Now.members = <<>>
-    /\ started' = starts /\ watermark' = RaisedAtRestart(n) /\ UNCHANGED doubted
-    /\ Enter(n, [Continued(Log(n), starts, holders \cup {n}, discarded) EXCEPT !.view = 1, !.members = <<n>>])
-
-Reload(n) ==
-    ReloadWith(n, NextStarts(n, NeedsEra(n)), Log(n).holders, Unacknowledged(n)) /\ UNCHANGED acknowledged
-
-MayRestart(n) == \E Q \in SUBSET Node : Restarts(n, Q) /\ ~ MayBeBehind(n, Q)
-
-(* Node n restarts the group from its log.                                  *)
-Restart(n) == MayRestart(n) /\ Reload(n)
-
-(* Assumption. The log was not put back within the view of the watermark.   *)
-(* Only the log of another member could show that.                          *)
-NotPutBack(n) == n \notin putBack \/ ViewOf(Log(n)) # watermark
-
-(* Node n restarts the group from its log, without waiting for the others.  *)
-RestartWithoutOthers(n) == Suffices(n) /\ NotPutBack(n) /\ Reload(n)
-
-(* In a forced recovery or a restore, the operator restarts the group from  *)
-(* the log of node n, and gives up what it lacks. That begins an era, with  *)
-(* new holders.                                                             *)
-Force(n) ==
-    /\ ReloadWith(n, NextStarts(n, TRUE), {}, {})
-    /\ acknowledged' = acknowledged \cap Log(n).updates
-
-(* A forced quorum begins an era in the running group. The evicted nodes no *)
-(* longer count as holders.                                                 *)
-ForceQuorum ==
-    /\ Now.members # <<>>
-    /\ history' = Append(history, Continued(Now, Era, Members(Now), Now.starts..(Era - 1)))
-    /\ started' = Era
-    /\ UNCHANGED <<disks, joined, watermark, doubted, acknowledged>>
-
-(* Node n joins the group.                                                  *)
-Join(n) ==
-    /\ Now.members # <<>> /\ n \notin Members(Now)
-    /\ Enter(n, [Now EXCEPT !.view = @ + 1, !.members = Append(@, n), !.holders = @ \cup {n}])
-    /\ UNCHANGED <<marks, acknowledged>>
-
-(* The members apply an update.                                             *)
-Update ==
-    /\ Now.members # <<>>
-    /\ history' = Append(history, [Now EXCEPT !.updates = @ \cup {Len(history)}])
-    /\ UNCHANGED <<disks, joined, marks, acknowledged>>
-
-(* Node n writes its log, up to state i of the group.                       *)
-Write(n) ==
-    /\ joined[n] > 0 /\ MayWrite(n) /\ ~ Refused(n)
-    /\ \E i \in joined[n]..Len(history) : i > logged[n] /\ logged' = [logged EXCEPT ![n] = i]
-    /\ damaged' = damaged \ {n} /\ putBack' = putBack \ {n}
-    /\ UNCHANGED <<history, joined, marks, acknowledged>>
-
-(* Node n raises the watermark to the view in its log.                      *)
-Raise(n) ==
-    /\ joined[n] > 0 /\ logged[n] >= joined[n] /\ Before(watermark, ViewOf(Log(n)))
-    /\ HasHalf(Log(n)) /\ ViewLogged(Log(n))
-    /\ watermark' = ViewOf(Log(n)) /\ doubted' = FALSE
-    /\ UNCHANGED <<history, disks, joined, started, acknowledged>>
-
-(* The updates so far are acknowledged.                                     *)
-Acknowledge ==
-    /\ Now.members # <<>> /\ AllLogged(Len(history)) /\ Covered(Now)
-    /\ acknowledged' = acknowledged \cup Now.updates
-    /\ UNCHANGED <<history, disks, joined, marks>>
-
-(* The group loses the members Q. They crash, stop, or leave because their  *)
-(* disks hang.                                                              *)
-Fail(Q) ==
-    /\ Q # {} /\ Q \subseteq Members(Now)
-    /\ history' = Append(history,
-            [Now EXCEPT !.view = @ + 1, !.members = SelectSeq(@, LAMBDA n : n \notin Q)])
-    /\ joined' = [n \in Node |-> IF n \in Q THEN 0 ELSE joined[n]]
-    /\ UNCHANGED <<disks, marks, acknowledged>>
+Load(n, version) == Set(data, n, version) /\ Set(inherited, n, Len(version))
 
 (****************************************************************************)
-(* Faults of storage                                                        *)
+(* Restarting the group                                                     *)
 (****************************************************************************)
 
-(* Assumption. A watermark counts views, not updates. So if a log is put    *)
-(* back to an earlier point within the view of the watermark, another       *)
-(* member of that view has to keep its log. Nothing can detect it           *)
-(* otherwise, for instance if that view has only one member.                *)
-OneLogIntact ==
-    \A n \in putBack : ViewOf(Log(n)) = watermark => Members(Log(n)) \ damaged # {}
+(* Assumption. The clock is ahead of the number of every start and era so   *)
+(* far, even of one that nobody present knows of.                           *)
+\* It is ahead by two, because an operator's order uses up one number.
+Clock ==
+    2 + Greatest({known.starts, known.era, list.era, forcedFrom, backup.mark.starts}
+                    \cup {log[n].starts : n \in Node} \cup {replica[n].starts : n \in Node} \cup {a.view[1] : a \in answers})
 
-(* Assumption. If the watermarks are lost, some log shows that the group is *)
-(* not new. Nor does a model combine lost or doubted watermarks with logs   *)
-(* that are put back, or are from before a forced start.                    *)
-SomethingLeft == started > 0 \/ damaged = {} \/ \E n \in Node : ~ IsNew(Log(n))
+(* What a member learns in a lobby with the members Q. It has waited, and   *)
+(* no other node runs: the case in which the rules allow most.              *)
+Survey(Q, forced) ==
+    [marks |-> [m \in Q |-> log[m]], known |-> known, list |-> list,
+     running |-> Q, waited |-> TRUE, forced |-> forced, clock |-> Clock]
 
-Damage(n, i) ==
-    /\ joined[n] = 0 /\ i < logged[n]
-    /\ logged' = [logged EXCEPT ![n] = i] /\ damaged' = damaged \cup {n}
-    /\ UNCHANGED <<history, joined, marks, acknowledged>>
-    /\ OneLogIntact' /\ SomethingLeft'
+(* An older copy is exposed, or found to lack nothing, if another member of *)
+(* its view is in the lobby with its log.                                   *)
+Compared(Q) == {n \in rolledBack \cap Q : NodesIn(log[n]) \cap (Q \ lost) # {}}
 
-Positions(n) == {i \in DOMAIN history : n \in Members(history[i])}
+Reload(n, Q, forced) ==
+    /\ n \in Q /\ Q \subseteq Waiting
+    /\ \E survey \in {Survey(Q, forced)} : Restart(n, survey, n)
+    /\ Load(n, stored[n]) /\ rolledBack' = rolledBack \ (Compared(Q) \cap {n})
+    /\ known' = [known EXCEPT !.view = surveyed'[n], !.starts = IF forced THEN @ + 1 ELSE @]
+    /\ UNCHANGED <<ordering, stored, backup, lost, list, relisting, answers, history, served, holders>>
 
-(* What a damaged or truncated log is read as: it is noticed and set aside. *)
-Remains(n) == {0}
+(* Member n decides to restart the group from its log, in a lobby with Q.   *)
+RestartGroup(n, Q) == group = {} /\ Reload(n, Q, FALSE) /\ UNCHANGED forcedFrom
 
-(* The log of node n is lost or damaged.                                    *)
-Lose(n)    == putBack' = putBack \ {n} /\ \E i \in Remains(n) : Damage(n, i)
+(* Member n creates the group. Only one group has the name at a time.       *)
+Create(n) ==
+    /\ phase[n] = "restarting" /\ group = {}
+    /\ Install(n, 1, <<n>>, list) /\ group' = {n}
+    /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
-(* The log of node n is replaced by a copy with state i of the group.       *)
-PutBack(n) == putBack' = putBack \cup {n} /\ \E i \in Positions(n) : Damage(n, i)
+(* Member n takes the number of its start.                                  *)
+ClaimStart(n) ==
+    /\ n \in group /\ Claim(n, known)
+    /\ known' = [known EXCEPT !.starts = replica[n].starts]
+    /\ UNCHANGED <<ordering, memory, disks, list, relisting, promised>>
 
-(* A cluster without data directories restarts.                             *)
-LoseWatermarks ==
-    /\ Now.members = <<>> /\ started > 0
-    /\ watermark' = <<0, 0>> /\ started' = 0 /\ doubted' = FALSE
-    /\ UNCHANGED <<history, disks, joined, acknowledged>>
-    /\ SomethingLeft'
+(****************************************************************************)
+(* Joining                                                                  *)
+(****************************************************************************)
 
-(* All nodes restart, but too few have their disks. They know that their    *)
-(* watermarks may be those of any earlier time.                             *)
-DoubtWatermarks ==
-    /\ Now.members = <<>>
-    /\ \E s \in States \ {Empty} : Covered(s) /\ watermark' = ViewOf(s) /\ started' = s.starts
-    /\ doubted' = TRUE
-    /\ UNCHANGED <<history, disks, joined, acknowledged>>
+(* Member n joins the group, and gets the state of member m.                *)
+JoinGroup(n, m) ==
+    /\ n \in Waiting /\ m \in group /\ phase[m] = "serving" /\ inbox[m] = <<>>
+    /\ n \notin NodesIn(replica[m])    \* an earlier member at that node has to leave the view first
+    /\ \E view \in {replica[m].view + 1}, nodes \in {Append(replica[m].nodes, n)} :
+        /\ Join(n, [replica[m] EXCEPT !.view = view, !.nodes = nodes, !.holders = HoldersInView(replica[m], nodes, list)])
+        /\ inbox' = ToGroup(NewView(view, nodes, FALSE))
+    /\ group' = group \cup {n} /\ Load(n, data[m])
+    /\ UNCHANGED <<sent, disks, cluster, promised>>
+
+(* Member n compares its log with the group. If it is refused, it fails.    *)
+CompareLog(n) ==
+    /\ Compare(n, known, TRUE)
+    /\ group' = IF phase'[n] = "refused" THEN group \ {n} ELSE group
+    /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
+
+(* Member n has created the group, or an older member has logged a view     *)
+(* with it.                                                                 *)
+IsIntroduced(n) == replica[n].nodes = <<n>> \/ HaveLogged(n) \ {n} # {}
+
+(* Member n begins to serve.                                                *)
+Serve(n) == IsIntroduced(n) /\ Admit(n) /\ UNCHANGED <<ordering, memory, disks, cluster, promised>>
+
+(****************************************************************************)
+(* Faults                                                                   *)
+(****************************************************************************)
+
+(* The member at n ends, with its write in flight. The next one finds this  *)
+(* mark and version in the log.                                             *)
+Reopen(n, mark, version) ==
+    /\ Open(n, mark) /\ Set(stored, n, version) /\ Load(n, <<>>)
+    /\ group' = group \ {n} /\ Set(inbox, n, <<>>) /\ relisting' = relisting \ {n}
+    /\ UNCHANGED <<sent, backup, list, answers, history, served, holders>>
+
+(* Member n crashes, stops, or gives up an attempt to enter.                *)
+Crash(n) ==
+    /\ phase[n] # "waiting" /\ Reopen(n, log[n], stored[n])
+    /\ UNCHANGED <<known, forcedFrom, lost, rolledBack>>
+
+(* The log of node n is lost, or is found to be damaged.                    *)
+LoseLog(n, damaged) ==
+    /\ Reopen(n, [NoMark EXCEPT !.damaged = damaged], <<>>)
+    /\ lost' = lost \cup {n} /\ rolledBack' = rolledBack \ {n}
+    /\ UNCHANGED <<known, forcedFrom>>
+
+(* An operator makes a copy of the log of node n.                           *)
+CopyLog(n) ==
+    /\ log[n].starts > 0 /\ backup' = [node |-> n, mark |-> log[n], version |-> stored[n]]
+    /\ UNCHANGED <<members, ordering, memory, stored, lost, rolledBack, cluster, promised>>
+
+(* The log of node n goes back to that copy. If it is short, the member can *)
+(* tell that it may lack its end.                                           *)
+PutBack(n, short) ==
+    /\ backup.node = n /\ Reopen(n, [backup.mark EXCEPT !.short = short], backup.version)
+    /\ lost' = lost \cup {n} /\ rolledBack' = IF short THEN rolledBack \ {n} ELSE rolledBack \cup {n}
+    /\ UNCHANGED <<known, forcedFrom>>
+
+(* The watermarks that nodes may have which have missed later raises. Views *)
+(* matter only by how they compare with those of the logs.                  *)
+EarlierWatermarks ==
+    LET views == {v \in {NoPosition, known.view} \cup {PositionOf(log[n]) : n \in Node} : ~ Before(known.view, v)}
+    IN  {[known EXCEPT !.view = v, !.starts = s] : <<v, s>> \in {x \in views \X (0..known.starts) : x[1][1] <= x[2]}}
+
+InDoubt(marks) ==
+    IF marks.starts = 0 THEN NothingKnown ELSE [marks EXCEPT !.doubted = Later(marks.view, <<0, 1>>)]
+
+(* All nodes restart, but too few have their data directories. They find    *)
+(* the watermarks w, and know that these may be stale.                      *)
+ForgetWatermarks(w) ==
+    /\ \A n \in Node : phase[n] = "waiting"
+    /\ known' = InDoubt(w)
+    /\ UNCHANGED <<members, ordering, memory, disks, list, relisting, promised>>
+
+(****************************************************************************)
+(* The operator gives data up                                               *)
+(****************************************************************************)
+
+(* An operator forces a recovery of the members Q, and n restarts the       *)
+(* group.                                                                   *)
+ForceRecovery(n, Q) == group = {} /\ Reload(n, Q, TRUE) /\ forcedFrom' = replica'[n].starts
+
+(* An operator forces a quorum of the nodes Q, which have  the watermarks   *)
+(* w. Their members continue, even if the others had excluded them, and     *)
+(* have gone farther.                                                       *)
+ForceQuorum(Q, w) ==
+    /\ Q \subseteq list.listed /\ Q \cap Voters \notin {{}, Voters}
+    /\ \E running \in {{n \in Q : phase[n] = "serving"}} :
+        /\ \A n, m \in running : replica[n].starts = replica[m].starts /\ AgreedView(n) = AgreedView(m)
+        /\ Flush(running) /\ relisting' = running
+    /\ list' = [list EXCEPT !.learners = @ \cup (Voters \ Q), !.era = Clock]
+    /\ known' = w /\ forcedFrom' = Clock
+    /\ UNCHANGED <<members, memory, disks, answers, history, served, holders>>
+
+(* An operator restores the copy at node n, in a cluster that is down.      *)
+Restore(n) ==
+    /\ backup # NoBackup /\ \A m \in Node : phase[m] = "waiting"
+    /\ \E mark \in {Restored(backup.mark, known, 0)} :
+        /\ Reopen(n, mark, backup.version)
+        /\ known' = [view |-> PositionOf(mark), starts |-> Larger(known.starts, mark.starts),
+                     doubted |-> NoPosition, era |-> Clock + 1]
+    /\ forcedFrom' = Clock + 1 /\ rolledBack' = rolledBack \ {n} /\ UNCHANGED lost
+
+(****************************************************************************)
+(* The operator replaces a host                                             *)
+(****************************************************************************)
+
+(* What a node hears about the service, if the nodes `up` run.              *)
+CopiesAmong(up) ==
+    [logged  |-> known.view # NoPosition, states |-> group,
+     latest  |-> {n \in up : Reaches(log[n], known)},
+     holders |-> {n \in Voters : log[n].starts > 0},
+     listed  |-> list.listed, strict |-> list.strict]
+
+ChangeList(next) ==
+    /\ list' = next /\ relisting' = {n \in Node : phase[n] = "serving"}
+    /\ UNCHANGED <<ordering, memory, stored, backup, rolledBack, known, answers, history, forcedFrom>>
+
+(* Node n is added to the list, as a learner.                               *)
+AddNode(n) ==
+    /\ n \notin list.listed /\ ChangeList([list EXCEPT !.listed = @ \cup {n}, !.learners = @ \cup {n}])
+    /\ UNCHANGED <<members, lost, served, holders>>
+
+(* The learner n becomes a voter, even if it has waited for its log in      *)
+(* vain.                                                                    *)
+PromoteNode(n) ==
+    /\ n \in list.learners /\ Promote(n, CopiesAmong(list.listed), TRUE)
+    /\ ChangeList([list EXCEPT !.learners = @ \ {n}])
+    /\ UNCHANGED <<lost, served, holders>>
+
+Unlist(n) ==
+    /\ n \in list.listed /\ Voters # {n} /\ served' = served \ {n}
+    /\ ChangeList([list EXCEPT !.listed = @ \ {n}, !.learners = @ \ {n}])
+
+(* The holders after the running node n has agreed to its removal. If it    *)
+(* had the latest log, they are those that it has counted.                  *)
+HoldersWithout(n, copies) ==
+    CASE n \in lost \/ (holders = {n} /\ ~ copies.logged) -> holders
+      [] ~ copies.logged \/ n \notin copies.latest        -> holders \ {n}
+      [] copies.holders \subseteq {n}                     -> copies.latest \ {n}
+      [] OTHER                                            -> copies.holders \ {n}
+
+(* The running node n is removed from the list. NodeRemoval shows that its  *)
+(* check still holds when the list changes.                                 *)
+RemoveNode(n) ==
+    \E copies \in {CopiesAmong(list.listed)} :
+        /\ Remove(n, n, copies) /\ Unlist(n)
+        /\ holders' = HoldersWithout(n, copies) /\ UNCHANGED lost
+
+(* Node n, which is down, is removed from the list. Nobody can check what   *)
+(* its log has, so that counts as a lost disk.                              *)
+RemoveDownNode(n) ==
+    /\ phase[n] = "waiting" /\ Unlist(n) /\ lost' = lost \cup {n}
+    /\ UNCHANGED <<members, holders>>
+
+(****************************************************************************)
+(* Assumptions                                                              *)
+(****************************************************************************)
+
+(* A watermark counts views, not updates. So the group does not restart     *)
+(* from an older copy within the view of the watermark, unless another      *)
+(* member of that view is there with its log. Nothing else could show what  *)
+(* the copy lacks.                                                          *)
+NoHiddenRollback == \A n \in rolledBack : phase[n] = "restarting" => PositionOf(log[n]) # known.view
+
+(* If the watermarks are lost, some listed log shows that the service is    *)
+(* not new.                                                                 *)
+SomethingLeft ==
+    known.starts = 0 /\ Latest # <<>> => \E n \in list.listed : Shorter([starts |-> 1, view |-> 1, updates |-> 0], log[n])
+
+(* While the watermarks are lost or in doubt, no log is an older copy, and  *)
+(* none is from before an era.                                              *)
+LogsCanVouch ==
+    ~ IsTrusted(known) /\ Latest # <<>> => rolledBack = {} /\ Len(history) = Len(Latest) + 1
+
+(* Before an operator gives data up, the members that are not to continue   *)
+(* have ended.                                                              *)
+EvictedHaveEnded ==
+    IsForced => \A n \in Node \ group : phase[n] \in {"waiting", "refused"} \/ replica[n].starts >= forcedFrom
+
+Assumptions == NoHiddenRollback /\ SomethingLeft /\ LogsCanVouch /\ EvictedHaveEnded
 
 (****************************************************************************)
 (* Guarantees                                                               *)
 (****************************************************************************)
 
-(* Durability. The group has every update that was acknowledged, except     *)
-(* those that an operator gave up by forcing a restart.                     *)
-DurableInv == acknowledged \subseteq Now.updates
+(* The nodes whose logs have the latest confirmed version.                  *)
+Copies == {n \in Node \ lost : IsPrefix(Latest, stored[n])}
+
+(* Durability. Each member of the group has every confirmed update, in the  *)
+(* same order, unless an operator has given data up.                        *)
+DurableInv == ~ IsForced => \A n \in group : phase[n] = "serving" => IsPrefix(Latest, data[n])
+
+(* On Half. At least half of the holders have the confirmed updates in      *)
+(* their logs, or had them until those were lost.                           *)
+OnHalfInv == ~ IsForced => IsHalf(Copies \cup lost, holders)
 
 (* No Overwriting. A member that replaces its log without keeping a copy    *)
-(* has all the updates of that log.                                         *)
+(* has each update of that log that was ever confirmed.                     *)
 NoOverwritingInv ==
-    \A n \in Node : joined[n] > 0 /\ ~ Preserves(n) => Log(n).updates \subseteq Now.updates
+    \A n \in Node : phase[n] = "checked" /\ ~ IsCopied(fate[n]) =>
+        Elements(stored[n]) \cap UNION {Elements(history[i]) : i \in DOMAIN history} \subseteq Elements(data[n])
 
-(* The next two hold while the watermarks are kept. They speak of the       *)
-(* holders of the last covered view.                                        *)
-Holders == (CHOOSE s \in States : ViewOf(s) = watermark).holders
+MayRestartAmong(Q) == \E survey \in {Survey(Q, FALSE)} : \E n \in Q : Restarts(n, survey)
 
-(* On Half. At least half of the holders have all acknowledged updates in   *)
-(* their logs, or had them until those were damaged.                        *)
-OnHalfInv == IsHalf({n \in Node : acknowledged \subseteq Log(n).updates} \cup damaged, Holders)
-
-(* Majority Restarts. After the first start, any majority of the holders    *)
-(* with intact logs can restart the group, without an operator.             *)
+(* Majority Restarts. Once a view is covered, any majority of the holders   *)
+(* with their logs can restart the group without an operator, as long as    *)
+(* the watermarks are kept.                                                 *)
 MajorityRestartsInv ==
-    started > 0 /\ Now.members = <<>> =>
-        \A Q \in SUBSET (Holders \ damaged) :
-            IsMajority(Q, Holders) => \A n \in Farthest(Q) : ENABLED RestartWithoutOthers(n)
+    group = {} /\ known.view # NoPosition /\ ~ IsForced =>
+        \A Q \in SUBSET (holders \ lost) : IsMajority(Q, holders) => MayRestartAmong(Q)
 
-(* One Restart. If storage never fails and no restart is forced, the same   *)
-(* node restarts the group whoever is back; and one does when all are back. *)
-(* (It speaks of Restart; the name of a group lets only one of several      *)
-(* others succeed.)                                                         *)
-OneRestartInv == Now.members = <<>> => Cardinality({n \in Node : MayRestart(n)}) = 1
-
-(* No joiner is refused, unless a restart was forced or without watermarks. *)
-NoRefusalInv == \A n \in Node : ~ Refused(n)
+(* No Refusal. No joiner is refused for its log, as long as the watermarks  *)
+(* are kept and no data is given up.                                        *)
+NoRefusalInv == \A n \in Node : phase[n] # "refused"
 
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)
 
-(* With crashes and lost logs. MCRecovery adds the other faults and the     *)
-(* commands of operators, each with what still holds then.                  *)
-RecoveryNext ==
-    \/ Update \/ Acknowledge \/ \E Q \in SUBSET Node : Fail(Q)
-    \/ \E n \in Node : Write(n) \/ Raise(n) \/ Restart(n) \/ Join(n) \/ Lose(n)
+Entering(n) ==
+    \/ \E Q \in SUBSET Node : RestartGroup(n, Q)
+    \/ \E m \in Node : JoinGroup(n, m)
+    \/ Create(n) \/ ClaimStart(n) \/ CompareLog(n) \/ Serve(n)
+
+Working(n) ==
+    \/ Deliver(n) \/ StartWrite(n) \/ FinishWrite(n) \/ StartRaise(n) \/ FinishRaise(n)
+    \/ SendEra(n) \/ LearnList(n) \/ \E k \in 0..Len(data[n]) : Answer(n, k)
+
+Failing(n) == Crash(n) \/ CopyLog(n) \/ \E flag \in BOOLEAN : LoseLog(n, flag) \/ PutBack(n, flag)
+
+Operating(n) ==
+    \/ AddNode(n) \/ PromoteNode(n) \/ RemoveNode(n) \/ RemoveDownNode(n) \/ Restore(n)
+    \/ \E Q \in SUBSET Node : ForceRecovery(n, Q)
+
+(* All steps but the multicast of an update, which Reads joins with a call. *)
+ServiceStep ==
+    \/ \E n \in Node : Entering(n) \/ Working(n) \/ Failing(n) \/ Operating(n)
+    \/ \E Q \in SUBSET Node : Shrink(Q)
+    \/ \E w \in EarlierWatermarks : ForgetWatermarks(w) \/ \E Q \in SUBSET Node : ForceQuorum(Q, w)
+
+RecoveryNext == ServiceStep \/ Order(Cardinality(sent) + 1)
 
 RecoverySpec == RecoveryInit /\ [][RecoveryNext]_vars
 
-THEOREM RecoverySpec => [](DurableInv /\ NoOverwritingInv)
+THEOREM RecoverySpec /\ []Assumptions => [](DurableInv /\ OnHalfInv /\ NoOverwritingInv)
 =============================================================================

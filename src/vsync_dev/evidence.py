@@ -47,6 +47,7 @@ class Behaviour:
     name: str
     module: str = ""
     actions: Sequence[str] = ()
+    traced: str = ""
     models: str = ""
     proofs: Sequence[str] = ()
     proved: str = ""
@@ -104,8 +105,12 @@ class Evidence:
         for model in self.models:
             is_listed = re.fullmatch(rf"MC{model.checks}(Service.*|Full|RefinesFull|Random)", model.name)
             if is_listed and model.kind == "refinement" and model.checks in MULTICASTING:
-                size = f"{model.random.runs} random runs" if model.random else f"{model.states or 0:,}"
-                yield f"`{model.checks}`", _marked(f"`{model.name}`", model.in_ci), model.note, size
+                yield _refinement(model)
+
+    def store(self) -> Iterator[Row]:
+        """Yields for each model in which a logged service refines the store: its bounds and size."""
+        holding = (model for model in self.models if model.kind == "refinement")
+        return (_refinement(model) for model in holding if "StoreProp" in model.configuration.listed.properties)
 
     def proofs(self) -> Iterator[Row]:
         """Yields for each proof: its name, what it proves, and what it leaves out."""
@@ -209,6 +214,11 @@ class Evidence:
         return "none" if model is None else f"`{model.name}`, {model.states:,} states: {_bounds(model)}"
 
 
+def _refinement(model: Model) -> Row:
+    size = f"{model.random.runs} random runs" if model.random else f"{model.states or 0:,}"
+    return f"`{model.checks}`", _marked(f"`{model.name}`", model.in_ci), model.note, size
+
+
 def _bounds(model: Model) -> str:
     """Returns the note of a model if it states bounds of its own; else the sizes and numbers in its configuration."""
     if re.search(r"\b\d+ \w", model.note) and not re.search(r"(?i)^the same\b|\bas MC", model.note):
@@ -219,9 +229,10 @@ def _bounds(model: Model) -> str:
 
 def _validates(modules: dict[str, Module], behaviour: Behaviour) -> bool:
     """Whether a trace module uses the module of a behaviour, and takes each of its actions by name."""
+    module = behaviour.traced or behaviour.module
     text = "\n".join(module.plain for name, module in modules.items() if name.startswith("Trace"))
-    named = (re.search(rf'"(?:{behaviour.module}!)?{action}"', text) for action in behaviour.actions)
-    return behaviour.module in modules and all(named)
+    named = (re.search(rf'"(?:{module}!)?{action}"', text) for action in behaviour.actions)
+    return module in modules and all(named)
 
 
 def _given(model: SymbolicModel, verdict: str) -> str:

@@ -23,7 +23,7 @@ BoundedStep ==
     \/ \E i \in DOMAIN history, c \in CallId : Reply(c, i)
     \/ CallId # Writes /\ Watch(2, Len(history))
     \/ \E S \in SUBSET Updates : \E ids \in Orders(S) : (S # {} /\ Len(history) < 3 /\ TakeEffect(ids)) \/ BeginEra(ids)
-    \/ Fails /\ Len(history) = 2 /\ lost = {} /\ copies = Disk /\ Force
+    \/ Fails /\ Len(history) = 2 /\ lost = {} /\ copies = Disk /\ UNCHANGED disks /\ Force
     \/ Fails /\ ~ forced /\ (\E d \in Disk : Lose(d))
 
 BoundedNext ==

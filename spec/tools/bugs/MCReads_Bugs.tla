@@ -1,21 +1,27 @@
 ---------------------------- MODULE MCReads_Bugs -----------------------------
 (****************************************************************************)
-(* Planted bugs of Reads. Each is put in place of a definition by a         *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of Reads. Each is put in place of a definition.             *)
 (****************************************************************************)
-EXTENDS MCReads
+EXTENDS MCReadsScripted
 
-(* A view check stands in for the barrier, although an update has come      *)
-(* since the last one.                                                      *)
-SkipsBarrier(m) == TRUE
+(* A read returns at once, although it has seen an unconfirmed update.      *)
+SkipsGate(n, k) == TRUE
 
-(* One confirmation suffices.                                               *)
-AsksOneSite(m) == read[m].confirmed # {}
+(* One answer to a barrier suffices.                                        *)
+AsksOneMember(r) == r.heard # {}
 
-(* A site confirms its view although it has accepted the next.              *)
-ConfirmsAfterAccepting(s, sites) == view[s] = sites
+(* A member answers the barrier of one that is no longer in its view.       *)
+AnswersTheExcluded(n, k, r) == Elements(r.version) \subseteq Elements(Prefix(data[n], k))
 
-(* The answers to an earlier check count, as with a lease whose clock has   *)
-(* stopped.                                                                 *)
-CountsEarlierAnswers(m) == read[m].confirmed
+(* A linearizable read skips the view check.                                *)
+SkipsCheck(n) == TRUE
+
+(* An answer names the view in which the update was delivered, even if a    *)
+(* flush has placed it.                                                     *)
+NamesOldView(n) == TRUE
+
+(* Once an update is settled, the caller takes the result of any member,    *)
+(* even of a failed one.                                                    *)
+TakesAnyResult(a, c) ==
+    c \in Elements(a.version) /\ \E b \in answers : c \in Elements(Prefix(b.version, b.inherited))
 =============================================================================

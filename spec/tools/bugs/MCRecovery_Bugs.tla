@@ -1,75 +1,100 @@
 --------------------------- MODULE MCRecovery_Bugs ---------------------------
 (****************************************************************************)
-(* Planted bugs of Recovery. Each is put in place of a definition by a      *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of the rules of Durability, which Recovery composes. Each   *)
+(* is put in place of a definition. Their models have callers, so that a    *)
+(* loss of data shows as a violation of Store.                              *)
 (****************************************************************************)
-EXTENDS MCRecovery
+EXTENDS MCReadsScripted
 
-(* A joiner logs before an older member has: that one does not know that it *)
-(* must wait for the joiner.                                                *)
-WritesAtOnce(n) == TRUE
+(****************************************************************************)
+(* When to acknowledge                                                      *)
+(****************************************************************************)
 
-(* Whoever is back first restarts the group.                                *)
-WaitsForNobody(n) == {n}
+(* An update is answered before it is logged.                               *)
+AnswersFirst(mark, logged) == TRUE
 
-(* An update is acknowledged before it is logged.                           *)
-AnswersFirst(i) == TRUE
-
-(* An update is acknowledged before the watermark is raised to its view.    *)
-RaisesLate(s) == TRUE
-
-(* The group restarts from a log that does not reach the watermark.         *)
-IgnoresWatermark(n) == TRUE
-
-(* An empty log counts as proof that its node never got farther.            *)
-TrustsEmptyLog(n, Q) == FALSE
-
-(* A joiner overwrites its log without looking at it.                       *)
-NeverAhead(log, state) == FALSE
-
-(* A joiner takes every log of an earlier restart for outdated.             *)
-ComparesStartsOnly(log, state) == log.starts > state.starts
-
-(* A joiner compares only the numbers of updates.                           *)
-ComparesUpdatesOnly(log, state) == Count(log) > Count(state)
-
-(* A restart takes its number from the watermark of the views, which an     *)
-(* earlier restart may not have raised yet.                                 *)
-ReusesStarts(n, jumps) == Max(Log(n).starts, watermark[1]) + 1
-
-(* The watermark counts as known only once a view has raised it.            *)
-KnownByViews == watermark # <<0, 0>>
-
-(* A restart makes the watermarks known, but leaves that of the views at 0. *)
-KnownTooSoon(n) == watermark
-
-(* The group restarts without the others, whatever the watermark says.      *)
-AnyLogSuffices(n) == logged[n] > 0
-
-(* It does so although the watermarks are lost.                             *)
-TrustsLostWatermarks(n) == logged[n] > 0 /\ Reaches(n)
-
-(* A member that was absent is refused for its unacknowledged updates.      *)
-RefusesTheAbsent(n) == {}
+(* An update is answered before its view is covered.                        *)
+RaisesLate(mark, position) == TRUE
 
 (* A view is covered with fewer than half of the holders.                   *)
-TooFew(s) == TRUE
+TooFew(mark, nodes) == TRUE
 
-(* A member raises the watermark as soon as it has logged the view itself.  *)
-RaisesEarly(s) == TRUE
+(* A member raises the watermark before all members have logged the view.   *)
+RaisesEarly(mark, logged) == TRUE
+
+(****************************************************************************)
+(* Who is a holder                                                          *)
+(****************************************************************************)
+
+(* A node stops being a holder when its member fails.                       *)
+ForgetsHolders(mark, nodes, listed) == Elements(nodes)
+
+(* After a restart, only the nodes in the lobby are holders.                *)
+HoldersInLobby(mark, survey) == DOMAIN survey.marks
+
+(* A learner counts as a holder.                                            *)
+CountsLearners(mark, nodes) == Possible(nodes) \cap mark.holders
+
+(****************************************************************************)
+(* Whether a log suffices                                                   *)
+(****************************************************************************)
+
+(* The group restarts from a log that does not reach the watermark.         *)
+IgnoresWatermark(mark, marks) == TRUE
+
+(* It restarts from a log that may lack its end.                            *)
+TrustsShortLog(marks, watermarks) == \E m \in DOMAIN marks : Reaches(marks[m], watermarks)
+
+(* It restarts by a watermark that is in doubt.                             *)
+IgnoresDoubt(watermarks) == watermarks.starts > 0
+
+(* An empty log counts as proof that its node never got farther.            *)
+TrustsEmptyLog(marks, counted, nodes) == TRUE
+
+(* A member restarts the group although another has done so since its       *)
+(* survey.                                                                  *)
+ClaimsLate(starts, view, watermarks) == TRUE
 
 (* Each restart raises the watermark to its log, which no other may reach.  *)
-RaisesAtRestart(n) == ViewOf(Log(n))
+RaisesAtRestart(mark, watermarks) == PositionOf(mark)
 
-(* A truncated log is read as the shorter log that it once was.             *)
-TruncationUnnoticed(n) == Positions(n)
+(****************************************************************************)
+(* When a longer log is discarded                                           *)
+(****************************************************************************)
 
-(* The group restarts by a watermark that is in doubt.                      *)
-IgnoresDoubt == Known
+(* A member that was absent is refused for its unconfirmed updates.         *)
+RefusesTheAbsent(mark, state) == {}
 
-(* The assumption is dropped: all logs of the last view may be damaged.     *)
-AllLogsDamaged == TRUE
+(* A joiner compares only the numbers of updates.                           *)
+ComparesUpdatesOnly(mark, state) == mark.updates > state.updates
 
-(* The assumption is dropped: the watermarks and all logs may be lost.      *)
-NothingLeft == TRUE
+(* After a forced quorum, a log that is no longer than the group's counts   *)
+(* as contained in it.                                                      *)
+TrustsTheNumbers(mark, state) == FALSE
+
+(****************************************************************************)
+(* Eras                                                                     *)
+(****************************************************************************)
+
+(* After a forced quorum, the group continues to count in the old era.      *)
+KeepsEra(mark, nodes, knowEras) == FALSE
+
+(* A restart without the watermarks takes the number after that of its log. *)
+CountsOn(mark, watermarks) == FALSE
+
+(****************************************************************************)
+(* Whether a removal endangers data                                         *)
+(****************************************************************************)
+
+(* Any node may be removed.                                                 *)
+RemovesAny(m, copies) == TRUE
+
+(* A node may be removed if one other has the latest log.                   *)
+LeavesOneCopy(m, copies) == copies.latest \cap (copies.listed \ {m}) # {}
+
+(****************************************************************************)
+(* Assumptions that are dropped                                             *)
+(****************************************************************************)
+
+Anything == TRUE
 =============================================================================

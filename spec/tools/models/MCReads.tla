@@ -1,17 +1,81 @@
 ------------------------------- MODULE MCReads -------------------------------
 (****************************************************************************)
-(* Bounds for model checking Reads: who reads, and the number of updates.   *)
+(* Bounds for model checking Reads: those of MCRecovery, and who reads. A   *)
+(* call returns as soon as it can, which gives later calls most to show.    *)
 (****************************************************************************)
-EXTENDS Reads
+EXTENDS Reads, MCRecovery
 
-CONSTANTS Reader, UpdatesMax
+CONSTANTS
+    Readers,       \* the clients that read
+    MaxReads       \* after those of the script
 
-Next ==
-    \/ \E m \in Reader : Reading(m)
-    \/ Acknowledge \/ \E m \in members : (applied[m] < UpdatesMax /\ Apply(m)) \/ Agreeing(m)
+VARIABLE readsLeft
 
-Spec == ReadsInit /\ [][Next]_vars
+all == <<readsVars, bounds, readsLeft>>
 
-SometimesChecksAfterUpdateInv ==
-    ~ \E m \in Reader : read[m].phase = "waiting" /\ read[m].seen > 0 /\ IsEverywhere(m) /\ IsConfirmed(m)
+(* A client that has yet to read finds its member at any point.             *)
+ReaderLingers(n) == ~ Hurried \/ (n \in Readers /\ readsLeft > 0)
+
+OnlyFirstIsExcluded(name, n) == name # "crash" /\ (name = "shrink" => n = 1)
+
+NextId == Cardinality(DOMAIN calls) + 1
+
+Returnable == {pair \in (sent \ DOMAIN replies) \X answers : calls[pair[1]].client \in pair[2].nodes /\ Settles(pair[2], pair[1])}
+
+Passing(r) ==
+    HasPassedBarrier(r) \/ (IsEverywhere(r.member, Len(r.version)) /\ (calls[r.id].kind = "plain" \/ PassesCheck(r.member)))
+
+Answering(r) == {n \in Node \ r.heard : \E k \in {Answerable(n)} : k >= 0 /\ MayAnswerBarrier(n, k, r)}
+
+(* The last member that runs makes the updates.                             *)
+Writes == MayUpdate /\ group # {} /\ Update(Greatest(group), NextId) /\ UNCHANGED readsLeft
+
+Reading ==
+    /\ \/ NextIs("read") /\ UNCHANGED readsLeft /\ \E p \in Head(script)[2], kind \in {"plain", "linearizable"} : Read(p, NextId, kind)
+       \/ Free /\ readsLeft > 0 /\ readsLeft' = readsLeft - 1 /\ \E p \in Readers, kind \in {"plain", "linearizable"} : Read(p, NextId, kind)
+    /\ UNCHANGED dying
+
+Watching ==
+    Free /\ UNCHANGED <<dying, readsLeft>> /\ \E p \in Readers : \E k \in DOMAIN data[p] : Watch(p, k) /\ seen' # seen
+
+\* In random runs, a service that is idle waits for the dice.
+MayIdle == FALSE
+Idle    == MayIdle /\ UNCHANGED all
+
+Follows == GateFollows /\ UNCHANGED <<shown, readsLeft>>
+
+Returning ==
+    CASE Returnable # {}             -> \E pair \in Returnable : ReturnUpdate(pair[1], pair[2])
+      [] \E r \in reads : Passing(r) -> \E r \in reads : PassBarrier(r) \/ PassGate(r)
+      [] OTHER -> \E r \in reads : Answering(r) # {} /\ \E n \in {Least(Answering(r))} : \E k \in {Answerable(n)} : AnswerBarrier(n, k, r)
+
+MayReturn == Returnable # {} \/ \E r \in reads : Passing(r) \/ Answering(r) # {}
+
+ReadingNext ==
+    /\ IF MayReturn THEN Returning /\ UNCHANGED <<bounds, readsLeft>>
+       ELSE \E urgent \in {Urgent} :
+            IF urgent # {} THEN (\E step \in urgent : UrgentStep(step)) /\ Follows
+            ELSE (Choosing /\ Follows) \/ Writes \/ Reading \/ Watching \/ Idle
+    /\ Assumptions' = TRUE
+
+(* In a running service, each member has had a barrier.                     *)
+ReadingInit ==
+    /\ Init /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1]
+    /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ readsLeft = MaxReads
+
+ReadingSpec == ReadingInit /\ [][ReadingNext]_all
+
+(* Of calls that have returned, only what the clients have seen matters,    *)
+(* and that only while a read may come.                                     *)
+MayRead == readsLeft > 0 \/ script # <<>> \/ reads # {}
+
+ReadingEssence ==
+    <<Essence, readsLeft, reads, [c \in {r.id : r \in reads} \cup (sent \ DOMAIN replies) |-> calls[c]],
+      IF MayRead THEN <<everywhere, [p \in Readers |-> seen[p]]>> ELSE <<>>>>
+
+SometimesAfterRestartStep == ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ HasRestarted /\ lost # {} /\ Len(r.version) = 2
+SometimesCheckedStep ==
+    ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ r.heard = {} /\ r.version # <<>> /\ calls[r.id].kind = "linearizable"
+SometimesStaleStep == ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ r.version # Latest
+SometimesWaitsInv  == \A r \in reads : IsPrefix(r.version, Latest)
 =============================================================================

@@ -8,7 +8,7 @@ Suppose that a delivers the ABCASTs x and y, answers y, and fails, while the flu
 the rule, the caller of y could have both answers before it hears of the failure, and return the one of a, which no
 survivor has computed. With it, the failure comes before the answer of b, and the caller discards that of a.
 
-Spec: Reads (Acknowledge).
+Spec: Reads (Settles), RecoveryGroup (NamesItsView).
 """
 
 from __future__ import annotations

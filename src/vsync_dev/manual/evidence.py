@@ -15,6 +15,7 @@ EVIDENCE_HEADINGS = {
     "proofs": ["Proof", "Proves", "Leaves out"],
     "ties": ["Model", "Bounds", "States"],
     "refinements": ["Protocol", "Model", "Bounds", "States"],
+    "store": ["Module", "Model", "Bounds", "States"],
     "seams": ["Assumption", "Invariant", "Planted bug", "Holds without the bug", "States"],
     "apalache": ["Proof", "Sizes", "Invariants", "Planted mistakes"],
 }

@@ -1,6 +1,6 @@
 """The path of an update: no timer, batches, syncs and checkpoints beside the event loop, and a file that shrinks.
 
-Spec: Recovery (Write, DurableInv).
+Spec: Recovery (FinishWrite, DurableInv).
 """
 
 import asyncio

@@ -206,7 +206,7 @@ def test_each_action_in_the_story_of_a_planted_bug_has_a_sentence_that_names_who
                 namesakes = [action, *(each for each in used if each.name == action.name)]
                 if not any(sentence_for_step(each, modules[each.module]) for each in namesakes):
                     untold.add(f"{action.module}!{action.name}")
-    assert {"Semaphores!P", "Recovery!Restart"} <= {f"{each.module}!{each.name}" for each in checked}
+    assert {"Semaphores!P", "Recovery!RestartGroup"} <= {f"{each.module}!{each.name}" for each in checked}
     by_events = {"Service!Install", "Service!Multicast", "Service!Deliver"}  # each step has an event of that name
     assert untold == by_events, "the first sentence of the comment must say who does what, and name a parameter"
 

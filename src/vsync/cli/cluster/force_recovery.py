@@ -2,7 +2,7 @@
 
 JSON: `nodes`, the addresses of the nodes whose logs are compared; `restarted`.
 
-Spec: Recovery (the forced restart).
+Spec: Recovery (ForceRecovery).
 """
 
 import argparse

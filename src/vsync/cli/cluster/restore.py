@@ -2,7 +2,7 @@
 
 JSON: `services`, the number of updates of each logged service; `watermarks`.
 
-Spec: Recovery (the forced restart).
+Spec: Recovery (Restore).
 """
 
 import argparse

@@ -5,7 +5,7 @@ it asked. A lease shows the same without a round trip, but only if the clocks ke
 
 A check may always fail, as when a frame is lost or the other nodes are of an older release. Its caller then multicasts.
 
-Spec: Reads (Confirm).
+Spec: ViewChecks.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class ViewChecks:
             self._confirmed(frame.number, frame.by)
 
     def _may_confirm(self, number: int) -> bool:
-        """Spec: Reads!MayConfirm."""
+        """Spec: ViewChecks!MayConfirm."""
         site = self._driver.site
         view = None if self._driver.ended else site.agreed_view()
         return view is not None and view.id == number and site.accepted_proposal() is None
@@ -87,7 +87,7 @@ class ViewChecks:
         return hello is not None and hello.checks_views
 
     def _confirmed(self, number: int, by: Address) -> None:
-        """Spec: Reads!IsConfirmed."""
+        """Spec: ViewChecks!IsConfirmed."""
         if check := self._checks.get(number):
             check.confirmed.add(by)
             if len(check.confirmed) >= check.quorum:

@@ -8,7 +8,7 @@ restart once for each second between the two eras to catch up.
 An era is the time at which it begins, in seconds, so that two attempts to start over from the same past differ, and the
 later one wins. If the clock is behind, the era is still well ahead of all that is known.
 
-Spec: Recovery (Force), Lifecycle.
+Spec: Recovery (ForceRecovery, ForceQuorum, Restore), Lifecycle.
 """
 
 from __future__ import annotations

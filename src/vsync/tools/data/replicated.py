@@ -6,7 +6,7 @@ it. A linearizable read closes that gap afterwards: it waits until all members h
 knows this from an earlier read only checks that it has not been excluded. With a log, a plain read waits in the same
 way if the replica has an update that may not be durable yet (``members.read_gate``).
 
-Spec: Reads; Recovery (Acknowledge), if the service has a log.
+Spec: Reads; RecoveryGroup (Answer), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.6.
 """
 
@@ -354,7 +354,7 @@ class Replicated(Item[Own]):
         return await self._member.gate.read(self._replica, lambda: self._read_here(query, returns))
 
     async def _read_linearizably(self, query: object, returns: Any) -> Any:
-        """Spec: Reads!PassCheck, Barrier."""
+        """Spec: Reads!PassGate, PassBarrier."""
         if not self._reads_locally:
             return await super()._read_linearizably(query, returns)
         member = self._member

@@ -3,7 +3,7 @@
 The checkpoint waits in a file without a name, so that a slow backup holds up neither the service nor its log, and a
 crash leaves nothing behind.
 
-Spec: Recovery (Write).
+Spec: Recovery (CopyLog).
 """
 
 from __future__ import annotations

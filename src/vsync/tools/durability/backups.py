@@ -3,7 +3,7 @@
 An update is acknowledged only when all members have applied it. So a checkpoint of any member that is taken after the
 backup began, under a lease, has every update that was acknowledged before.
 
-Spec: Recovery (AllLogged), Watermarks (CoveredInv).
+Spec: Recovery (CopyLog), Watermarks (CoveredInv).
 """
 
 from __future__ import annotations

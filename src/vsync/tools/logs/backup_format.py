@@ -4,7 +4,7 @@ A record has a four-byte length, a four-byte CRC-32, and a MessagePack array. Ea
 the ``Chunk`` records of its items, and ``Complete``. Within it, each checksum continues the last, so that no record can
 be missing or out of place. The last record is ``End``, without which the file is incomplete.
 
-Spec: Recovery (logged).
+Spec: RecoveryGroup (stored).
 """
 
 from __future__ import annotations

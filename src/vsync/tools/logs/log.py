@@ -7,7 +7,7 @@ The log is the table ``records``. Its successor is built in the table ``staged``
 place in one. The old log becomes ``retired``, and is deleted in short transactions too. A reader ignores these two
 tables. So no step takes time that grows with the state, and appends go on between the steps.
 
-Spec: Recovery (logged).
+Spec: RecoveryGroup (stored).
 Paper: Birman and Joseph 1987, section 3.6.
 """
 

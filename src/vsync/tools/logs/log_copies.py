@@ -1,6 +1,6 @@
 """Whole logs as files in a data directory: their names, and how a copy is written.
 
-Spec: Recovery (logged).
+Spec: RecoveryGroup (stored).
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ barrier. Otherwise it returns at once, and sends nothing.
 
 Positions are values of ``Member.applied``, which counts the events of one member.
 
-Spec: Reads (IsEverywhere, Barrier).
+Spec: Reads (IsEverywhere, PassGate, PassBarrier).
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ class ReadGate:
             await self.barrier()
 
     async def barrier(self) -> None:
-        """Wait until all members have the events so far, and have logged them if they log.  Spec: Reads!Barrier."""
+        """Wait until all members have the events so far, and have logged them if they log.  Spec: Reads!PassBarrier."""
         member = self._member
         seen = member.applied
         await caught_up_everywhere(member.caller, member.watch)

@@ -1,6 +1,6 @@
 """One member's replica of an item: it applies updates, and is saved and loaded for joiners and logs.
 
-Spec: Recovery (Acknowledge), if the service has a log.
+Spec: RecoveryGroup (Answer), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.6.
 """
 

@@ -4,7 +4,7 @@ The request is a CBCAST, so at each member it comes after every update that the 
 a member fails before the call is over, its log may lack those updates, and could still restart the service. So the
 round is repeated: the answers to the next one show that the remaining members have logged a view without it.
 
-Spec: Reads (Barrier).
+Spec: Reads (AnswerBarrier, PassBarrier).
 """
 
 from __future__ import annotations

@@ -33,10 +33,11 @@ from vsync.modelcheck.catalog.models import LIST, Model, load_models
 from vsync_dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
 
 NOT_PROTOCOLS: Final = (
-    "Channels", "FlushEnvironment", "GroupService", "GroupServiceMapping", "ListLiveness", "ListProperties", "Network",
-    "Service", "ServiceMapping", "Store", "Survivors", "SystemService", "VSGroups", "VSProperties", "VSTypes",
+    "Channels", "FlushEnvironment", "GroupService", "GroupServiceMapping", "ListLiveness", "ListProperties",
+    "LoggedCluster", "Network", "Recovery", "RecoveryGroup", "Service", "ServiceMapping", "Store", "Survivors",
+    "SystemService", "VSGroups", "VSProperties", "VSTypes",
 )  # fmt: skip
-"""The services and properties, a refinement mapping, the bounds of models, and the modules that protocols share."""
+"""The services and properties, refinement mappings, bounds and environments, and the modules that protocols share."""
 
 SWITCHES: Final = "MutantSwitches"
 """The module that defines a switch for each mutant."""

@@ -1,0 +1,95 @@
+----------------------------- MODULE ViewChecks ------------------------------
+(****************************************************************************)
+(* How a site finds out, without clocks, that it has not been excluded. A   *)
+(* linearizable read needs that (see Reads).                                *)
+(*                                                                          *)
+(* The site asks the others whether they are still in its view. One         *)
+(* confirms that only if it has accepted no proposal for a next view. A     *)
+(* next view needs a majority that has accepted it, so a majority of        *)
+(* confirmations shows that there was none when the check began.            *)
+(*                                                                          *)
+(* Here views only shrink.                                                  *)
+(*                                                                          *)
+(* Source: Ongaro, Consensus: Bridging Theory and Practice, 2014, section   *)
+(* 6.4.                                                                     *)
+(* Needs: SiteViews.                                                        *)
+(* Python: src/vsync/node/site/view_checks.py                               *)
+(****************************************************************************)
+EXTENDS Integers, FiniteSets
+
+CONSTANT Site
+
+VARIABLES
+    latest,        \* the latest view that is committed: seen by no site
+    view,          \* the view of each site
+    accepted,      \* the sites that have accepted a proposal in their views
+    check          \* the current or last check of each site
+
+views == <<latest, view, accepted>>
+vars  == <<views, check>>
+
+(* A check is about a view, which some sites have confirmed. No site sees   *)
+(* whether that view was outdated when the check began.                     *)
+Check(sites, confirmed) == [view |-> sites, confirmed |-> confirmed, outdated |-> sites # latest]
+
+Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+MayConfirm(s, sites) == view[s] = sites /\ s \notin accepted
+IsConfirmed(m)       == Majority(check[m].confirmed, check[m].view)
+
+(* Each check has a number, so the answers to earlier ones do not count.    *)
+EarlierAnswers(m) == {}
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+
+ViewChecksInit ==
+    /\ latest = Site /\ view = [s \in Site |-> Site] /\ accepted = {}
+    /\ check = [s \in Site |-> Check(Site, {})]
+
+(* Site m begins a check.                                                   *)
+Begin(m) == check' = [check EXCEPT ![m] = Check(view[m], EarlierAnswers(m))] /\ UNCHANGED views
+
+(* Site s confirms the view that site m checks.                             *)
+Confirm(s, m) ==
+    /\ MayConfirm(s, check[m].view)
+    /\ check' = [check EXCEPT ![m].confirmed = @ \cup {s}]
+    /\ UNCHANGED views
+
+(* Site s accepts the proposal of a next view.                              *)
+Accept(s) == accepted' = accepted \cup {s} /\ UNCHANGED <<latest, view, check>>
+
+(* Site m is excluded from the view.                                        *)
+Exclude(m) ==
+    /\ Majority({s \in accepted \ {m} : view[s] = latest}, latest)
+    /\ latest' = latest \ {m}
+    /\ UNCHANGED <<view, accepted, check>>
+
+(* Site s installs the latest view.                                         *)
+Install(s) ==
+    /\ view[s] # latest
+    /\ view' = [view EXCEPT ![s] = latest] /\ accepted' = accepted \ {s}
+    /\ UNCHANGED <<latest, check>>
+
+(****************************************************************************)
+(* The guarantee and the specification                                      *)
+(****************************************************************************)
+
+(* Current View. A check passes only if its view was the latest when it     *)
+(* began.                                                                   *)
+CurrentViewInv == \A m \in Site : IsConfirmed(m) => ~ check[m].outdated
+
+Checking(m) == Begin(m) \/ \E s \in Site : Confirm(s, m)
+Agreeing    == \E s \in latest : Accept(s) \/ Exclude(s) \/ Install(s)
+
+ViewChecksNext == Agreeing \/ \E m \in Site : Checking(m)
+
+ViewChecksSpec == ViewChecksInit /\ [][ViewChecksNext]_vars
+
+THEOREM ViewChecksSpec => []CurrentViewInv
+=============================================================================
