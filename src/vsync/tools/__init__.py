@@ -65,7 +65,7 @@ from vsync.tools.rpc.destinations import Destinations
 from vsync.tools.rpc.entries import Handler
 from vsync.tools.rpc.envelopes import Answer
 from vsync.tools.rpc.filters import Arrival, filtering
-from vsync.tools.rpc.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
+from vsync.tools.rpc.replies import ALL, QUORUM, CallFailed, EntryFailed, NoSpace, Replies, Reply, Unanswered, Wants
 from vsync.tools.rpc.request import Request
 
 __all__ = [
@@ -98,6 +98,7 @@ __all__ = [
     "Map",
     "Migration",
     "News",
+    "NoSpace",
     "Primitive",
     "Queue",
     "ReadableData",

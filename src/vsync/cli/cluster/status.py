@@ -20,7 +20,8 @@ from vsync.errors import InputError
 from vsync.node.host.environment import expanded
 from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
-from vsync.node.values.events import LOBBY
+from vsync.node.storage.headroom import bytes_text
+from vsync.node.values.events import LOBBY, NO_SPACE_FOR
 from vsync.node.values.settings import PREFIX, split_list
 from vsync.node.values.sick_members import SICK, SickMember
 
@@ -77,11 +78,23 @@ def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
         members = " ".join(view["members"])
         if name.startswith(LOBBY):
             yield "service", f"{name.removeprefix(LOBBY)} waits to restart from its logs: {members}"
-        elif not name.startswith(SICK):
+        elif not name.startswith((SICK, NO_SPACE_FOR)):
             yield "group", f"{name}, view {view['id']}: {members}"
+    yield from _space_rows(status)
     queues = ", ".join(f"{number:,} {name}" for name, number in status["queues"].items())
     yield "queues", queues + ("; senders are blocked by backpressure" if status["slows_senders"] else "")
     yield (
         "per second",
         ", ".join(f"{status['rates'][name]:,} {name}" for name in ("multicasts", "deliveries", "datagrams")),
     )
+
+
+def _space_rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """A node of an older release reports none of this."""
+    remedy = "delete data, or free or enlarge the disk"
+    for service, nodes in status.get("space_alarms", {}).items():
+        cause = f"the disk is nearly full at {' and '.join(nodes)}"
+        yield "no space", f"{service} takes only deletions, because {cause}: {remedy}"
+    if (disk := status.get("disk")) and disk["is_low"]:
+        room, free, size = (bytes_text(each) for each in (max(disk["headroom"], 0) // 2, disk["free"], disk["size"]))
+        yield "disk", f"has room for {room} of further data ({free} of {size} are free): {remedy}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 from bisect import bisect_left
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sized
 from itertools import accumulate
 from typing import Any, Final, cast
 
@@ -31,6 +31,11 @@ GAUGES: Final = {
     "processes": "Processes at this node.",
     "lacks_states": "Groups whose state a process at this node is waiting for.",
     "sick_members": "Members of logged services, at any node, that have left because they are sick.",
+    "disk_headroom_bytes": (
+        "Free space at the data directory, less a reserve and the room that its logs need for checkpoints. Data takes "
+        "twice its size of it, and at 0 updates are refused. +Inf without a data directory."
+    ),
+    "space_alarms": "Services in the cluster that take only deletions, because the disk of a member is nearly full.",
 }
 """The help text of each gauge, by its name without the prefix ``vsync_``."""
 
@@ -79,8 +84,9 @@ class Histogram:
 def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) -> str:
     """Format the figures of a node's status, and its latencies, as OpenMetrics text."""
     figures, lines = {**status, **status["queues"]}, []
+    figures["disk_headroom_bytes"] = status["disk"]["headroom"] if status["disk"] else None
     for name, text in GAUGES.items():
-        value = int(figures[name]) if isinstance(figures[name], int) else len(figures[name])
+        value = _gauge(figures[name])
         lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} gauge", f"vsync_{name} {value}"]
     lines += [f"# HELP vsync_sick_member {LABELLED_GAUGES['sick_member']}", "# TYPE vsync_sick_member gauge"]
     lines += [f"vsync_sick_member{{{_labels(each)}}} 1" for each in status["sick_members"]]
@@ -98,6 +104,12 @@ def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) 
 def _labels(labels: Mapping[str, str]) -> str:
     escapes = str.maketrans({"\\": "\\\\", '"': '\\"', "\n": "\\n"})
     return ",".join(f'{name}="{value.translate(escapes)}"' for name, value in labels.items())
+
+
+def _gauge(figure: int | Sized | None) -> int | str:
+    if figure is None:
+        return "+Inf"
+    return int(figure) if isinstance(figure, int) else len(figure)
 
 
 def http_response(

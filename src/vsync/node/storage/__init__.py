@@ -6,6 +6,7 @@
 - ``database``: a SQLite file with one owner, a format version, and a sync at each commit. It turns every failure into
   ``StorageError``. The logs of services are such files too.
 - ``disk_space``: the size and the free space of a disk, real or simulated.
+- ``headroom``: how much more data the logs on a disk may take.
 - ``integrity``: the checks that such a file passes before it is opened, or else it is damaged.
 - ``wal``: finds damage in the middle of SQLite's write-ahead log.
 - ``progress``: a count of the commits, kept beside the file, which shows that the last ones are missing.

@@ -21,8 +21,9 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
 from vsync.node.storage import integrity, progress
-from vsync.node.storage.disk_space import simulated_disk
+from vsync.node.storage.disk_space import disk_space, simulated_disk
 from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
+from vsync.node.storage.headroom import wal_limit_of
 from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress, recorded_progress
 
 DAMAGED: Final = 'keep the file, and see "Repair a disk" in docs/operations/recovery.md'
@@ -35,7 +36,8 @@ PRAGMAS: Final = (
     "synchronous = {sync}",
     "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps
     "journal_mode = WAL",
-    "journal_size_limit = 8000000",
+    "wal_autocheckpoint = {wal_pages}",
+    "journal_size_limit = {wal_bytes}",
     "fullfsync = ON",
     "secure_delete = FAST",  # some builds would write each page that is freed
 )
@@ -137,8 +139,10 @@ class Database:
 
     def _prepare(self, sql: sqlite3.Connection) -> bool:
         """Make the tables that a new file lacks, or one of an older release. Return False for either."""
+        sync, wal_limit = "OFF" if _is_simulated() else "FULL", wal_limit_of(disk_space(self.path).size)
+        wal_pages = max(wal_limit // integrity.PAGE_BYTES, 1)
         for pragma in PRAGMAS:
-            sql.execute(f"PRAGMA {pragma}".format(sync="OFF" if _is_simulated() else "FULL"))
+            sql.execute(f"PRAGMA {pragma}".format(sync=sync, wal_pages=wal_pages, wal_bytes=2 * wal_limit))
         with sql, _on_simulated_disk(self.path, sql):
             sql.execute("BEGIN IMMEDIATE")
             if not (tables := integrity.tables_of(sql)):

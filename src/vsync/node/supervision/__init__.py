@@ -20,6 +20,7 @@ The list of nodes:
 Reports:
 
 - ``readiness``: why the node is not ready, and what the operator can do about it.
+- ``disk_gauge``: the space at the data directory.
 - ``status``: the fields of ``vsync status``, on which the gauges and counters of the metrics are based.
 
 A running node decides its own removal. Suppose that A and B both have the latest log of a service, and C checks this

@@ -10,8 +10,9 @@ from typing import Any, Final
 
 from vsync.node.host.metrics import COUNTERS
 from vsync.node.lifecycle.roster import Roster
+from vsync.node.supervision.disk_gauge import DiskGauge
 from vsync.node.supervision.supervisor import SiteSupervisor
-from vsync.node.values.events import LOBBY, TOO_FEW
+from vsync.node.values.events import LOBBY, NO_SPACE_FOR, TOO_FEW
 from vsync.node.values.sick_members import SickMember, sick_members
 from vsync.node.values.watermark_names import starts_in
 from vsync.types import Address
@@ -28,6 +29,7 @@ class StatusReporter:
         self._before: Counter[str] = Counter()
         self._before_at: float | None = None
         self._logged: list[str] = []  # the missing services, as last logged
+        self._disk = DiskGauge(supervisor.settings.directory)
 
     def tick(self) -> None:
         """Compute the rates, and log which services are missing. Called once a second."""
@@ -35,6 +37,7 @@ class StatusReporter:
         seconds = 1 if self._before_at is None else now - self._before_at
         self._rates = {name: round((counts[name] - self._before[name]) / seconds) for name in COUNTERS}
         self._before, self._before_at = counts, now
+        self._disk.tick()
         missing = self._missing_services()
         before, self._logged = self._logged, missing if missing and not self.supervisor.waits_for() else []
         if self._logged and self._logged != before:
@@ -101,6 +104,12 @@ class StatusReporter:
                 "unread": sum(client.listener.unread() for client in clients),
             },
             "slows_senders": any(client.congested() for client in clients),
+            "disk": self._disk.as_json(),
+            "space_alarms": {
+                group.name.removeprefix(NO_SPACE_FOR): [roster.address_of(each.site) for each in group.view.members]
+                for group in groups
+                if group.name.startswith(NO_SPACE_FOR)
+            },
             "watermarks": dict(supervisor.watermarks.values),
             "counts": {name: counts[name] for name in COUNTERS},
             "rates": dict(self._rates),

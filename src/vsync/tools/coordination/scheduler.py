@@ -61,6 +61,11 @@ class Schedule:
             self._signals.changed(key)
         return old is not None
 
+    def adds_nothing(self, change: Change) -> bool:
+        """Whether a change is taken during a space alarm: an action is done, or is cancelled."""
+        what, _, action, _ = change
+        return what == "done" or action is None
+
     def read(self, after: str | None) -> tuple[list[tuple[float, str]], bool]:
         """Return a page of the times and keys, after a key if one is given; and whether it is the last."""
         actions: Any = self.actions

@@ -48,6 +48,10 @@ class Table:
                 self.values[key] = value
                 self._on_set(key)
 
+    def adds_nothing(self, change: dict[str, bytes | None]) -> bool:
+        """Whether a change is taken during a space alarm: it only deletes."""
+        return all(value is None for value in change.values())
+
     def checkpoint(self) -> Iterable[bytes]:
         return Snapshot(map(encoded, self.values.copy().items()))
 
@@ -127,6 +131,7 @@ class Board(Generic[T]):
 
         Raises:
             Refused: The value has another type.
+            NoSpace: The disk of a member is nearly full. A client is not told of that, and its value is dropped.
         """
         await self._item.send({topic: stored(topic, value, self._decode)})
 

@@ -179,6 +179,12 @@ class MapData:
                 assert_never(change)
         return self.revision
 
+    def adds_nothing(self, change: Put | Expire | Reap | Trim | Transact | DeletePrefix) -> bool:
+        """Whether a change is taken during a space alarm: it sets no value."""
+        if isinstance(change, Transact):
+            return all(value is None for value in change.values.values())
+        return not isinstance(change, Put) or change.value is None
+
     def begin_era(self, era: int) -> None:
         """Skip the revisions that lost changes may have had. No watch continues across that gap."""
         self._signals.wake_all(self.revision)

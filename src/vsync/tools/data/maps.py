@@ -35,6 +35,7 @@ from vsync.tools.data.map_upkeep import keep_trimming
 from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.values import check_encoded, checked_value, decoded, is_plain, reads_as
 from vsync.tools.members.sessions import Session
+from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.rpc.client import ANY, Client
 
 if TYPE_CHECKING:
@@ -110,7 +111,8 @@ class Map(Generic[T]):
         hosted.require_upgrade(Transact, DeletePrefix)
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
-            service._member.background.append(lambda: keep_trimming(service, hosted))
+            alarm = service._member.share(SpaceAlarm)
+            service._member.background.append(lambda: keep_trimming(service, hosted, alarm))
 
     async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool | Session = False) -> int:
         """Set the value of a key. That also replaces its lifetime and its owner.
@@ -128,6 +130,7 @@ class Map(Generic[T]):
 
         Raises:
             Refused: Nothing was sent: an argument is invalid, or the service has no such map.
+            NoSpace: Nothing has changed, because the disk of a member is nearly full. Deletions still work.
         """
         if value is None:
             raise Refused(f"the value for {key!r} is None, which stands for an absent key: call delete()")

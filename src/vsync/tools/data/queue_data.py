@@ -207,6 +207,10 @@ class QueueData:
         self._offer()
         return result
 
+    def adds_nothing(self, change: Change) -> bool:
+        """Whether a change is taken during a space alarm: all but new jobs, so that workers can empty the queue."""
+        return not isinstance(change, Put)
+
     def begin_era(self, era: int) -> None:
         """Skip the ids that lost jobs may have had, and with them the tokens of lost attempts."""
         self._last = max(self._last, first_count(era))

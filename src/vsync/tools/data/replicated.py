@@ -24,6 +24,7 @@ from vsync.node.values.events import Excluded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import ITEM, Replica
 from vsync.tools.members.service import Service
+from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
@@ -52,6 +53,9 @@ class Data(Protocol[A_contra, R_co]):
 
     Data that hands out ids may have ``begin_era(era: int)``. It is called like an update when acknowledged updates may
     have been given up: by a restore, a forced recovery or a forced quorum. Eras grow, and are below ``2 ** 30``.
+
+    While a disk of a logged service is nearly full, updates raise ``NoSpace``; except those for which the data's
+    ``adds_nothing(change)`` returns True, if it has that method. Like ``update``, it must be deterministic.
     """
 
     def update(self, change: A_contra, /) -> R_co:
@@ -178,6 +182,7 @@ class Item(Generic[D]):
         Raises:
             Refused: Nothing was sent: the service has no such item, the change cannot be encoded, or ``returns`` is
                 not a type.
+            NoSpace: Nothing has changed, because the disk of a member is nearly full.
             EntryFailed: The data's ``update`` raised an error.
             Unanswered: The service has no members, or all failed before they replied.
             Excluded: This process has failed.
@@ -207,9 +212,13 @@ class Item(Generic[D]):
 
         Raises:
             Refused: Nothing was sent: the service has no such item, or the change cannot be encoded.
+            NoSpace: Nothing was sent, because the disk of a member is nearly full. Only a member can know that; a
+                change that is sent nevertheless is dropped by all members, with a warning in their logs.
             Unanswered: The service has no members.
             Excluded: This process has failed.
         """
+        if isinstance(self, Replicated):
+            self._alarm.check_unsent(self._replica, change)
         await self.client.send(f"update {self.name}", change)
 
     @overload
@@ -296,6 +305,7 @@ class Replicated(Item[Own]):
         self.service = service
         self._member = service._member
         self._reads = reads
+        self._alarm = self._member.share(SpaceAlarm)
         self._replica = self._own = replica = Replica(self._member, name, new)
         entry = Entry(handler=replica.update, body=replica.change_type, updates=True)
         self._member.add_entry(f"update {name}", entry, updates)

@@ -1,7 +1,7 @@
 """A member's part in a backup: it takes a checkpoint, and hands that out piece by piece.
 
 The checkpoint waits in a file without a name, so that a slow backup holds up neither the service nor its log, and a
-crash leaves nothing behind.
+crash leaves nothing behind. It borrows the room that the log keeps for its next checkpoint (``log_space``).
 
 Spec: Recovery (CopyLog).
 """
@@ -18,7 +18,9 @@ from typing import IO, Final
 from msgspec import Struct
 
 from vsync.node import Refused
-from vsync.node.client.inputs import is_replay
+from vsync.node.client.inputs import is_replay, sampled
+from vsync.node.storage.disk_space import disk_space
+from vsync.node.storage.headroom import has_room_to_stage
 from vsync.tools.durability.log_writer import LogWriter
 from vsync.tools.logs.backup_format import Begin, Chunk, Complete, RecordWriter
 from vsync.tools.members.rollout import RECOVERY
@@ -57,6 +59,7 @@ class BackupSource:
         self._service = writer.service
         self._writer = writer
         self._directory = directory
+        self._space = writer.checkpoints.space
         self._is_serving = False
         self._waiting: dict[Address, tuple[IO[bytes], asyncio.TimerHandle]] = {}  # by caller, least recently used first
         self._service.entry(self._begin, name=BEGIN, seconds=None)
@@ -82,7 +85,9 @@ class BackupSource:
         with contextlib.ExitStack() as opened:
             directory = None if is_replay() else self._directory  # a replay leaves the data directory alone
             file = opened.enter_context(tempfile.TemporaryFile(dir=directory))
-            updates = await self._write_checkpoint(RecordWriter(file))
+            opened.callback(self._space.backups.pop, file)
+            await self._space.lend(file)
+            updates = await self._write_checkpoint(file)
             opened.pop_all()
         self._drop(request.sender)
         self._keep(request.sender, file)
@@ -99,17 +104,19 @@ class BackupSource:
         if not passes_filters(service._member.entries.filters, request):
             raise Refused("a filter of the service refused the request")
 
-    async def _write_checkpoint(self, records: RecordWriter) -> int:
+    async def _write_checkpoint(self, file: IO[bytes]) -> int:
         """Write the replicas as they are between two events, and return the number of their updates.
 
         The service gets no events while chunks are taken, unless they are those of a ``Snapshot``.
         """
-        service, taken = self._service, []
+        service, records, taken = self._service, RecordWriter(file), []
         snapshots: dict[str, AsyncIterator[bytes]] = {}
 
         async def write(name: str, chunks: AsyncIterator[bytes], note_progress: Callable[[], None]) -> None:
             async for chunk in chunks:
                 records.write(Chunk(name, chunk))
+                if file.tell() > self._space.backups[file] + PIECE_BYTES:
+                    self._check_room(file)
                 note_progress()
 
         async def take(note_progress: Callable[[], None]) -> None:
@@ -133,6 +140,12 @@ class BackupSource:
         await service._member.caller.ask(service._member.watch, ENTRIES, None, "cbcast", ALL)
         return mark.updates
 
+    def _check_room(self, file: IO[bytes]) -> None:
+        """Fail the backup before it fills the disk, which would fail the member."""
+        self._space.note_backup(file, size := file.tell())
+        if not sampled("backup has room", lambda: has_room_to_stage(*disk_space(self._directory), size), True):
+            raise Refused(f"the disk of {self._directory} has no room for a copy of the data: free or enlarge it")
+
     def _fetch(self, request: Request[Order]) -> bytes | None:
         """Return a piece. The empty one at the end releases the checkpoint."""
         if request.body.member != self._service.me:
@@ -153,6 +166,7 @@ class BackupSource:
     def _drop(self, caller: Address) -> None:
         if caller in self._waiting:
             file, timer = self._waiting.pop(caller)
+            del self._space.backups[file]
             timer.cancel()
             with contextlib.suppress(OSError):
                 file.close()

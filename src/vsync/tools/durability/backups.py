@@ -29,7 +29,7 @@ from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.file_locks import private
 from vsync.node.storage.scratch_copy import reading
-from vsync.node.values.events import T
+from vsync.node.values.events import NO_SPACE_FOR, T
 from vsync.node.values.watermark_names import TOKENS, VIEW, logged_services
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
@@ -181,7 +181,8 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
     for name in without:  # otherwise a restored cluster would wait for its log
         del watermarks[VIEW + name]
     RecordWriter(file).write(End(wanted, watermarks, answers[TOKENS].clock))
-    return Contents(services, watermarks, sorted(set(status["groups"]).difference(services, without)))
+    groups = {name for name in status["groups"] if not name.startswith(NO_SPACE_FOR)}
+    return Contents(services, watermarks, sorted(groups.difference(services, without)))
 
 
 async def _copy_service(node: Node, caller: Caller, name: str, credentials: str, file: IO[bytes]) -> int:

@@ -4,6 +4,9 @@ A checkpoint is staged beside the log, in parts, between the other writes. The u
 after it, and one write then replaces the log with both. A joiner's first write is such a replacement; what it has
 prefetched is staged before it joins.
 
+A checkpoint that does not fit on the disk is given up, and the log goes on growing. If it was the first, the member
+reuses the log with which it came (``log_reuse``). The member that restarts a group from a large log always does that.
+
 The writer decides when to write, and with which mark. It calls ``reset`` before a join, ``add`` for each update, and
 ``next_write`` if ``may_write``. ``keep_compacting`` runs beside it.
 """
@@ -12,13 +15,17 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 from functools import partial
 from typing import Final
 
 from vsync.node.durability.marks import Mark
-from vsync.tools.logs.log import CHANGES, LogFile, Record, Staging, extend, parts_of
+from vsync.node.storage.database import DiskFullError
+from vsync.tools.durability.log_reuse import LogReuse
+from vsync.tools.durability.log_space import LogSpace
+from vsync.tools.logs.log import CHUNKS, Extension, LogFile, Record, Staging, Summary, extend, records_of
 from vsync.tools.members.service import Service
+from vsync.tools.rpc.background import in_background
 
 CHANGE_BYTES: Final = 32
 """What an update counts towards the size of the log besides its own bytes."""
@@ -26,17 +33,26 @@ LARGE_BYTES: Final = 1 << 21
 BYTES_PER_SECOND: Final = 1 << 20
 """How much is written on average for checkpoints that the size of the log does not call for."""
 POSTPONEMENTS_MAX: Final = 9
+COVERED_SECONDS: Final = 0.5
+"""How often a member that has continued its log asks whether the group has covered a view."""
 
 
 class Checkpoints:
-    """The content of a member's next write. ``on_staged`` is called when a checkpoint waits for a write."""
+    """The content of a member's next write.
+
+    ``mark`` returns the position of the replicas. ``on_staged`` is called when a checkpoint waits for a write.
+    """
 
     _file: LogFile
 
-    def __init__(self, service: Service, log_bytes: int, *, on_staged: Callable[[], None]) -> None:
+    def __init__(
+        self, service: Service, log_bytes: int, *, mark: Callable[[], Mark], on_staged: Callable[[], None]
+    ) -> None:
         self._service, self._member = service, service._member
         self._log_bytes = log_bytes
-        self._on_staged = on_staged
+        self._mark, self._on_staged = mark, on_staged
+        self.space = LogSpace(self._member, lambda: self._is_long.set())
+        self._reuse = LogReuse(self._member, mark)
         self._clear()
 
     def _clear(self) -> None:
@@ -44,6 +60,7 @@ class Checkpoints:
         self._tail: list[Record] | None = None  # those after the checkpoint in progress that are not staged yet
         self._staged: Staging | None = None  # a checkpoint that the next write puts in the place of the log
         self._prefetched: Staging | None = None  # the beginning of a joiner's first checkpoint
+        self._failed_bytes = 0  # the size at which the last checkpoint was given up for lack of room; else 0
         self._taken = self._replaced = self._outdated = 0  # checkpoints; the last of an earlier era
         self._logged_bytes = self._checkpoint_bytes = self._snapshot_bytes = 0
         self._is_long, self._is_replaced = asyncio.Event(), asyncio.Event()
@@ -52,11 +69,12 @@ class Checkpoints:
         """Prepare for a join."""
 
         def begin_staging() -> None:
-            self._prefetched = Staging(file)
-            self._member.prefetch.on_record = self._prefetched.add
+            self._prefetched, self._failed_bytes = Staging(file), 0
+            self._member.prefetch.on_record = self._stage_prefetched
 
         self._clear()
-        self._file = file
+        self._file = self._reuse.file = file
+        self.space.reset(file)
         self._member.prefetch.on_begin = begin_staging
 
     def add(self, item: str, changes: list[bytes]) -> None:
@@ -67,7 +85,11 @@ class Checkpoints:
         extend(self._changes, item, changes)
         if self._tail is not None:
             extend(self._tail, item, changes)
-        self._logged_bytes += CHANGE_BYTES * len(changes) + sum(map(len, changes))
+        size, space = CHANGE_BYTES * len(changes) + sum(map(len, changes)), self.space
+        self._logged_bytes += size
+        space.added += size
+        if space.added > space.look_at:
+            space.wake()
 
     def outdate(self) -> None:
         """The replicas have changed in a way that no update describes, so the next write has to be a checkpoint."""
@@ -100,30 +122,49 @@ class Checkpoints:
         staged, self._staged = self._staged, None
         if staged:
             changes, self._tail = self._tail or [], None
-        return partial(self._write, staged, changes)
+        return partial(self._write, staged, changes, self.space.added)
 
-    async def _write(self, staged: Staging | None, changes: list[Record], mark: Mark) -> None:
+    async def _write(self, staged: Staging | None, changes: list[Record], added: int, mark: Mark) -> None:
         if staged:
             await staged.commit(mark, changes)
+            # The member serves after its first write. If it did so before its alarm, each restart would add data.
+            await self.space.has_looked.wait()
             self._replaced = self._taken
             self._is_replaced.set()
         else:
             await self._file.run("append log", partial(self._file.append, mark, changes), None)
+        self.space.written = added
         if self._tail is None and self._logged_bytes > max(self._log_bytes, self._checkpoint_bytes):
             self._is_long.set()
 
     # -- Checkpoints ----------------------------------------------------------------------------
 
     async def keep_compacting(self) -> None:
-        """Stage the first checkpoint, and then another whenever one is due."""
+        """Stage the first write, and then a checkpoint whenever one is due."""
         await self._service.until(lambda: self._member.is_logged)
-        while True:
-            self._staged = await self._stage_checkpoint()
-            self._on_staged()
-            await self._is_replaced.wait()
-            self._is_replaced.clear()
-            await self._file.reclaim()
-            await self._until_due()
+        async with in_background(self.space.keep_watching):
+            await self._write_first()
+            while True:
+                await self._until_due()
+                self.space.compaction_begins()
+                if staging := await self._stage_checkpoint():
+                    await self._replace_log(staging)
+                elif self._replaced <= self._outdated:
+                    raise self._no_room()
+                self.space.compaction_ends(is_compacted=bool(staging), failed_bytes=self._failed_bytes)
+
+    async def _replace_log(self, staging: Staging) -> None:
+        self._staged = staging
+        self._on_staged()
+        await self._is_replaced.wait()
+        self._is_replaced.clear()
+        await self._file.reclaim(all_pages=self.space.is_tight)
+
+    def _no_room(self) -> DiskFullError:
+        return DiskFullError(
+            f"the disk of {self._file.path} has no room for a checkpoint of {self._service.name!r}: free or enlarge "
+            "it. If the log is outdated, it is also enough to start more than half of the other members first"
+        )
 
     async def _until_due(self) -> None:
         """Deletions are small, so a large state that has changed gets a checkpoint now and then: it may be gone.
@@ -143,42 +184,119 @@ class Checkpoints:
             elif self._logged_bytes:
                 return
 
-    def _take_prefetched(self) -> tuple[Staging | None, dict[str, list[bytes]]]:
-        """Return the staged copies if all have become replicas, and the changes that each has got at the join."""
-        staging, self._prefetched, replicas = self._prefetched, None, self._member.replicas
-        rests = {name: each.copy.rest for name, each in replicas.items() if each.copy and each.copy.rest is not None}
-        self._member.prefetch.on_record = None
-        return (staging, rests) if staging and rests.keys() == self._member.prefetch.fetched else (None, {})
+    async def _stage_checkpoint(self) -> Staging | None:
+        """Stage a checkpoint of all items; or return None if it does not fit."""
+        return await self._stage(Staging(self._file), (), [])
 
-    async def _stage_checkpoint(self) -> Staging:
-        """The service gets no events while chunks are taken, unless they are those of a ``Snapshot``."""
+    async def _stage(self, staging: Staging, kept: Collection[str], rest: list[Record]) -> Staging | None:
+        """Complete the successor of the log; or return None if it does not fit.
+
+        It has the ``kept`` items already. With the ``rest``, they are as they were when this member joined. The others
+        get a checkpoint. The service gets no events while chunks are taken, unless they are those of a ``Snapshot``.
+        """
         snapshots: dict[str, AsyncIterator[bytes]] = {}
-        prefetched, rests = self._take_prefetched()
-        staging = prefetched or Staging(self._file)
 
         async def take(note_progress: Callable[[], None]) -> None:
-            self._tail, self._logged_bytes, self._taken = [], 0, self._taken + 1
+            self._logged_bytes, self._taken = 0, self._taken + 1
             self._is_long.clear()
-            for name, rest in rests.items():
-                self._tail += [(CHANGES, name, some) for some in parts_of(rest)]
-            self._tail += [(what, name, some.copy()) for what, name, some in self._changes if name in rests]
-            for name, item in self._member.replicas.items():
-                if name in rests:
-                    continue
+            self._tail = rest + [(what, name, some.copy()) for what, name, some in self._changes if name in kept]
+            others = {name: item for name, item in self._member.replicas.items() if name not in kept}
+            if kept and (others or not isinstance(staging, Extension)):
+                # The changes so far are not the group's in their order, so the tail of the log begins after them.
+                self._tail.append((CHUNKS, next(iter(kept)), []))
+            for name, item in others.items():
                 chunks, is_snapshot = await item.checkpoint()
                 if is_snapshot:
                     snapshots[name] = chunks
                 else:
                     await staging.add_item(name, chunks, note_progress)
 
-        before = staging.size
-        await self._member.process.between_events(self._service.name, take)
-        paused_bytes = staging.size
-        self._member.waiters.wake()
-        for name, chunks in snapshots.items():
-            await staging.add_item(name, chunks)
-        self._checkpoint_bytes, self._snapshot_bytes = staging.size, staging.size - (paused_bytes - before)
-        for _ in range(2):  # the second round has what came during the first; the rest goes with the commit
-            tail, self._tail = self._tail or [], []
-            await staging.add(tail)
+        before, self._failed_bytes = staging.size, 0
+        try:
+            try:
+                await self._member.process.between_events(self._service.name, take)
+            finally:
+                self._member.waiters.wake()
+            paused_bytes = staging.size - before
+            for name, chunks in snapshots.items():
+                await staging.add_item(name, chunks)
+            for _ in range(2):  # the second round has what came during the first; the rest goes with the commit
+                tail, self._tail = self._tail or [], []
+                await staging.add(tail)
+            await staging.flush()
+        except DiskFullError:
+            self._tail = None
+            await self._give_up(staging)
+            return None
+        self._checkpoint_bytes, self._snapshot_bytes = staging.size, staging.size - paused_bytes
         return staging
+
+    async def _give_up(self, staging: Staging) -> None:
+        self._failed_bytes = staging.total_bytes
+        await self._file.drop_staged()
+
+    # -- The first write ------------------------------------------------------------------------
+
+    async def _write_first(self) -> None:
+        """Bring the log with which this member came up to the group: by a checkpoint, or else in place."""
+        log, staging = self._file.summary, None
+        self.space.compaction_begins()
+        if self._member.group.brought_state and log.chunk_bytes + log.change_bytes > LARGE_BYTES:
+            staging = await self._continue(log)
+        if not staging and not self._failed_bytes:
+            staging = await self._stage(*self._take_prefetched())
+        if not staging and log.mark.starts and await self._reuse.is_superseded(log.mark):
+            event = "the disk has no room for a second log, so the outdated one is deleted first"
+            self._member.log.warning(event, group=self._service.name, log=self._file.path)
+            await self._file.drop()
+            staging = await self._stage_checkpoint()
+        elif not staging:
+            staging = await self._continue(log)
+        if not staging:
+            raise self._no_room()
+        if isinstance(staging, Extension):
+            await self._write_extension(staging, log)
+        else:
+            self.space.begin(staging.total_bytes, 0)
+            await self._replace_log(staging)
+            self.space.compaction_ends(is_compacted=True)
+
+    async def _continue(self, log: Summary) -> Staging | None:
+        """Stage what the log lacks of the state of the group; or return None if it cannot be continued."""
+        joined_at = self._mark().updates - sum(len(changes) for _, _, changes in self._changes)
+        if not (plan := await self._reuse.plan(log, joined_at)):
+            return None
+        await self._file.drop_staged()
+        self._prefetched = self._member.prefetch.on_record = None
+        rest = records_of(change for change in plan.changes if change[0] in log.items)
+        staging = await self._stage(Extension(self._file, plan.cut), log.items, rest)
+        if self._mark().era != log.mark.era:  # one has begun meanwhile, which no update in the log would show
+            self.outdate()
+        return staging
+
+    async def _write_extension(self, staging: Extension, log: Summary) -> None:
+        """The log stays as it is until a view is covered, since joiners without room may need its last updates."""
+        self._checkpoint_bytes += log.chunk_bytes
+        self._logged_bytes += log.change_bytes
+        self.space.begin(log.chunk_bytes + log.change_bytes + staging.total_bytes, log.change_bytes)
+        await self._replace_log(staging)
+        self.space.compaction_ends(is_compacted=False)
+        while self._replaced > self._outdated and not await self._reuse.is_superseded(log.mark):
+            await asyncio.sleep(COVERED_SECONDS)
+
+    async def _stage_prefetched(self, records: list[Record]) -> None:
+        if staging := self._prefetched:
+            try:
+                await staging.add(records)
+            except DiskFullError:
+                self._prefetched = None
+                await self._give_up(staging)
+
+    def _take_prefetched(self) -> tuple[Staging, Collection[str], list[Record]]:
+        """Return the staged copies if all have become replicas, their names, and their changes up to the join."""
+        staging, self._prefetched, replicas = self._prefetched, None, self._member.replicas
+        rests = {name: each.copy.rest for name, each in replicas.items() if each.copy and each.copy.rest is not None}
+        self._member.prefetch.on_record = None
+        if not staging or rests.keys() != self._member.prefetch.fetched:
+            return Staging(self._file), (), []
+        return staging, rests, records_of((name, change) for name, rest in rests.items() for change in rest)

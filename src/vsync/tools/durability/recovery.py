@@ -39,7 +39,7 @@ from vsync.tools.durability.log_writer import OLDER, LogWriter
 from vsync.tools.durability.retained import RetainedItems, load_item
 from vsync.tools.logs.file_thread import off_loop
 from vsync.tools.logs.log import Batch, LogFile
-from vsync.tools.logs.log_copies import log_path, write_log
+from vsync.tools.logs.log_copies import has_room_for_copy, log_path, write_log
 from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
@@ -256,6 +256,9 @@ class Recovery:
             event = "the log may have updates that were given up by a forced quorum"
         else:
             suffix, event = DISCARDED, "the group has restarted without unacknowledged updates"
+        if suffix == DISCARDED and not await file.run("room for copy", partial(has_room_for_copy, self.path), True):
+            self.service._member.log.warning(event, group=name, copy="none, since the disk has no room for it")
+            return
         copy = self.path.with_name(self.path.name + suffix)
         with self._health.copying(sampled("log size", lambda: self.path.stat().st_size, 0)):
             await file.run("copy log", lambda: write_log(copy, file.read()), None)

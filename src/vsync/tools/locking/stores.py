@@ -22,6 +22,7 @@ from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
 from vsync.tools.locking.sessions import Attachments
 from vsync.tools.members.member import Member
+from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.envelopes import NOTHING, OWN
 from vsync.tools.rpc.request import Request
@@ -96,6 +97,7 @@ class Stores:
         self._member = member
         self._locks = LocksMachine()
         self._upgraded = member.share(UpgradedMembers)
+        self._alarm = member.share(SpaceAlarm)
         self._tables: dict[str, Replicated[Table]] = {}
         self._aborted_at = 0  # the position of the last event that released locks without a completed commit
         self._attachments = attachments = member.share(Attachments)
@@ -182,7 +184,7 @@ class Stores:
     def _commit(self, request: Request[dict[str, dict[str, bytes | None]]]) -> None:
         """Update several tables in one event. So a log or a checkpoint has all of these updates, or none."""
         for name, change in request.body.items():
-            self._table(name)
+            self._alarm.check(self._table(name)._replica, change, request.sender)
             check_change(change)
         for name, change in request.body.items():
             self._table(name)._replica.apply(change, request)

@@ -9,6 +9,7 @@ Each member has one log: a checkpoint of its items, the updates since, and a mar
 
 - ``log``: the SQLite file: its records and checksums, appending, and how a new checkpoint is staged and then replaces
   the old log in one transaction.
+- ``log_tail``: the last updates of a log, by their counts.
 - ``log_copies``: the names of the logs in a data directory, and writing a whole log as a new file.
 - ``backup_format``: the records of a backup file, with their writer and their reader.
 - ``streams``: pipes and devices as the target or the source of a backup.

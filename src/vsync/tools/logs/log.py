@@ -7,6 +7,9 @@ The log is the table ``records``. Its successor is built in the table ``staged``
 place in one. The old log becomes ``retired``, and is deleted in short transactions too. A reader ignores these two
 tables. So no step takes time that grows with the state, and appends go on between the steps.
 
+Staging stops before it fills the disk. A member without room for it may continue its log instead (``Extension``). The
+changes after the last record of chunks are the last updates of the group, in their order and without a gap (``tail``).
+
 Spec: RecoveryGroup (stored).
 Paper: Birman and Joseph 1987, section 3.6.
 """
@@ -28,15 +31,20 @@ from msgspec import Struct, field
 
 from vsync.node.client.inputs import awaited, sampled
 from vsync.node.durability.marks import Mark
-from vsync.node.storage.database import DAMAGED, DamagedError, Database, StorageError
+from vsync.node.storage.database import DAMAGED, DamagedError, Database, DiskFullError, StorageError
+from vsync.node.storage.disk_space import disk_space
+from vsync.node.storage.headroom import has_room_to_stage, wal_limit_of
+from vsync.node.storage.integrity import PAGE_BYTES
 from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.logs.file_thread import FileThread
+from vsync.tools.logs.log_tail import Change, Tail
 
 FORMAT: Final = "log of a vsync service"
 VERSION: Final = 2
 COLUMNS: Final = "(number INTEGER PRIMARY KEY, data BLOB, checksum INTEGER)"
 TABLES: Final = (f"CREATE TABLE records {COLUMNS}",)
 ALL_RECORDS: Final = "SELECT number, data, checksum FROM records ORDER BY number"
+LAST_RECORDS: Final = "SELECT number, data, checksum FROM records WHERE number ORDER BY number DESC"
 PART_BYTES: Final = 1 << 19
 """About how much of a checkpoint is written at a time."""
 PIECE_BYTES: Final = 16
@@ -70,6 +78,15 @@ class Batch(Struct):
     changes: list[tuple[str, bytes]] = field(default_factory=list)
 
 
+class Summary(Struct, frozen=True):
+    """What a log has: its mark, the names of its items, and the bytes of their chunks and of their changes."""
+
+    mark: Mark = Mark()
+    items: tuple[str, ...] = ()
+    chunk_bytes: int = 0
+    change_bytes: int = 0
+
+
 class LogFile:
     """Record 0 has the mark, and the number of the others. Each of those has chunks or changes of an item.
 
@@ -80,15 +97,16 @@ class LogFile:
     thread: FileThread
 
     def __init__(self, path: Path, *, opens: bool = True) -> None:
-        self._path = path
+        self.path = path
         self._records = 0
         self._mark = Mark()
+        self._summary = Summary()
         self._has_retired = self._is_open = False
         if opens:
             self._open()
 
     def _open(self) -> None:
-        self._database = Database(self._path, FORMAT, VERSION, *TABLES, older=(1,), appended="records")
+        self._database = Database(self.path, FORMAT, VERSION, *TABLES, older=(1,), appended="records")
         self._is_open = True
 
     @classmethod
@@ -119,9 +137,26 @@ class LogFile:
 
     def mark(self) -> Mark:
         """How far the log goes, after a check of all its records."""
-        for _ in self._read():
-            pass
+        items: dict[str, None] = {}
+        sizes = {CHUNKS: 0, CHANGES: 0}
+        for what, item, pieces in self._read():
+            items[item] = None
+            sizes[CHANGES if what == CHANGES else CHUNKS] += PIECE_BYTES * len(pieces) + sum(map(len, pieces))
+        self._summary = Summary(self._mark, tuple(items), sizes[CHUNKS], sizes[CHANGES])
         return self._mark
+
+    @property
+    def summary(self) -> Summary:
+        """What the log had at the last call of ``mark``."""
+        return sampled("log summary", lambda: self._summary, Summary())
+
+    def tail(self, first: int, earlier_bytes: int) -> Tail:
+        """Return the last changes, as ``Tail.read`` selects them."""
+        with self._checked(), self._database.statement() as sql:
+            head = sql.execute("SELECT data FROM records WHERE number = 0").fetchall()
+            mark = decoder_of(tuple[Mark, int])(head[0][0])[0] if head else Mark()
+            with contextlib.closing(sql.execute(LAST_RECORDS)) as rows:
+                return Tail.read(mark, _changes_backwards(rows), first, earlier_bytes)
 
     def read(self) -> Batch:
         """Return the whole content as one batch."""
@@ -153,26 +188,57 @@ class LogFile:
     def replace(self, content: Batch) -> None:
         """Replace the log in one step."""
         records = [(CHUNKS, item, some) for item, all in (content.checkpoint or {}).items() for some in parts_of(all)]
-        for item, changes in groupby(content.changes, itemgetter(0)):
-            records += [(CHANGES, item, some) for some in parts_of(map(itemgetter(1), changes))]
-        self._stage(0, records, content.mark)
+        self._stage(0, records + records_of(content.changes), content.mark)
 
-    async def reclaim(self) -> None:
-        """Delete the log that was replaced, and shrink the file if most of it is then free."""
+    async def size(self) -> tuple[int, int]:
+        """Return the bytes of the file that are in use, and those that are free."""
+        used, free = await self.run("log pages", self._pages, (0, 0))
+        return used * PAGE_BYTES, free * PAGE_BYTES
+
+    async def reclaim(self, *, all_pages: bool = False) -> None:
+        """Delete the log that was replaced. Shrink the file if most of it is then free, or with ``all_pages``."""
         while sampled("log has retired", lambda: self._has_retired, False):
             await self.run("reclaim log", self._delete_some, None)
         used, free = await self.run("log pages", self._pages, (0, 0))
-        if free > max(SPARE_PAGES, SPARE_FACTOR * used):
-            for _ in range(0, free, SPARE_PAGES):
-                await self.run("reclaim log", self._free_some, None)
-            await self.run("reclaim log", partial(self._execute, "PRAGMA wal_checkpoint(TRUNCATE)"), None)
+        if free > (0 if all_pages else max(SPARE_PAGES, SPARE_FACTOR * used)):
+            with contextlib.suppress(DiskFullError):  # moving pages takes some room, too; the log can still use them
+                while await self.run("shrink log", self._free_some, False):
+                    pass
+                await self.run("reclaim log", partial(self._execute, "PRAGMA wal_checkpoint(TRUNCATE)"), None)
+
+    async def drop_staged(self) -> None:
+        """Delete what a crash or a checkpoint that did not fit has left beside the log, and shrink the file."""
+        await self.run("reclaim log", self._drop_staged, None)
+        await self.reclaim(all_pages=True)
+
+    async def drop(self) -> None:
+        """Make the log empty, as if it were new."""
+        await self.run("drop log", self._drop, None)
+        await self.reclaim(all_pages=True)
+
+    def _drop_staged(self) -> None:
+        with self._database.transaction() as sql:
+            _drop_leftovers(sql)
+        self._has_retired = False
+
+    def _drop(self) -> None:
+        with self._database.transaction() as sql:
+            sql.execute("DELETE FROM records")
+        self._records, self._mark, self._summary = 0, Mark(), Summary()
+
+    def _stage_if_room(self, before: int, records: list[Record], staged_bytes: int) -> None:
+        if not before:
+            self._drop_staged()  # what a crash has left would count as taken
+        size, free = disk_space(self.path)
+        if not has_room_to_stage(size, free + self._pages()[1] * PAGE_BYTES, staged_bytes):
+            raise DiskFullError(f"the disk of {self.path} has no room for a checkpoint: free or enlarge it")
+        self._stage(before, records, None)
 
     def _stage(self, before: int, records: list[Record], mark: Mark | None) -> None:
         """Stage records after the first ``before`` ones. With a mark, they are the last, and become the log."""
         with self._database.transaction() as sql:
             if not before:
-                for leftover in ("staged", "retired"):  # of a crash
-                    sql.execute(f"DROP TABLE IF EXISTS {leftover}")
+                _drop_leftovers(sql)
                 sql.execute(f"CREATE TABLE staged {COLUMNS}")
             _put(sql, "staged", _rows(before, records))
             if mark is None:
@@ -183,6 +249,23 @@ class LogFile:
             sql.execute("DROP TABLE records" if is_small else "ALTER TABLE records RENAME TO retired")
             sql.execute("ALTER TABLE staged RENAME TO records")
         self._records, self._has_retired = before + len(records), not is_small
+        self._database.take_as_complete()
+
+    def _extend(self, cut: int, records: list[Record], mark: Mark) -> None:
+        """Remove the last ``cut`` changes, add records, and set the mark: all of it, or nothing."""
+        kept = self._records
+        with self._checked(), self._database.transaction() as sql:
+            while cut:
+                what, item, changes = _record(*sql.execute(f"{LAST_RECORDS} LIMIT 1").fetchall()[0])
+                assert what == CHANGES
+                sql.execute("DELETE FROM records WHERE number = ?", (kept,))
+                kept -= 1
+                if cut < len(changes):
+                    records = [(CHANGES, item, changes[:-cut]), *records]
+                cut = max(cut - len(changes), 0)
+            _put(sql, "records", _head(mark, kept + len(records)) + _rows(kept, records))
+            sql.execute("UPDATE format SET version = ?", (VERSION,))
+        self._records = kept + len(records)
         self._database.take_as_complete()
 
     def _delete_some(self) -> None:
@@ -197,10 +280,18 @@ class LogFile:
             free = _count(sql, "freelist_count")
             return _count(sql, "page_count") - free, free
 
-    def _free_some(self) -> None:
-        """The file of an older release cannot shrink in steps until it has been rebuilt once."""
+    def _free_some(self) -> bool:
+        """Give some free pages back to the file system, and return whether more are left."""
+        disk, used = disk_space(self.path), self._pages()[0]
         with self._database.statement() as sql:
-            sql.executescript(f"PRAGMA incremental_vacuum({SPARE_PAGES})" if _count(sql, "auto_vacuum") else "VACUUM")
+            if _count(sql, "auto_vacuum"):
+                pages = min(SPARE_PAGES, wal_limit_of(disk.size) // PAGE_BYTES + 1)
+                sql.executescript(f"PRAGMA incremental_vacuum({pages})")
+                return _count(sql, "freelist_count") > 0
+            # The file of an older release cannot shrink in steps until it has been rebuilt, which takes two copies.
+            if disk.free > 3 * used * PAGE_BYTES:
+                sql.executescript("VACUUM")
+            return False
 
     def _execute(self, statement: str) -> None:
         with self._database.statement() as sql:
@@ -208,18 +299,22 @@ class LogFile:
 
     def _read(self) -> Iterator[Record]:
         self._mark, self._records, place = Mark(), 0, 0
-        try:
+        with self._checked():
             with self._database.transaction() as sql:
                 for place, (number, data, checksum) in enumerate(sql.execute(ALL_RECORDS)):
-                    if number != place or zlib.crc32(data, place) != checksum:
+                    if number != place or (not place and zlib.crc32(data) != checksum):
                         raise ValueError("a checksum is wrong")
                     if place:
-                        what, item, pieces = decoder_of(tuple[str, str, list[bytes] | bytes])(data)
-                        yield what, item, pieces if isinstance(pieces, list) else [pieces] * (what != "item")
+                        yield _record(number, data, checksum)
                     else:
                         self._mark, self._records = decoder_of(tuple[Mark, int])(data)
             if self._records != place:
                 raise ValueError("records are missing")
+
+    @contextlib.contextmanager
+    def _checked(self) -> Iterator[None]:
+        try:
+            yield
         except StorageError:
             raise
         except UNREADABLE as error:
@@ -227,10 +322,14 @@ class LogFile:
 
 
 class Staging:
-    """The successor of a log: a checkpoint of ``size`` bytes, and later changes. It has no effect until ``commit``."""
+    """The successor of a log: a checkpoint of ``size`` bytes, and later changes. It has no effect until ``commit``.
+
+    Before that, each method raises ``DiskFullError`` if the disk has too little room left.
+    """
 
     def __init__(self, file: LogFile) -> None:
         self.size = 0
+        self.total_bytes = 0  # of chunks and changes
         self._file = file
         self._part: list[Record] = []
         self._part_bytes = self._staged = 0
@@ -252,24 +351,58 @@ class Staging:
     async def add(self, records: list[Record]) -> None:
         """Add records. The changes of an item have to follow its chunks."""
         for record in records:
-            self._part.append(record)
-            size = sum(map(len, record[2]))
-            self.size += size if record[0] == CHUNKS else 0
-            self._part_bytes += PIECE_BYTES * len(record[2]) + size
+            self._append(record)
             if self._part_bytes > PART_BYTES:
-                await self._write(None)
+                await self._write_part()
+
+    async def flush(self) -> None:
+        """Write the last part of a large checkpoint, so that it shows before ``commit`` whether all fits."""
+        if self._staged and self._part:
+            await self._write_part()
 
     async def commit(self, mark: Mark, changes: list[Record]) -> None:
-        """Add the last changes, and replace the log."""
-        await self.add(changes)
-        await self._write(mark)
+        """Add the last changes, and replace the log. Like an append, this may use the reserve of the disk."""
+        for record in changes:
+            self._append(record)
+        await self._file.run("stage log", partial(self._file._stage, self._staged, self._part, mark), None)
 
-    async def _write(self, mark: Mark | None) -> None:
+    def _append(self, record: Record) -> None:
+        self._part.append(record)
+        size = sum(map(len, record[2]))
+        self.size += size if record[0] == CHUNKS else 0
+        self.total_bytes += size
+        self._part_bytes += PIECE_BYTES * len(record[2]) + size
+
+    async def _write_part(self) -> None:
         part, self._part, self._part_bytes = self._part, [], 0
-        await self._file.run("stage log", partial(self._file._stage, self._staged, part, mark), None)
+        await self._file.run(
+            "stage log", partial(self._file._stage_if_room, self._staged, part, self.total_bytes), None
+        )
         self._staged += len(part)
-        if mark is None:
-            await asyncio.sleep(0)  # so that appends come between the parts in virtual time, too
+        await asyncio.sleep(0)  # so that appends come between the parts in virtual time, too
+
+
+class Extension(Staging):
+    """The successor of a log that is the log itself, without its last ``cut`` changes, and with the added records."""
+
+    def __init__(self, file: LogFile, cut: int) -> None:
+        super().__init__(file)
+        self._cut = cut
+
+    async def commit(self, mark: Mark, changes: list[Record]) -> None:
+        """Add the last changes, and write all that was added."""
+        await self._file.run("extend log", partial(self._file._extend, self._cut, self._part + changes, mark), None)
+
+    async def _write_part(self) -> None:
+        """The records stay in memory, because they have to reach the log in one transaction."""
+
+
+def records_of(changes: Iterable[Change]) -> list[Record]:
+    """Group consecutive changes of an item into records."""
+    records: list[Record] = []
+    for item, of_item in groupby(changes, itemgetter(0)):
+        records += [(CHANGES, item, some) for some in parts_of(map(itemgetter(1), of_item))]
+    return records
 
 
 def parts_of(pieces: Iterable[bytes], size: int = PART_BYTES) -> Iterator[list[bytes]]:
@@ -286,7 +419,7 @@ def parts_of(pieces: Iterable[bytes], size: int = PART_BYTES) -> Iterator[list[b
 
 def extend(records: list[Record], item: str, changes: list[bytes]) -> None:
     """Add changes to the last record if it is of this item, and has room; else as a new one."""
-    if records and records[-1][1] == item and len(last := records[-1][2]) < CHANGES_MAX:
+    if records and records[-1][:2] == (CHANGES, item) and len(last := records[-1][2]) < CHANGES_MAX:
         last += changes
     else:
         records.append((CHANGES, item, changes.copy()))
@@ -296,6 +429,28 @@ def _rows(before: int, records: list[Record]) -> list[object]:
     """The number, data and checksum of each record, in one flat list. They follow the first ``before`` ones."""
     numbers, data = range(before + 1, before + 1 + len(records)), list(map(encoded, records))
     return list(chain.from_iterable(zip(numbers, data, map(zlib.crc32, data, numbers), strict=True)))
+
+
+def _record(number: int, data: bytes, checksum: int) -> Record:
+    if zlib.crc32(data, number) != checksum:
+        raise ValueError("a checksum is wrong")
+    what, item, pieces = decoder_of(tuple[str, str, list[bytes] | bytes])(data)
+    if isinstance(pieces, list):
+        return what, item, pieces
+    return what, item, [] if what == "item" else [pieces]  # a record of version 1
+
+
+def _changes_backwards(rows: Iterable[tuple[int, bytes, int]]) -> Iterator[Change]:
+    for row in rows:
+        what, item, changes = _record(*row)
+        if what != CHANGES:
+            return
+        yield from ((item, change) for change in reversed(changes))
+
+
+def _drop_leftovers(sql: sqlite3.Connection) -> None:
+    for table in ("staged", "retired"):
+        sql.execute(f"DROP TABLE IF EXISTS {table}")
 
 
 def _head(mark: Mark, count: int) -> list[object]:

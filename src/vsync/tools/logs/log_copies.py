@@ -14,6 +14,7 @@ from urllib.parse import quote, unquote
 from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import COMPANIONS, DamagedError
 from vsync.node.storage.file_locks import companion
+from vsync.node.storage.headroom import measure
 from vsync.node.storage.progress import PROGRESS_SUFFIX
 from vsync.tools.logs.log import Batch, LogFile
 
@@ -29,6 +30,12 @@ def logs_in(directory: Path) -> dict[str, Path]:
     """Return the logs in a directory, by the names of their services."""
     paths = sorted(directory.iterdir())  # unlike glob, this fails if the directory cannot be read
     return {unquote(path.name.removesuffix(SUFFIX)): path for path in paths if path.name.endswith(SUFFIX)}
+
+
+def has_room_for_copy(path: Path) -> bool:
+    """Whether the disk of a log can keep a copy of it, and still has room for its checkpoints. This blocks."""
+    size = path.stat().st_size
+    return not measure(path.parent, (path, 3 * size)).is_full()
 
 
 def write_log(path: Path, content: Batch) -> None:

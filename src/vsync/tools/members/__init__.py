@@ -15,6 +15,7 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``states``: packs the states of all tools into the one stream that a joiner gets.
 - ``prefetch``: a joiner copies large items before it joins, so that updates need not wait for the whole transfer.
 - ``rollout``: a tool that is added in a rolling upgrade stays disabled until all members have it.
+- ``space_alarm``: while the disk of a member is nearly full, all members refuse the updates that may add data.
 - ``cohorts``: ``coordinated`` and ``external``: which one member acts on a request, and who takes over if it fails.
 - ``divergence``: a member at which an update raises finds out whether it succeeded elsewhere, and if so leaves.
 - ``upgrades``: a change that an earlier release of vsync does not know is applied only when no member runs that one.

@@ -98,7 +98,7 @@ class Replica(Transferable):
         self.copy: Copy | None = None
         if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
             raise Refused(f"the data of {name!r} has only one of checkpoint() and restore(chunks): give it both")
-        for method in ("update", "read", "begin_era"):
+        for method in ("update", "read", "begin_era", "adds_nothing"):
             synchronous(getattr(self.data, method, id))
         self.change_type = type_of_first(self.data.update)
         checked_decoder_of(self.change_type, "the changes")

@@ -21,6 +21,8 @@ QUORUM: Final = "quorum"
 """For ``wants``: wait for as many replies as the entry declares with ``quorum``."""
 Wants = int | Literal["all", "quorum"]
 """How many replies a call waits for: a number, ``ALL`` or ``QUORUM``."""
+NO_SPACE: Final = "the disk is nearly full"
+"""The beginning of the error with which a member refuses an update during a space alarm."""
 
 
 class Reply(NamedTuple, Generic[T]):
@@ -75,6 +77,13 @@ class Unanswered(CallFailed):
 
 class EntryFailed(CallFailed):
     """A member refused the request, or its entry raised an error or timed out. Others may have served the request."""
+
+
+class NoSpace(EntryFailed):
+    """All members have refused an update, because the disk of one of them is nearly full. Nothing has changed.
+
+    Reads and deletions still work. The update can be retried, and succeeds once data is deleted or the disk has room.
+    """
 
 
 class CallMachine:
@@ -143,6 +152,9 @@ def checked_replies(name: str, replies: Replies, wants: Wants) -> Replies:
     if len(replies) == wants or (wants == ALL and not replies.errors and (replies or replies.skipped)):
         return replies
     for member, reason in replies.errors.items():
+        # A member that has failed without an answer may have applied it, and then the outcome is unknown.
+        if not replies and not replies.failed and all(each.startswith(NO_SPACE) for each in replies.errors.values()):
+            raise NoSpace(f"{name} is refused: {reason}", replies)
         raise EntryFailed(f"{name} at {member}: {reason}", replies)
     advice = "retry if the request is idempotent" if replies.failed else "returning None is a null reply"
     raise Unanswered(

@@ -1,0 +1,173 @@
+----------------------------- MODULE SpaceAlarm ------------------------------
+(****************************************************************************)
+(* The data of a logged service does not outgrow its disks.                 *)
+(*                                                                          *)
+(* A log shrinks only when a checkpoint replaces it, and the checkpoint is  *)
+(* written beside it first. So a member needs room for a second copy of its *)
+(* log. While a reserve is still left beyond that, it raises an alarm.      *)
+(*                                                                          *)
+(* A member cannot refuse an update because of its own disk: the others     *)
+(* would apply it, and the replicas would differ. So the alarm is a GBCAST, *)
+(* and part of the state that a joiner gets. From its delivery on, all      *)
+(* members refuse growth, and still apply deletions. A refused update is    *)
+(* not logged, so a replay of a log needs no alarm.                         *)
+(*                                                                          *)
+(* A member of an older release knows no alarm. One is therefore raised     *)
+(* only in a view whose members all know it, and an older member cannot     *)
+(* join until it has ended. Views, GBCASTs and updates are in one order, so *)
+(* they are atomic steps here.                                              *)
+(*                                                                          *)
+(* Python: src/vsync/tools/members/space_alarm.py,                          *)
+(* src/vsync/tools/durability/log_space.py                                  *)
+(****************************************************************************)
+EXTENDS Integers, Sequences, FiniteSets
+
+CONSTANTS
+    Member,        \* the members, each with a disk of its own
+    Size,          \* for each member: the size of its disk, in units of data
+    Reserve,       \* what a member keeps free besides the room for a checkpoint
+    InFlight       \* assumption: at most so many updates grow the data before an alarm that is due is delivered
+
+VARIABLES
+    view,          \* the members, oldest first
+    number,        \* the number of the view
+    older,         \* the members that run an older release
+    raised,        \* at each member: those whose alarm is raised
+    data,          \* at each member: the size of its replica
+    log,           \* at each member: the size of its log
+    sent,          \* for each member: its GBCAST in flight, or None
+    late           \* the growth since an alarm became due: seen by no member
+
+vars == <<view, number, older, raised, data, log, sent, late>>
+
+In   == {view[i] : i \in DOMAIN view}
+None == [view |-> 0, full |-> FALSE]
+
+SpaceAlarmTypeOK ==
+    /\ In \subseteq Member /\ older \subseteq In /\ late \in 0..InFlight
+    /\ raised \in [Member -> SUBSET Member]
+    /\ data \in [Member -> Nat] /\ log \in [Member -> Nat]
+    /\ sent \in [Member -> [view : 0..number, full : BOOLEAN]]
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* What is left of a disk after the log, a checkpoint and the reserve.      *)
+Headroom(p) == Size[p] - 2 * log[p] - Reserve
+IsFull(p)   == Headroom(p) < 0
+
+Refuses(p, grows) == grows /\ raised[p] # {}
+
+AllKnowAlarms == older = {}
+
+(* An older member may have joined since the sender has asked.              *)
+Counts(message) == ~ message.full \/ message.view = number
+
+RaisedAfter(alarms, p, message) ==
+    IF ~ Counts(message) THEN alarms ELSE IF message.full THEN alarms \cup {p} ELSE alarms \ {p}
+
+(* The alarms that a joiner gets with the state.                            *)
+Given == raised[view[1]]
+
+MayJoin(isOlder) == isOlder => Given = {}
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+SpaceAlarmInit(first) ==
+    /\ view = <<first>> /\ number = 1 /\ older = {} /\ late = 0
+    /\ raised = [p \in Member |-> {}] /\ sent = [p \in Member |-> None]
+    /\ data = [p \in Member |-> 0] /\ log = data
+
+(* Member p joins (it runs an older release: `isOlder`). Its disk must have *)
+(* room for the data.                                                       *)
+Join(p, isOlder) ==
+    /\ p \notin In /\ MayJoin(isOlder) /\ Size[p] >= 2 * data[view[1]] + Reserve
+    /\ view' = Append(view, p) /\ number' = number + 1
+    /\ older' = IF isOlder THEN older \cup {p} ELSE older
+    /\ raised' = [raised EXCEPT ![p] = IF isOlder THEN {} ELSE Given]
+    /\ data' = [data EXCEPT ![p] = data[view[1]]] /\ log' = [log EXCEPT ![p] = data[view[1]]]
+    /\ UNCHANGED <<sent, late>>
+
+(* Member p leaves, and its alarm ends with it.                             *)
+Leave(p) ==
+    /\ p \in In /\ Len(view) > 1
+    /\ view' = SelectSeq(view, LAMBDA q : q # p) /\ number' = number + 1
+    /\ older' = older \ {p}
+    /\ raised' = [q \in Member |-> IF q = p THEN {} ELSE raised[q] \ {p}]
+    /\ data' = [data EXCEPT ![p] = 0] /\ log' = [log EXCEPT ![p] = 0]
+    /\ sent' = [sent EXCEPT ![p] = None]
+    /\ UNCHANGED late
+
+(* Member p looks at its disk, and sends a GBCAST to raise or end its       *)
+(* alarm.                                                                   *)
+Report(p) ==
+    /\ p \in In \ older /\ sent[p] = None
+    /\ IsFull(p) # (p \in raised[p])
+    /\ IsFull(p) => AllKnowAlarms
+    /\ sent' = [sent EXCEPT ![p] = [view |-> number, full |-> IsFull(p)]]
+    /\ UNCHANGED <<view, number, older, raised, data, log, late>>
+
+(* The members deliver the GBCAST of member p.                              *)
+Deliver(p) ==
+    /\ sent[p] # None
+    /\ raised' = [q \in Member |-> IF q \in In \ older THEN RaisedAfter(raised[q], p, sent[p]) ELSE {}]
+    /\ sent' = [sent EXCEPT ![p] = None]
+    /\ UNCHANGED <<view, number, older, data, log, late>>
+
+IsDue == \E p \in In : IsFull(p)
+
+(* The members get an update that adds a unit of data.                      *)
+Grow ==
+    /\ IsDue /\ Given = {} => late < InFlight
+    /\ late' = IF ~ IsDue THEN 0 ELSE IF Given = {} THEN late + 1 ELSE late
+    /\ LET added(p) == IF p \in In /\ ~ Refuses(p, TRUE) THEN 1 ELSE 0
+       IN  /\ data' = [p \in Member |-> data[p] + added(p)]
+           /\ log' = [p \in Member |-> log[p] + added(p)]
+    /\ UNCHANGED <<view, number, older, raised, sent>>
+
+(* The members get an update that deletes a unit of data. Its record in the *)
+(* log is too small to count.                                               *)
+Delete ==
+    /\ data[view[1]] > 0
+    /\ data' = [p \in Member |-> IF data[p] > 0 /\ ~ Refuses(p, FALSE) THEN data[p] - 1 ELSE data[p]]
+    /\ UNCHANGED <<view, number, older, raised, log, sent, late>>
+
+(* Member p replaces its log with a checkpoint, which has to fit beside it. *)
+Compact(p) ==
+    /\ log[p] > data[p] /\ log[p] + data[p] <= Size[p]
+    /\ log' = [log EXCEPT ![p] = data[p]]
+    /\ UNCHANGED <<view, number, older, raised, data, sent, late>>
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* Refused Alike. All members have refused the same updates, whatever their *)
+(* disks and releases, so their replicas are equal.                         *)
+RefusedAlikeInv == \A p, q \in In : data[p] = data[q]
+
+(* Room to Compact. Each member has room for a checkpoint beside its log.   *)
+RoomToCompactInv == \A p \in In : log[p] + data[p] <= Size[p]
+
+(* Writes Resume. If data is deleted, each alarm ends by itself.            *)
+WritesResumeProp == []<>(Given = {})
+
+(****************************************************************************)
+(* The specification                                                        *)
+(****************************************************************************)
+
+(* The update that makes an alarm due, and those in flight, take their room *)
+(* in the log and in the checkpoint out of the reserve.                     *)
+ASSUME ReserveSuffices == Reserve >= 2 * (InFlight + 1)
+
+SpaceAlarmNext ==
+    \/ \E p \in Member : Leave(p) \/ \E isOlder \in BOOLEAN : Join(p, isOlder)
+    \/ \E p \in Member : Report(p) \/ Deliver(p) \/ Compact(p)
+    \/ Grow \/ Delete
+
+SpaceAlarmSpec == (\E p \in Member : SpaceAlarmInit(p)) /\ [][SpaceAlarmNext]_vars
+
+THEOREM SpaceAlarmSpec => [](RefusedAlikeInv /\ RoomToCompactInv)
+=============================================================================

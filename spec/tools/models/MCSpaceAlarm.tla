@@ -1,0 +1,26 @@
+---------------------------- MODULE MCSpaceAlarm -----------------------------
+(****************************************************************************)
+(* Bounds for model checking SpaceAlarm: the number of views, and disks of  *)
+(* different sizes.                                                         *)
+(****************************************************************************)
+EXTENDS SpaceAlarm
+
+CONSTANT ViewsMax
+
+Sizes == [p \in Member |-> Reserve + 2 * ((p + 1) \div 2)]
+
+Upkeep == \E p \in Member : Report(p) \/ Deliver(p) \/ Compact(p)
+
+Changes == number < ViewsMax /\ \E p \in Member : Leave(p) \/ \E isOlder \in BOOLEAN : Join(p, isOlder)
+
+Next == Changes \/ Upkeep \/ Grow \/ Delete
+
+Spec == SpaceAlarmInit(1) /\ [][Next]_vars
+
+(* The members do their work, and during an alarm somebody deletes data.    *)
+LiveSpec ==
+    /\ Spec /\ WF_vars(Given # {} /\ Delete)
+    /\ \A p \in Member : WF_vars(Report(p)) /\ WF_vars(Deliver(p)) /\ WF_vars(Compact(p))
+
+SometimesAllRefuseInv == ~ (In = Member /\ \A p \in In : Refuses(p, TRUE))
+=============================================================================

@@ -1,0 +1,253 @@
+"""The space that a member's log takes and needs: it is measured here, and what follows from that is done here.
+
+As the headroom of the disk (``vsync.node.storage.headroom``) runs out, the member first compacts its log earlier than
+usual and gives free pages back. Then it warns. When none is left, it raises the alarm (``members.space_alarm``). During
+the alarm it compacts soon after each deletion, and it ends the alarm when there is room again.
+
+Spec: SpaceAlarm (Report, Compact).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+from collections.abc import Callable
+from functools import partial
+from typing import IO, Final
+
+from msgspec.structs import replace
+
+from vsync.node.client.inputs import awaited
+from vsync.node.storage.headroom import Budget, bytes_text, measure, publish_claim
+from vsync.node.values.events import NO_SPACE_FOR
+from vsync.tools.logs.file_thread import FileThread
+from vsync.tools.logs.log import LogFile
+from vsync.tools.members.member import Member
+from vsync.tools.members.rollout import RECOVERY
+from vsync.tools.members.space_alarm import Report, SpaceAlarm
+from vsync.tools.rpc.entries import Entry
+from vsync.tools.rpc.envelopes import OWN
+from vsync.tools.rpc.replies import ALL, CallFailed
+from vsync.tools.rpc.request import Request
+
+REPORT, KNOWS_ALARMS = "space alarm", OWN + "knows space alarms"
+AMPLE_SECONDS, TIGHT_SECONDS = 5, 1
+"""How often the disk is measured if the log does not grow."""
+RETRY_SECONDS: Final = 60
+"""When a checkpoint that did not fit is tried again, if no update has come since."""
+LEND_SECONDS: Final = 0.05
+WARNED_SECONDS: Final = 600
+
+
+class LogSpace:
+    """Watches the disk of one member. It calls ``compact`` when a checkpoint is needed for the sake of space.
+
+    Updates are counted in bytes since the join: ``added`` when they are applied, and ``written`` when they are logged.
+    """
+
+    _file: LogFile
+
+    def __init__(self, member: Member, compact: Callable[[], None]) -> None:
+        self.backups: dict[IO[bytes], int] = {}  # the open checkpoints of backups, and their bytes
+        self._member, self._compact = member, compact
+        self._alarm = member.share(SpaceAlarm)
+        self._send_report = member.add_member_entry(REPORT, self._reported, "gbcast")
+        member.add_entry(KNOWS_ALARMS, Entry(handler=self._asked, body=None), None)
+        member.rollout.guard(RECOVERY, OWN + REPORT)
+
+    def reset(self, file: LogFile) -> None:
+        """Prepare for a join."""
+        self._file = file
+        self.added = self.written = 0
+        self.look_at = math.inf  # the value of ``added`` at which ``wake`` has to be called
+        self._budget = Budget()
+        self._used = self._used_at = 0  # the bytes of the log, and the value of ``written`` when that was so
+        self._spare_bytes = 0  # the free pages of its file
+        self._compacted_at = self._tried_at = 0  # the values of ``added`` at the last checkpoint, and the last attempt
+        self._failed_bytes = 0  # what the last checkpoint had, if it did not fit
+        self._is_compacting, self._needs_measuring = True, False
+        self._began = self._ended = 0.0  # of the last attempt, on the clock of the event loop
+        self._low_at = -math.inf  # when the disk was last found to be low
+        self._published = -math.inf  # the claim that the other services on the disk know of
+        self._asked_in, self._all_know_alarms = 0, False
+        self._woken = asyncio.Event()
+        self.has_looked = asyncio.Event()  # set once the disk was measured, and an alarm that is due was raised
+
+    def wake(self) -> None:
+        """Look at the disk now."""
+        self.look_at = math.inf
+        self._woken.set()
+
+    def compaction_begins(self) -> None:
+        """Note that the file is about to have more than the log, so that its size says nothing about that."""
+        self._is_compacting, self._began, self._tried_at = True, asyncio.get_running_loop().time(), self.added
+
+    def compaction_ends(self, *, is_compacted: bool, failed_bytes: int = 0) -> None:
+        """Note that the file has only the log again. A checkpoint that did not fit had ``failed_bytes``."""
+        self._is_compacting, self._needs_measuring, self._ended = False, True, asyncio.get_running_loop().time()
+        self._failed_bytes = failed_bytes
+        if is_compacted:
+            self._compacted_at = self._tried_at
+        if self._budget.is_tight() or failed_bytes:
+            self.wake()
+
+    def begin(self, log_bytes: int, change_bytes: int) -> None:
+        """Begin to watch a log that has, or is about to have, so many bytes; of which some are updates."""
+        self._used, self._used_at = log_bytes, self.added
+        if change_bytes:  # the log is continued, so they are still to be compacted
+            self._compacted_at = self._tried_at = -change_bytes
+        self.wake()
+
+    async def lend(self, file: IO[bytes]) -> None:
+        """Add the file of a backup to ``backups``. If the disk has room for only one copy, wait until that is free."""
+        self.backups[file] = 0
+        while self._is_compacting and self.is_tight:
+            await asyncio.sleep(LEND_SECONDS)
+
+    def note_backup(self, file: IO[bytes], size: int) -> None:
+        """Note that the file of a backup has grown."""
+        self.backups[file] = size
+        if self.is_tight:  # the other services on the disk must not take it for foreign data
+            self.wake()
+
+    async def keep_watching(self) -> None:
+        """Run as long as the member, and do nothing before ``begin``."""
+        await self._woken.wait()
+        # The log's own thread may have many writes to do, which is just when the alarm is urgent.
+        with FileThread() as thread:
+            async with contextlib.AsyncExitStack() as shown:
+                while True:
+                    self._woken.clear()
+                    was_raised, was_tight = self._is_raised, self.is_tight
+                    await self._measure(thread)
+                    self._warn_in_time()
+                    await self._report(self._budget.is_full(was_full=was_raised))
+                    self.has_looked.set()
+                    if self._is_raised != was_raised:
+                        await self._show(shown)
+                    has_pages_to_give = self.is_tight and not was_tight and self._spare_bytes > 2 * self._budget.step
+                    if has_pages_to_give or self._is_compaction_due():
+                        self._compact()
+                    with contextlib.suppress(TimeoutError):
+                        async with asyncio.timeout(TIGHT_SECONDS if self._budget.is_tight() else AMPLE_SECONDS):
+                            await self._woken.wait()
+
+    # -- Measuring ------------------------------------------------------------------------------
+
+    @property
+    def _change_bytes(self) -> int:
+        return self.added - self._compacted_at
+
+    def _claim(self) -> int:
+        """The log and its next checkpoint. An update counts twice in that, since a map has it in its history too."""
+        log_bytes = self._used + self.added - self._used_at
+        checkpoint_bytes = max(log_bytes + self._change_bytes, self._failed_bytes)
+        # A backup borrows the room of the checkpoint. Otherwise it would raise the alarm on a disk that has enough.
+        return log_bytes + max(checkpoint_bytes - sum(self.backups.values()), 0)
+
+    async def _measure(self, thread: FileThread) -> None:
+        budget, written = self._budget, self.written
+        if not self._is_compacting and (self._needs_measuring or written - self._used_at > budget.step):
+            self._needs_measuring = False
+            self._used, self._spare_bytes = await self._file.size()
+            self._used_at = written
+        path, claim, added = self._file.path, self._claim(), self.added
+        is_news = abs(claim - self._published) > budget.step // 4
+        if is_news:
+            self._published = claim
+
+        def look() -> Budget:
+            try:
+                measured = measure(path.parent, (path, claim))
+            except OSError:  # a disk that fails makes the writes of the log fail, with a better message
+                return budget
+            if is_news:
+                publish_claim(path, claim, create=claim > 2 * measured.step)
+            return measured
+
+        self._budget = await awaited("measure disk", partial(thread.run, look), Budget())
+        if self._budget.size:
+            # An update takes three times its size of the headroom, and other services may be taking it too.
+            self.look_at = added + max(self._budget.headroom // 12, self._budget.step // 4)
+            if self.added > self.look_at:
+                self.wake()
+
+    @property
+    def is_tight(self) -> bool:
+        """Whether the free pages of the log should go back to the file system."""
+        without_spare = replace(self._budget, unused=self._budget.unused + self._spare_bytes)
+        return without_spare.is_tight() or bool(self._failed_bytes)
+
+    def _is_compaction_due(self) -> bool:
+        """Only a checkpoint shows how much the updates have added or deleted. They take at most a third of the time."""
+        if self._is_compacting or self.backups or not self._budget.size:
+            return False
+        idle_seconds, budget = asyncio.get_running_loop().time() - self._ended, self._budget
+        if idle_seconds < 2 * (self._ended - self._began):
+            return False
+        if self._failed_bytes and idle_seconds > RETRY_SECONDS:
+            return True
+        if self._is_raised or budget.is_full():
+            return self.added > self._tried_at and idle_seconds >= TIGHT_SECONDS
+        return self.added - self._tried_at > max(budget.headroom // 3, budget.step)
+
+    def _warn_in_time(self) -> None:
+        """The headroom rises with each checkpoint and falls in between, so the warning is not repeated for a while."""
+        now = asyncio.get_running_loop().time()
+        if not self._budget.is_low():
+            return
+        was_low, self._low_at = now < self._low_at + WARNED_SECONDS, now
+        if not was_low:
+            event = "the disk is filling up: delete data, or free or enlarge the disk, before updates are refused"
+            room = bytes_text(max(self._budget.headroom, 0) // 2)
+            self._member.log.warning(event, group=self._member.name, log=self._file.path, room_for=room)
+
+    # -- The alarm ------------------------------------------------------------------------------
+
+    @property
+    def _is_raised(self) -> bool:
+        return self._member.group.me in self._alarm.raised
+
+    async def _report(self, is_full: bool) -> None:
+        """Raise or end the alarm of this member, and wait until that is delivered.  Spec: SpaceAlarm!Report."""
+        member = self._member
+        # The room that a backup has borrowed is about to be needed again, so the alarm does not end meanwhile.
+        while is_full != self._is_raised and (is_full or not self.backups):
+            view = member.group.view.number
+            if is_full and not await self._all_know(view):
+                return
+            self._send_report(Report(view, member.service.node.address, is_full))
+            await member.drained()
+
+    async def _all_know(self, view: int) -> bool:
+        """Whether no member of this view runs an older release.  Spec: SpaceAlarm!AllKnowAlarms."""
+        member = self._member
+        if self._asked_in != view:
+            self._asked_in = view
+            try:
+                await member.caller.ask(member.watch, KNOWS_ALARMS, None, "cbcast", ALL)
+                self._all_know_alarms = True
+            except CallFailed:
+                self._all_know_alarms = False
+                event = "the disk is nearly full, but updates cannot be refused until all members are upgraded"
+                member.log.warning(event, group=member.name, log=self._file.path)
+        return self._all_know_alarms
+
+    def _asked(self, request: Request[None]) -> bool:
+        request.rank = 0  # a successor that has no rank yet applies updates, too
+        return True
+
+    def _reported(self, request: Request[Report]) -> None:
+        self._alarm.deliver(request.sender, request.body)
+
+    async def _show(self, shown: contextlib.AsyncExitStack) -> None:
+        """Tell the operator of a change of the alarm: in the log, and by a group that each node's status shows."""
+        member = self._member
+        if self._is_raised:
+            event = "the disk is nearly full, so only deletions are taken: delete data, or free or enlarge the disk"
+            member.log.warning(event, group=member.name, log=self._file.path, free=bytes_text(self._budget.free))
+            await shown.enter_async_context(member.service.node.join(NO_SPACE_FOR + member.name))
+        else:
+            member.log.info("the disk has room again", group=member.name, log=self._file.path)
+            await shown.aclose()

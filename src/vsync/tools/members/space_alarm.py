@@ -1,0 +1,123 @@
+"""The space alarm: while the disk of any member is nearly full, all members refuse the updates that may add data.
+
+A member cannot refuse an update because of its own disk, since the others would apply it. So it raises its alarm by a
+GBCAST, which every member delivers at the same point among the updates, whichever multicast those come by. A refused
+update changes nothing and is not logged, so the replay of a log needs no alarm. A joiner gets the alarms with the
+state. That state is left out while there is none, so that a member of an older release can join at all other times.
+
+This is the replicated half. ``vsync.tools.durability.log_space`` watches the disk, and sends the GBCAST.
+
+Spec: SpaceAlarm (Refuses, RaisedAfter, Deliver, Leave).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Final
+
+from msgspec import Struct
+
+from vsync.node import Refused, View
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.tools.members.member import Member
+from vsync.tools.members.replica import Replica
+from vsync.tools.rpc.envelopes import raw
+from vsync.tools.rpc.replies import NO_SPACE, NoSpace
+from vsync.types import Address
+
+STATE: Final = "space alarm"
+
+
+class Report(Struct, frozen=True):
+    """Says whether the disk of the sender's ``node`` is full. All members of this ``view`` know alarms."""
+
+    view: int
+    node: str
+    is_full: bool
+
+
+def raised_after(raised: Mapping[Address, str], sender: Address, report: Report, view: int) -> dict[Address, str]:
+    """Return the alarms after a report that is delivered in this view."""
+    if not report.is_full:
+        return {member: node for member, node in raised.items() if member != sender}
+    if report.view != view:  # a member of an older release may have joined, and would apply what the others refuse
+        return dict(raised)
+    return {**raised, sender: report.node}
+
+
+class SpaceAlarm:
+    """The alarms as one member has them: ``raised`` has the node of each member whose disk is full."""
+
+    def __init__(self, member: Member) -> None:
+        self.raised: dict[Address, str] = {}
+        self.is_raised = asyncio.Event()
+        self._member = member
+        self._checks: dict[Replica, Callable[[object, Address], None]] = {}
+        member.transient[STATE] = self
+        member.on_views.append(self._view_changed)
+
+    def deliver(self, sender: Address, report: Report) -> None:
+        """Apply the GBCAST of a member."""
+        self._set(raised_after(self.raised, sender, report, self._member.group.view.number))
+
+    def check(self, replica: Replica, change: object, sender: Address) -> None:
+        """Raise ``Refused`` during an alarm, unless the data of the replica says that the change adds nothing."""
+        if reason := self._refusal(replica, change):
+            raise Refused(reason)
+
+    def check_unsent(self, replica: Replica, change: object) -> None:
+        """Raise ``NoSpace`` for a change that would be refused, if this member is about to send it without waiting."""
+        if not self.raised:
+            return
+        try:
+            as_received = decoder_of(replica.change_type)(raw(change))
+        except UNREADABLE:
+            return  # it fails as at other times
+        if reason := self._refusal(replica, as_received):
+            raise NoSpace(reason)
+
+    def __bool__(self) -> bool:
+        return bool(self.raised)
+
+    def clear(self) -> None:
+        """Forget the alarms, before another state is loaded."""
+        self._set({})
+
+    def save(self) -> bytes:
+        """Return the alarms for a joiner."""
+        return encoded(self.raised)
+
+    def load(self, data: bytes) -> None:
+        """Take the alarms of the group."""
+        self._set(decoder_of(dict[Address, str])(data))
+
+    def _refusal(self, replica: Replica, change: object) -> str:
+        """Return why a change is refused; empty if it is not.  Spec: SpaceAlarm!Refuses."""
+        adds_nothing = getattr(replica.data, "adds_nothing", None)
+        if not self.raised or (adds_nothing and adds_nothing(change)):
+            return ""
+        nodes = " and ".join(sorted(self.raised.values()))
+        return (
+            f"{NO_SPACE} at {nodes}, so {self._member.name!r} takes only deletions. Delete data, or free or enlarge "
+            "the disk; updates then resume by themselves"
+        )
+
+    def _view_changed(self, view: View) -> None:
+        members = self._member.group.view.members
+        self._set({member: node for member, node in self.raised.items() if member in members})
+
+    def _set(self, raised: dict[Address, str]) -> None:
+        """The replicas have the check only during an alarm, so that it costs an update nothing at other times."""
+        self.raised = raised
+        for replica, check in self._checks.items():
+            replica.checks.remove(check)
+        self._checks = {}
+        if not raised:
+            self.is_raised.clear()
+            return
+        self.is_raised.set()
+        for replica in self._member.replicas.values():
+            self._checks[replica] = partial(self.check, replica)
+            replica.checks.append(self._checks[replica])
