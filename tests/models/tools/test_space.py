@@ -6,6 +6,7 @@ Spec: SpaceAlarm.
 import asyncio
 import contextlib
 import itertools
+import shutil
 import sqlite3
 from types import SimpleNamespace
 
@@ -15,7 +16,6 @@ from support.node_clusters import until
 from vsync import tools
 from vsync.cli.cluster.status import _rows
 from vsync.node.host.metrics import HISTOGRAMS, Histogram, open_metrics
-from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.disk_space import disk_space
 from vsync.testing import simulate
 from vsync.tools.data.hosted import Signals
@@ -33,7 +33,7 @@ NODES = (1, 2, 3)
 
 def run(scenario, build=lambda service: None, *, size: int = 4 * MIB, names=("kv",), **named) -> None:
     """Run a scenario on three nodes with small disks. It gets the members by node, or by service and node."""
-    members, errors = {}, {}
+    members = {}
 
     async def serve(node, name: str) -> None:
         service = tools.Service(node, name)
@@ -44,8 +44,6 @@ def run(scenario, build=lambda service: None, *, size: int = 4 * MIB, names=("kv
             async with service:
                 members[key] = service
                 await service.serve()
-        except DiskFullError as error:
-            errors[key] = str(error)
         finally:
             members.pop(key, None)
 
@@ -64,7 +62,7 @@ def run(scenario, build=lambda service: None, *, size: int = 4 * MIB, names=("kv
         for number in NODES:
             cluster.limit_disk(number, size)
         await until(lambda: len(members) == 3 * len(names))
-        await scenario(SimpleNamespace(cluster=cluster, members=members, errors=errors, start=start, crash=crash))
+        await scenario(SimpleNamespace(cluster=cluster, members=members, start=start, crash=crash))
         cluster.crash(*NODES)
 
     simulate(main, faults=faults, directories=True, seconds=120, **named)
@@ -191,7 +189,8 @@ def test_each_tool_refuses_what_adds_data_and_takes_what_removes_it() -> None:
             await add()
         await table.put("expires", b"", ttl=4)
         await world.members[3].table.put("owned", b"", ephemeral=True)
-        world.cluster.fill_disk(2, free=MIB * 3 // 4)
+        for number in NODES:
+            world.cluster.fill_disk(number, free=MIB * 3 // 4)
         await until(lambda: world.members[1].node.status()["space_alarms"])
         for add in additions:
             with pytest.raises(tools.NoSpace):
@@ -210,6 +209,7 @@ def test_each_tool_refuses_what_adds_data_and_takes_what_removes_it() -> None:
         assert not await table.scan()
         assert not any(await own.jobs.counts())
         assert world.members[1].node.status()["space_alarms"]
+        world.cluster.repair_disk(1)
         world.cluster.repair_disk(2)
         await resumed(table)
 
@@ -252,7 +252,7 @@ def test_no_alarm_is_raised_while_a_member_knows_none(caplog) -> None:
     """It would apply what the others refuse. The alarm comes when it has left."""
 
     async def scenario(world) -> None:
-        for entry in (log_space.KNOWS_ALARMS, "vsync." + log_space.REPORT):
+        for entry in (log_space.KNOWS_ALARMS, log_space.HAS_ROOM, "vsync." + log_space.REPORT):
             del world.members[3]._member.entries.required[entry]
         world.cluster.fill_disk(2, free=MIB * 3 // 4)
         await until(lambda: "until all members are upgraded" in caplog.text)
@@ -261,6 +261,28 @@ def test_no_alarm_is_raised_while_a_member_knows_none(caplog) -> None:
         await asyncio.sleep(5)
         with pytest.raises(tools.NoSpace):
             await world.members[1].table.put("key", b"")
+
+    run(scenario)
+
+
+@pytest.mark.slow
+def test_a_member_whose_disk_something_else_has_filled_leaves_unless_it_is_needed() -> None:
+    """Its writes still succeed, but its alarm would stop a healthy majority."""
+
+    async def scenario(world) -> None:
+        world.cluster.fill_disk(2, free=MIB // 2)
+        await until(lambda: 2 not in world.members)
+        view = world.members[1].group.view.number
+        await asyncio.sleep(8)
+        await world.members[1].table.put("key", b"")
+        assert world.members[1].group.view.number <= view + 1
+        assert "full_disk" in str(world.members[1].node.status()["sick_members"])
+
+        await world.crash(3)
+        await until(lambda: 2 in world.members)
+        with pytest.raises(tools.NoSpace):
+            await world.members[1].table.put("key", b"")
+        assert await world.members[1].table.delete("key")
 
     run(scenario)
 
@@ -285,9 +307,9 @@ def shrink_disk(world, number: int) -> None:
     world.cluster.limit_disk(number, path.stat().st_size * 7 // 4)
 
 
-async def keys_in_log(world, number: int) -> set[str]:
-    """What a restart from the log of this stopped node would give."""
-    with contextlib.closing(LogFile(world.cluster.directory(number) / "kv.log.sqlite")) as file:
+async def keys_in_log(directory) -> set[str]:
+    """What a restart from the log in this directory would give."""
+    with contextlib.closing(LogFile(directory / "kv.log.sqlite")) as file:
         batch = file.read()
     replica = Replica(None, "map table", lambda: MapData(Signals(), 1, None))
     await load_item(replica, batch.checkpoint["map table"], [change for _, change in batch.changes])
@@ -309,7 +331,7 @@ def test_a_joiner_without_room_continues_a_log_that_is_needed(is_longer: bool, c
         await world.crash(*NODES)
         for number in NODES:
             shrink_disk(world, number)
-        assert [await keys_in_log(world, number) for number in (1, 2)] == [keys | late, keys]
+        assert [await keys_in_log(world.cluster.directory(number)) for number in (1, 2)] == [keys | late, keys]
 
         if is_longer:  # 2 restarts the group in the presence of 3, which fails before it has written
             world.cluster.slow_disk(3, 0.2)
@@ -322,16 +344,15 @@ def test_a_joiner_without_room_continues_a_log_that_is_needed(is_longer: bool, c
             keys |= late
         assert await world.members[2].table.delete("0")
         await world.crash(*NODES)
-        assert [await keys_in_log(world, number) for number in (1, 2)] == [keys - {"0"}] * 2
+        assert [await keys_in_log(world.cluster.directory(number)) for number in (1, 2)] == [keys - {"0"}] * 2
         assert "deleted first" not in caplog.text
-        assert not world.errors
         assert ("no room for it" in caplog.text) == is_longer
 
     run(scenario, size=64 * MIB, daemons=True)
 
 
 @pytest.mark.slow
-def test_a_joiner_without_room_drops_its_log_only_after_the_others_have_covered_a_view(caplog) -> None:
+def test_a_joiner_without_room_drops_its_log_only_after_the_others_have_covered_a_view(caplog, tmp_path) -> None:
     """Its log cannot be continued, because the updates of an item have no order. So at first it stays out."""
 
     async def scenario(world) -> None:
@@ -339,18 +360,21 @@ def test_a_joiner_without_room_drops_its_log_only_after_the_others_have_covered_
         await world.crash(*NODES)
         shrink_disk(world, 2)
         world.cluster.start(1, 2)
-        await until(lambda: world.errors)
-        assert "no room for a checkpoint of 'kv'" in world.errors.pop(2)
-        await world.start(3)
-        await world.crash(2)
-        assert await keys_in_log(world, 2) == keys
+        await until(lambda: "no room for a checkpoint of 'kv'" in caplog.text)
+        await asyncio.sleep(3)
+        assert world.members[1].group.view.number < 10  # it pauses between its attempts
+        world.cluster.pause(2)
+        copy = shutil.copytree(world.cluster.directory(2), tmp_path / "copy")
+        world.cluster.resume(2)
+        assert await keys_in_log(copy) == keys
 
-        await world.start(2)
+        await world.start(3)
+        await until(lambda: 2 in world.members)
         assert "deleted first" in caplog.text
         await world.members[2].table.delete_prefix("")
         await resumed(world.members[2].table)
         await world.crash(*NODES)
-        assert await keys_in_log(world, 2) == {"resumed"}
+        assert await keys_in_log(world.cluster.directory(2)) == {"resumed"}
 
     run(scenario, lambda service: tools.Replicated(service, "tags", Tags, updates="cbcast"), size=64 * MIB)
 

@@ -63,6 +63,11 @@ class Budget(Struct, frozen=True):
         margin = reserve_of(self.size) // 8 if was_full else 0
         return self.size > 0 and self.headroom < margin
 
+    def is_crowded(self) -> bool:
+        """Whether something other than the logs has taken most of the disk, or nearly all of its reserve."""
+        log_bytes = max(self.claimed - self.unused, 0)
+        return self.size - self.free - log_bytes > self.size // 2 or self.free < reserve_of(self.size) // 4
+
     def is_low(self) -> bool:
         """Whether an operator should make room: the logs have taken three quarters of theirs, or little is left."""
         return self.size > 0 and self.headroom < max(self.claimed // 3, reserve_of(self.size))
@@ -79,6 +84,11 @@ def has_room_to_stage(disk_bytes: int, free: int, staged: int) -> bool:
     small log on a nearly full disk can only stay small by its checkpoints.
     """
     return not disk_bytes or free >= min(reserve_of(disk_bytes) // 2, 2 * staged)
+
+
+def has_room_for_a_log(path: Path) -> bool:
+    """Whether the disk would have any headroom if this log were empty. Blocks, and raises ``OSError``."""
+    return not measure(path.parent, (path, 0)).is_full(was_full=True)
 
 
 def measure(directory: Path, own: tuple[Path, int] | None = None) -> Budget:

@@ -21,8 +21,9 @@ from typing import Final
 
 from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
+from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.log_reuse import LogReuse
-from vsync.tools.durability.log_space import LogSpace
+from vsync.tools.durability.log_space import LogSpace, NoRoomError
 from vsync.tools.logs.log import CHUNKS, Extension, LogFile, Record, Staging, Summary, extend, records_of
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import in_background
@@ -38,21 +39,16 @@ COVERED_SECONDS: Final = 0.5
 
 
 class Checkpoints:
-    """The content of a member's next write.
-
-    ``mark`` returns the position of the replicas. ``on_staged`` is called when a checkpoint waits for a write.
-    """
+    """The content of a member's next write. ``on_staged`` is called when a checkpoint waits for a write."""
 
     _file: LogFile
 
-    def __init__(
-        self, service: Service, log_bytes: int, *, mark: Callable[[], Mark], on_staged: Callable[[], None]
-    ) -> None:
+    def __init__(self, service: Service, driver: MachineDriver, log_bytes: int, on_staged: Callable[[], None]) -> None:
         self._service, self._member = service, service._member
         self._log_bytes = log_bytes
-        self._mark, self._on_staged = mark, on_staged
-        self.space = LogSpace(self._member, lambda: self._is_long.set())
-        self._reuse = LogReuse(self._member, mark)
+        self._machine, self._on_staged = driver.machine, on_staged
+        self.space = LogSpace(self._member, driver, lambda: self._is_long.set())
+        self._reuse = LogReuse(self._member, lambda: driver.machine.replica)
         self._clear()
 
     def _clear(self) -> None:
@@ -160,8 +156,8 @@ class Checkpoints:
         self._is_replaced.clear()
         await self._file.reclaim(all_pages=self.space.is_tight)
 
-    def _no_room(self) -> DiskFullError:
-        return DiskFullError(
+    def _no_room(self) -> NoRoomError:
+        return NoRoomError(
             f"the disk of {self._file.path} has no room for a checkpoint of {self._service.name!r}: free or enlarge "
             "it. If the log is outdated, it is also enough to start more than half of the other members first"
         )
@@ -263,14 +259,14 @@ class Checkpoints:
 
     async def _continue(self, log: Summary) -> Staging | None:
         """Stage what the log lacks of the state of the group; or return None if it cannot be continued."""
-        joined_at = self._mark().updates - sum(len(changes) for _, _, changes in self._changes)
+        joined_at = self._machine.replica.updates - sum(len(changes) for _, _, changes in self._changes)
         if not (plan := await self._reuse.plan(log, joined_at)):
             return None
         await self._file.drop_staged()
         self._prefetched = self._member.prefetch.on_record = None
         rest = records_of(change for change in plan.changes if change[0] in log.items)
         staging = await self._stage(Extension(self._file, plan.cut), log.items, rest)
-        if self._mark().era != log.mark.era:  # one has begun meanwhile, which no update in the log would show
+        if self._machine.replica.era != log.mark.era:  # one has begun meanwhile, which no update in the log would show
             self.outdate()
         return staging
 

@@ -19,8 +19,10 @@ from vsync.node import Excluded, View
 from vsync.node.client.inputs import sampled
 from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
+from vsync.node.storage.headroom import has_room_for_a_log
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability.driver import MachineDriver
+from vsync.tools.durability.log_space import NoRoomError
 from vsync.tools.durability.sickness import (
     FACTOR,
     PROBATION_SECONDS_MIN,
@@ -32,6 +34,7 @@ from vsync.tools.durability.sickness import (
     SicknessMachine,
     Situation,
     Standing,
+    is_dispensable,
 )
 from vsync.tools.logs.file_thread import Sample
 from vsync.tools.logs.log import LogFile
@@ -98,6 +101,8 @@ class Health:
             while await self._node.lookup(self._member.name):
                 process.raise_if_ended()  # else a node that is paused again and again would count as well all along
                 seconds, standings = await self._probe(file), await self._standings(Caller.of(process))
+                if is_dispensable(standings) and not await file.run("room for log", self._has_room, True):
+                    seconds = None  # as a member, it would leave again at once
                 if probation.examined(asyncio.get_running_loop().time(), seconds, standings):
                     return
                 if probation.cause != reported:
@@ -130,6 +135,9 @@ class Health:
         if all(standing.cause != cause for standing in standings.values()):  # else the members show it
             await shown.enter_async_context(self._node.join(sick.group))
 
+    def _has_room(self) -> bool:
+        return has_room_for_a_log(self._path)
+
     async def _probe(self, file: LogFile) -> float | None:
         """Make a write, and return how long it has taken; None if there is no room for it."""
         try:
@@ -151,6 +159,8 @@ class Health:
             if str(self._path) not in str(error) or len(self._member.group.view.members) == 1:
                 raise
             self._leave("full_disk", str(error))
+            if isinstance(error, NoRoomError):  # its next probe would succeed, so it has to pause before it tries again
+                raise
             raise Excluded(str(error)) from None
         finally:
             self._file = None

@@ -4,6 +4,9 @@ As the headroom of the disk (``vsync.node.storage.headroom``) runs out, the memb
 usual and gives free pages back. Then it warns. When none is left, it raises the alarm (``members.space_alarm``). During
 the alarm it compacts soon after each deletion, and it ends the alarm when there is room again.
 
+If something else has filled this disk, and more than half of the holders have room, the member leaves as sick instead
+(``health``). Otherwise a runaway process on one host would stop the updates of a healthy majority.
+
 Spec: SpaceAlarm (Report, Compact).
 """
 
@@ -19,9 +22,12 @@ from typing import IO, Final
 from msgspec.structs import replace
 
 from vsync.node.client.inputs import awaited
+from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import Budget, bytes_text, measure, publish_claim
 from vsync.node.values.events import NO_SPACE_FOR
-from vsync.tools.logs.file_thread import FileThread
+from vsync.tools.durability.driver import MachineDriver
+from vsync.tools.durability.sickness import is_majority
+from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
 from vsync.tools.members.rollout import RECOVERY
@@ -31,13 +37,18 @@ from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.tools.rpc.request import Request
 
-REPORT, KNOWS_ALARMS = "space alarm", OWN + "knows space alarms"
+REPORT, KNOWS_ALARMS, HAS_ROOM = "space alarm", OWN + "knows space alarms", OWN + "has room"
+ANSWER_SECONDS: Final = 2
 AMPLE_SECONDS, TIGHT_SECONDS = 5, 1
 """How often the disk is measured if the log does not grow."""
 RETRY_SECONDS: Final = 60
 """When a checkpoint that did not fit is tried again, if no update has come since."""
 LEND_SECONDS: Final = 0.05
 WARNED_SECONDS: Final = 600
+
+
+class NoRoomError(DiskFullError):
+    """The member cannot go on for lack of space, although no write of its log has failed."""
 
 
 class LogSpace:
@@ -48,12 +59,13 @@ class LogSpace:
 
     _file: LogFile
 
-    def __init__(self, member: Member, compact: Callable[[], None]) -> None:
+    def __init__(self, member: Member, driver: MachineDriver, compact: Callable[[], None]) -> None:
         self.backups: dict[IO[bytes], int] = {}  # the open checkpoints of backups, and their bytes
-        self._member, self._compact = member, compact
+        self._member, self._driver, self._compact = member, driver, compact
         self._alarm = member.share(SpaceAlarm)
         self._send_report = member.add_member_entry(REPORT, self._reported, "gbcast")
         member.add_entry(KNOWS_ALARMS, Entry(handler=self._asked, body=None), None)
+        member.add_entry(HAS_ROOM, Entry(handler=self._asked_for_room, body=None), None)
         member.rollout.guard(RECOVERY, OWN + REPORT)
 
     def reset(self, file: LogFile) -> None:
@@ -122,6 +134,7 @@ class LogSpace:
                     was_raised, was_tight = self._is_raised, self.is_tight
                     await self._measure(thread)
                     self._warn_in_time()
+                    await self._leave_if_crowded()
                     await self._report(self._budget.is_full(was_full=was_raised))
                     self.has_looked.set()
                     if self._is_raised != was_raised:
@@ -202,6 +215,29 @@ class LogSpace:
             event = "the disk is filling up: delete data, or free or enlarge the disk, before updates are refused"
             room = bytes_text(max(self._budget.headroom, 0) // 2)
             self._member.log.warning(event, group=self._member.name, log=self._file.path, room_for=room)
+
+    # -- A disk that something else has filled --------------------------------------------------
+
+    async def _leave_if_crowded(self) -> None:
+        member, budget = self._member, self._budget
+        if not (budget.is_full() and budget.is_crowded()):
+            return
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                replies = await member.caller.ask(member.watch, HAS_ROOM, None, "cbcast", ALL, bool)
+        except (CallFailed, TimeoutError):
+            return
+        with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
+        if is_majority(with_room, self._driver.listing().counted(self._driver.machine.replica)):
+            raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
+
+    async def _asked_for_room(self, request: Request[None]) -> bool:
+        """Measure again, because the same thing may have just filled the disks of all members."""
+        if request.sender == self._member.group.me or not self.has_looked.is_set():
+            return False
+        path, claim = self._file.path, self._claim()
+        budget = await awaited("measure disk", partial(off_loop, lambda: measure(path.parent, (path, claim))), Budget())
+        return not budget.is_low()
 
     # -- The alarm ------------------------------------------------------------------------------
 

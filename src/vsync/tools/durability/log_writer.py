@@ -44,9 +44,7 @@ class LogWriter:
         self.service = service
         self._driver, self._machine = driver, driver.machine
         self._member = service._member
-        self.checkpoints = Checkpoints(
-            service, log_bytes, mark=lambda: self.mark, on_staged=lambda: self._has_work.set()
-        )
+        self.checkpoints = Checkpoints(service, driver, log_bytes, on_staged=lambda: self._has_work.set())
         self._clear()
         service.states[RECOVERY] = AttributeState(self, "mark", Mark)
         self._member.has_log, self._member.reply_when_logged = True, self._reply_when_logged

@@ -95,6 +95,11 @@ def is_majority(nodes: Collection[str], holders: Collection[str]) -> bool:
     return 2 * len(set(nodes).intersection(holders)) > len(holders)
 
 
+def is_dispensable(standings: dict[str, Standing]) -> bool:
+    """Whether a node had left for a full disk, and the members are more than half of the holders without it."""
+    return any(each.cause == "full_disk" and is_majority(each.nodes, each.holders) for each in standings.values())
+
+
 def lags_far_behind(own_seconds: float, other_seconds: float) -> bool:
     """Whether one disk is slow, and much slower than another."""
     return own_seconds >= SLOW_SECONDS and own_seconds >= FACTOR * other_seconds
