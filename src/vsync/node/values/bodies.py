@@ -28,6 +28,7 @@ TABLE_CODE: Final = 83
 """The MessagePack extension type of a ``SymbolTable``. Its data is the array of its fields: name, type, value."""
 
 _SHORT_ARRAYS: Final = [first.to_bytes() for first in range(0x90, 0xA0)]
+_ONE_BODY: Final = 0x91
 _COUNT_BYTES: Final = {0xDC: 2, 0xDD: 4}
 _NO_BODY: Final = b"\xc1"
 
@@ -41,6 +42,8 @@ def batch_of(bodies: list[bytes]) -> bytes:
 
 def count_of(batch: bytes) -> int:
     """Return the number of bodies in a batch. Raise ``LocalProtocolError`` if the bytes are not a batch."""
+    if len(batch) > 1 and batch[0] == _ONE_BODY:  # a single call is counted several times on its way
+        return 1
     first = batch[0] if batch else 0
     count = first - 0x90 if 0x90 <= first < 0xA0 else int.from_bytes(batch[1 : 1 + _COUNT_BYTES.get(first, 0)])
     if not 0 < count < len(batch):
