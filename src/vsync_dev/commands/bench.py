@@ -17,12 +17,16 @@
   multicasts: the time, exclusions, the longest pause of that group, and the peak memory of each process.
 - `map`: a logged map of `--keys` keys on three real nodes is checkpointed, and goes to a member that joins again: the
   longest pause of an event loop, the slowest put, and the peak memory.
+- `put`: `Map.put` with a log on three real nodes, at the oldest and at another, with 1, 32 and 512 calls in flight; and
+  the pause when a follower is killed. With `--peers`, etcd takes turns with it in short bursts, at its leader and at a
+  follower. That needs `etcd` and `go` on the path.
 - `tools`: RPCs, updates, logged updates and locks on four real nodes, beside raw ABCASTs that are measured alike.
   With `--peers`, instead a table with three members, beside etcd and PySyncObj: puts, reads, locks, transactions and
   failover. That needs `etcd` and `go` on the path, and `pysyncobj` in this Python or in the folder.
 
-With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`, `machines`
-and `live`. For `live` they alternate in short pairs (`vsync_dev.live.paired`), which takes about six minutes.
+With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`,
+`machines`, `put` and `live`. For `live` they alternate in short pairs (`vsync_dev.live.paired`), which takes about six
+minutes.
 
 Real nodes and the viewer are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU
 time. A low speed is not a violation. If a part cannot be measured, the others still are.
@@ -34,7 +38,8 @@ one for `playing` and one for `search`; of `machines`, a list of them.
 With `--beside`, each entry of `live` has the
 median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
 rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each. With `--peers`,
-`table` has the figure of each round, by system and load.
+`table` has the figure of each round, by system and load. `put` has that of each burst in the same way, and
+`put_ratios` the median `ratios` of this release to each other system, with their `intervals`.
 
 Spec: TraceService.
 """
@@ -73,7 +78,7 @@ from vsync_dev.bench.measures import (
 )
 from vsync_dev.bench.viewer import measure_viewer
 from vsync_dev.conformance.survey import REFERENCE
-from vsync_dev.live import peers
+from vsync_dev.live import peers, puts
 from vsync_dev.live import table as tables
 from vsync_dev.live.compared import FIGURES, Figures, compare, overall_ratios
 from vsync_dev.live.large_map import measure_large_map
@@ -84,13 +89,13 @@ from vsync_dev.tools.live import AT_ONCE, rates
 
 DESCRIPTION = (
     "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of the "
-    "conformance harness, of the viewer, of three sites "
-    "without a network, of three real nodes, of a state transfer, of a large map, and of the tools beside raw "
-    "multicasts. The report names the processor."
+    "conformance harness, of the viewer, of three sites without a network, of three real nodes, of a state transfer, "
+    "of a large map, of logged puts, and of the tools beside raw multicasts. The report names the processor."
 )
 EXAMPLES = (
     "vsync dev bench live tools --rounds 3",
     "vsync dev bench tools --peers",
+    "vsync dev bench put --peers --beside ../old/bin/python",
     "vsync dev bench live --beside ../old/bin/python",
 )
 EXIT_CODES = {0: "every part was measured, however slow", 2: "a part could not be measured, or invalid input"}
@@ -148,14 +153,14 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         help="seconds for each load of machines and nodes (default: 1)",
     )
     command.add_argument(
-        "--beside", type=_python, metavar="PYTHON", help="also measure that release: checker, machines, live"
+        "--beside", type=_python, metavar="PYTHON", help="also measure that release: checker, machines, put, live"
     )
     command.add_argument(
         "--rounds",
         type=positive,
         metavar="N",
-        help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside; "
-        f"{TABLE_ROUNDS} for tools with --peers)",
+        help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside, or for put "
+        f"with --peers; {TABLE_ROUNDS} for tools with --peers)",
     )
     command.add_argument(
         "--program", dest="node", metavar="COMMAND", help="for conform: the program (default: the site)"
@@ -167,7 +172,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         nargs="?",
         const=Path(),
         metavar="FOLDER",
-        help="also measure other systems: for live, those in the folder; for tools, etcd and PySyncObj",
+        help="also measure other systems: for live, those in the folder; for put, etcd; for tools, also PySyncObj",
     )
     command.add_argument(
         "--megabytes",
@@ -407,6 +412,28 @@ def _table(arguments: argparse.Namespace, meter: Meter) -> Part:
     return rows, {"table": samples}
 
 
+def _put(arguments: argparse.Namespace, meter: Meter) -> Part:
+    with tempfile.TemporaryDirectory(prefix="vsync-peers-") as scratch:
+        others = [tables.etcd(Path(scratch))] if arguments.peers else []
+        if arguments.beside:
+            others.append(tables.other_release(arguments.beside))
+        rounds = arguments.rounds or (PAIRED_ROUNDS if others else 1)
+        samples = asyncio.run(puts.measure([tables.VSYNC, *others], arguments.seconds, rounds, meter.note))
+    rows: list[Row] = []
+    ratios: dict[str, dict[str, Ratio]] = {other.name: {} for other in others}
+    for load, own in samples[tables.VSYNC.name].items():
+        if load == puts.GAP:
+            gaps = (f"{name}: {1000 * median(samples[name][load]):,.0f} ms" for name in ratios)
+            rows.append(("longest gap when a follower is killed", f"{1000 * median(own):,.0f} ms", ", ".join(gaps)))
+            continue
+        place, in_flight = load.split()
+        rows.append((f"puts at the {place}, {in_flight} in flight", _speed(median(own)), ""))
+        for name, by_load in ratios.items():
+            by_load[load] = Ratio.of(list(zip(own, samples[name][load], strict=True)))
+            rows.append((f"  {name}", _speed(median(samples[name][load])), f"ratio: {by_load[load]}"))
+    return rows, {"put": samples, "put_ratios": {name: _ratios_json(by_load) for name, by_load in ratios.items()}}
+
+
 def _conform(arguments: argparse.Namespace, meter: Meter) -> Part:
     speeds = harness_speeds(
         shlex.split(arguments.node) if arguments.node else REFERENCE, arguments.level, arguments.examples
@@ -459,5 +486,6 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
     "live": _live,
     "transfer": _transfer,
     "map": _map,
+    "put": _put,
     "tools": _tools,
 }

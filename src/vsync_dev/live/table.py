@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from vsync.errors import EngineError
-from vsync.testing.local import LocalCluster, free_addresses
+from vsync.testing.local import PYTHON, LocalCluster, free_addresses
 from vsync_dev.live.peers import HERE
 
 WORKLOADS: Final = {
@@ -53,10 +53,13 @@ class System(NamedTuple):
     client: int = 0
 
 
-def _vsync(folder: Path) -> LocalCluster:
+def _vsync(folder: Path, python: Path | None = None) -> LocalCluster:
     """A refused connection does not count as a failure, as between hosts: the others wait for the lease to end."""
-    arguments = "-m", "vsync_dev.live.table_member"
-    return LocalCluster(arguments, len(MEMBERS), directory=f"{folder}/{{number}}", trust_refusals="false")
+    arguments = (str(Path(__file__).with_name("table_member.py")),)
+    cluster = LocalCluster(arguments, len(MEMBERS), directory=f"{folder}/{{number}}", trust_refusals="false")
+    for command in cluster.commands.values() if python else ():
+        command[: len(PYTHON)] = str(python), "-u", "-I"  # isolated, since PYTHONPATH could name this release
+    return cluster
 
 
 def _syncobj(installed: Path | None, folder: Path) -> LocalCluster:
@@ -83,18 +86,29 @@ def _etcd(client: Path, folder: Path) -> LocalCluster:
 VSYNC: Final = System("vsync", tuple(WORKLOADS), _vsync)
 
 
+def other_release(python: Path) -> System:
+    """Return the vsync that is installed for another Python. It runs the members of this one."""
+    return System("the other release", VSYNC.workloads, partial(_vsync, python=python))
+
+
+def etcd(scratch: Path) -> System:
+    """Build the client of etcd in a folder, and return the system. Raises ``EngineError`` if something is missing."""
+    if not (shutil.which("etcd") and shutil.which("go")):
+        raise EngineError("etcd is not measured: install `etcd` and `go`")
+    command = "go", "build", "-buildvcs=false", "-o", str(scratch / "client"), "."
+    if (built := subprocess.run(command, cwd=HERE / "etcd", capture_output=True, text=True)).returncode:
+        raise EngineError(f"the client of etcd cannot be built: {built.stderr.strip()}")
+    workloads = "put", "read", "lock", "transaction", "transact"
+    return System("etcd", workloads, partial(_etcd, scratch / "client"), CLIENT)
+
+
 def other_systems(installed: Path | None, scratch: Path) -> tuple[list[System], list[str]]:
-    """Return the other systems that can be measured, and what the rest lack. This builds the client of etcd."""
+    """Return the other systems that can be measured, and what the rest lack."""
     systems, missing = [], []
-    if shutil.which("etcd") and shutil.which("go"):
-        command = "go", "build", "-buildvcs=false", "-o", str(scratch / "client"), "."
-        if (built := subprocess.run(command, cwd=HERE / "etcd", capture_output=True, text=True)).returncode:
-            missing.append(f"the client of etcd cannot be built: {built.stderr.strip()}")
-        else:
-            workloads = "put", "read", "lock", "transaction", "transact"
-            systems.append(System("etcd", workloads, partial(_etcd, scratch / "client"), CLIENT))
-    else:
-        missing.append("etcd is not measured: install `etcd` and `go`")
+    try:
+        systems.append(etcd(scratch))
+    except EngineError as error:
+        missing.append(str(error))
     installed = installed.resolve() if installed and (installed / "pysyncobj").exists() else None
     if installed or importlib.util.find_spec("pysyncobj"):
         systems.append(System("PySyncObj", ("memory",), partial(_syncobj, installed)))
@@ -134,16 +148,28 @@ async def ask(cluster: LocalCluster, number: int, line: str) -> list[float]:
         raise EngineError(f"no answer to {line!r} within {TIMEOUT_SECONDS} s") from None
 
 
-async def _round(system: System, seconds: float) -> dict[str, float]:
-    async def run(node: int, workload: str, in_flight: int = 1, seconds: float = 0) -> float:
-        return (await ask(cluster, system.client or node, f"{node} {workload} {in_flight} {seconds}"))[0]
+async def measured(
+    system: System, cluster: LocalCluster, node: int, workload: str, in_flight: int = 1, seconds: float = 0
+) -> float:
+    """Run a workload at a node, and return its figure."""
+    return (await ask(cluster, system.client or node, f"{node} {workload} {in_flight} {seconds}"))[0]
 
-    async def kill_the_leader() -> None:
+
+async def gap_at(system: System, cluster: LocalCluster, node: int, *, killed: int) -> float:
+    """Return the longest time between two puts at a node, while another node is killed."""
+
+    async def kill() -> None:
         await asyncio.sleep(GAP_SECONDS / 2)
-        await cluster.kill(leader)
+        await cluster.kill(killed)
 
+    gap, _ = await asyncio.gather(measured(system, cluster, node, "gap", 1, GAP_SECONDS), kill())
+    return gap
+
+
+async def _round(system: System, seconds: float) -> dict[str, float]:
     figures = {}
     async with started(system.cluster) as cluster:
+        run = partial(measured, system, cluster)
         await cluster.start()
         leader = [int(await run(node, "leader")) for node in MEMBERS][-1]
         for workload in system.workloads:
@@ -151,6 +177,5 @@ async def _round(system: System, seconds: float) -> dict[str, float]:
                 await run(leader, workload, in_flight, min(seconds, WARM_UP_SECONDS))
                 figures[f"{workload} {in_flight}"] = await run(leader, workload, in_flight, seconds)
         leader = int(await run(leader, "leader"))
-        survivor = leader % len(MEMBERS) + 1
-        figures["gap"], _ = await asyncio.gather(run(survivor, "gap", 1, GAP_SECONDS), kill_the_leader())
+        figures["gap"] = await gap_at(system, cluster, leader % len(MEMBERS) + 1, killed=leader)
     return figures

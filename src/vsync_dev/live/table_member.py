@@ -1,7 +1,8 @@
-"""A member of the replicated table that `vsync_dev.live.table` measures.
+"""A member of the replicated table that `vsync_dev.live.table` and `puts` measure.
 
 Each line of the input is "NODE WORKLOAD IN_FLIGHT SECONDS", and is answered by a line with one number: the operations
 per second of a workload; for "leader", the node of the oldest member; for "gap", the longest time between two puts.
+Another release may run this file, so it uses only what that has, too.
 """
 
 from __future__ import annotations
@@ -22,13 +23,6 @@ KEYS: Final = [f"key {number}" for number in range(1000)]
 VALUE: Final = bytes(64)
 
 Operation = Callable[[], Awaitable[object]]
-
-
-class ReadableTable(Table):
-    """A table whose values can be read by key."""
-
-    def read(self, key: str) -> bytes | None:
-        return self.values.get(key)
 
 
 def any_key() -> str:
@@ -71,9 +65,10 @@ async def main(node: Node) -> None:
     """Serve the table in memory, with a log, and with transactions; and run the workloads that are asked for."""
     lines = commands()
     services = plain, durable, bank = [tools.Service(node, name) for name in ("plain", "durable", "bank")]
-    in_memory, logged = (tools.Replicated(each, "table", ReadableTable) for each in (plain, durable))
+    in_memory = tools.Replicated(plain, "table", Table)
     doors, store = tools.Semaphores(plain), tools.Store(bank, "accounts", bytes)
     balances = tools.Map(bank, "balances", bytes)
+    values = tools.Map(durable, "values", bytes)
     tools.Recovery(durable)
     tools.Recovery(bank)
 
@@ -97,10 +92,10 @@ async def main(node: Node) -> None:
                 return
 
     operations: dict[str, Operation] = {
-        "put": lambda: logged.update({any_key(): VALUE}),
+        "put": lambda: values.put(any_key(), VALUE),
         "memory": lambda: in_memory.update({any_key(): VALUE}),
-        "read": lambda: logged.read(any_key(), linearizable=True),
-        "local": lambda: logged.read(any_key()),
+        "read": lambda: values.get(any_key()),
+        "local": lambda: values.get(any_key(), linearizable=False),
         "lock": lock,
         "transaction": transaction,
         "transact": transact,

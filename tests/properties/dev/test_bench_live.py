@@ -10,6 +10,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from attrs import evolve
@@ -17,7 +18,7 @@ from attrs import evolve
 import vsync
 from vsync.cli import main
 from vsync.errors import EngineError, InputError
-from vsync_dev.live import compared, paired, peers, speed, table, transfer, transfer_member
+from vsync_dev.live import compared, paired, peers, puts, speed, table, transfer, transfer_member
 from vsync_dev.live.hosts import Hosts
 from vsync_dev.live.large_map import measure_large_map
 from vsync_dev.live.paired import Ratio
@@ -147,6 +148,36 @@ def test_the_table_is_measured_and_its_leader_is_killed(monkeypatch: pytest.Monk
     assert figures.keys() == {"gap", *(f"{workload} 2" for workload in table.WORKLOADS)}
     assert all(figure > 0 for (figure,) in figures.values())
     assert figures["gap"][0] > 0.1
+
+
+def test_puts_are_compared_burst_by_burst(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    """A scripted host drifts. The other release has half the rate at its leader, node 2, and a quarter elsewhere."""
+    turns: list[str] = []
+
+    @contextlib.asynccontextmanager
+    async def started(make: object):
+        yield SimpleNamespace(start=lambda: asyncio.sleep(0))
+
+    async def measured(system: table.System, _: object, node: int, workload: str, in_flight: int = 1, *__) -> float:
+        if workload == "leader":
+            return 2
+        turns.append(system.name)
+        factor = 1 if system is table.VSYNC else {2: 0.5}.get(node, 0.25)
+        return (2 + math.sin(len(turns) / 200)) * in_flight * factor
+
+    async def gap_at(system: table.System, _: object, node: int, *, killed: int) -> float:
+        assert node == 2 != killed
+        return 0.8
+
+    for name, scripted in {"started": started, "measured": measured, "gap_at": gap_at, "QUIET_SECONDS": 0}.items():
+        monkeypatch.setattr(puts, name, scripted)
+    assert main(["dev", "bench", "put", "--beside", sys.executable, "--json"]) == 0
+    report = json.loads(capsys.readouterr().out)
+    true = {f"{place} {calls}": ratio for place, ratio in (("leader", 2), ("follower", 4)) for calls in (1, 32, 512)}
+    assert report["put_ratios"]["the other release"]["ratios"] == pytest.approx(true, rel=0.01)
+    assert report["put"]["vsync"]["follower killed"] == [0.8] * 3
+    firsts = turns[6:54:2]  # of the first round, after the warm-up
+    assert 2 * firsts.count("vsync") == len(firsts), "each goes first in half of the pairs"
 
 
 @pytest.mark.slow
