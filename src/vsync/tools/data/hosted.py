@@ -18,7 +18,7 @@ from vsync.node.values.bodies import encoded
 from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
-from vsync.tools.members.member import RARE
+from vsync.tools.members.member import ENDING
 from vsync.tools.members.reconnecting import ClientOfProcess
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
@@ -207,7 +207,7 @@ class Hosted(Generic[W]):
     async def _until_closed(self, service: Service) -> None:
         self._is_closed = False
         try:
-            await service._member.until(lambda: service._is_stopped, topic=RARE)
+            await service._member.until(lambda: service._is_stopped, topic=ENDING)
             self.signals.wake_all()  # a member that stops waits for its tasks, and so for the long polls
             await asyncio.Event().wait()
         finally:

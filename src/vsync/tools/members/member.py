@@ -49,8 +49,8 @@ if TYPE_CHECKING:
 
 P = TypeVar("P")
 
-RARE: Final = "view or stop"
-"""The topic for conditions that only a view or ``Service.stop`` changes, so that no update has to evaluate them."""
+ENDING: Final = "ending"
+"""The topic of those who wait until the service stops or closes. No event wakes it, so an update need not ask them."""
 
 
 class Member:
@@ -230,7 +230,7 @@ class Member:
                 for initialise in self.on_create if self.group.brought_state else ():
                     await initialise()
                 self._dispatch(await anext(self.group))
-                async with in_background(self._read, lambda: self.until(lambda: False, topic=RARE), *self.background):
+                async with in_background(self._read, lambda: self.until(lambda: False, topic=ENDING), *self.background):
                     try:
                         yield
                     except Exception as error:
@@ -341,7 +341,6 @@ class Member:
             case View():
                 self.doubts.view_changed()
                 self.update_ranks()
-                self.waiters.wake(RARE)
             case Unreadable(reason, sender):
                 self.log.warning(
                     "ignored a message that is not a request", group=self.name, sender=sender, reason=reason

@@ -14,7 +14,7 @@ from vsync.messages import Primitive
 from vsync.node import Group, Node, Refused, View
 from vsync.node.client.user_code import synchronous
 from vsync.node.values.events import State
-from vsync.tools.members.member import RARE, Member
+from vsync.tools.members.member import ENDING, Member
 from vsync.tools.members.rollout import APPLICATION
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import SIGNAL, Client
@@ -219,7 +219,7 @@ class Service(Client):
             Excluded: This member has failed.
         """
         async with contextlib.nullcontext() if self.is_open else self:
-            await self._member.until(lambda: self._is_stopped, topic=RARE)
+            await self._member.until(lambda: self._is_stopped, topic=ENDING)
             if self._member.entries.tasks:
                 await asyncio.wait(self._member.entries.tasks)
 

@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Collection
 from typing import NamedTuple
 
 from vsync.node import Excluded, Refused
-from vsync.tools.members.member import RARE, Member
+from vsync.tools.members.member import Member
 from vsync.tools.members.presence import PRESENCE, RENEW, timeout_of
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
 from vsync.tools.rpc.entries import Entry
@@ -48,7 +48,7 @@ class SessionExpiry:
             self._watched[owner] = asyncio.create_task(self._notice(owner))
 
     async def _keep_expiring(self) -> None:
-        await self._member.until(lambda: self._member.group.view.rank == 0, topic=RARE)
+        await self._member.until(lambda: self._member.group.view.rank == 0)
         self._is_watching = True
         try:
             for each in self.holdings.values():
