@@ -20,6 +20,7 @@ from vsync.node.client.inputs import sampled
 from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import has_room_for_a_log
+from vsync.node.values.events import LAGGING
 from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.log_space import NoRoomError
@@ -73,6 +74,7 @@ class Health:
         self._questions: asyncio.Queue[AskToVouch] = asyncio.Queue()
         self._sick: list[SickMember] = []
         self._sick_changed = asyncio.Event()
+        self._lags = False  # it is far slower than another member, and stays only because it is needed
         self._member.on_views.append(self._view_changed)
         self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
         self._member.add_entry(SICK, Entry(handler=self._sickness_announced, body=Cause), None)
@@ -190,6 +192,7 @@ class Health:
             counted_seconds = max(0, running_seconds - self._copy_seconds)
             for effect in self._machine.ticked(counted_seconds, last_seconds, slowest_seconds, self._situation()):
                 self._carry_out(effect)
+            self._show_lag(self._lags and self._machine.is_lagging)
             self._review_sick()
 
     def _carry_out(self, effect: AskToVouch | Leave) -> None:
@@ -230,6 +233,14 @@ class Health:
             older = [address_of(sender) for sender in replies.errors]
             for effect in self._machine.answers_received(vouching, older, self._situation()):
                 self._carry_out(effect)
+            if vouching and not self._machine.is_asking:
+                self._show_lag(True)
+
+    def _show_lag(self, lags: bool) -> None:
+        """Tell the node. If its broken link keeps out the member that could replace this one, it gives way."""
+        if lags != self._lags:
+            self._lags = lags
+            self._sick_changed.set()
 
     async def _asked_to_vouch(self, request: Request[float]) -> bool | None:
         """Reply True, or not at all. An idle member has to make a write: its disk may have become slow, too."""
@@ -276,4 +287,6 @@ class Health:
             async with contextlib.AsyncExitStack() as shown:
                 for each in self._sick:
                     await shown.enter_async_context(self._node.join(each.group))
+                if self._lags:
+                    await shown.enter_async_context(self._node.join(LAGGING + self._member.name))
                 await self._sick_changed.wait()
