@@ -65,6 +65,7 @@ class NodeProcesses(Hosts):
         self.on_block: Callable[[int, float], object] = lambda number, seconds: None
         self._main = main
         self._first = [*map(address_of, self.numbers)]
+        self._joins = dict.fromkeys(self.numbers, self._first)  # by host: the setting, unless it is one of the first
         self._new_hosts = count(nodes + 1)
         self._non_voters: set[int] = set()  # by host
         self._folder = folder
@@ -248,7 +249,7 @@ class NodeProcesses(Hosts):
         if own["address"] in self._first:
             own["cluster"] = self._first
         else:
-            own |= {"join": [*map(self._address, self.numbers)], "new": False, "machines": ()}
+            own |= {"join": self._joins[self._hosts[number]], "new": False, "machines": ()}
             own["voting"] = self._hosts[number] not in self._non_voters
         if self.has_directories:
             own["directory"] = self.directory(number)

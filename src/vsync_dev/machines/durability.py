@@ -15,9 +15,8 @@ would do, except for the list of voters. An operator who forces quorum gives up 
 and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
 If no remaining voter had a member, the operator restarts the hosts whose disks hang, and forces a recovery.
 One who restores a backup gives up those that were promised after the backup began.
-A first node that has lost its disk keeps the setting ``cluster``, although the manual says ``join``. But if all first
-nodes have, and no added node is sure to dial them at once, the operator follows the manual: no rule can tell that
-from a first start.
+Nobody edits a setting, so the first nodes keep ``cluster``. If they have all lost their disks, they start only where an
+added node can reach them: otherwise no rule could tell that from their first start.
 
 Spec: Recovery, Lease.
 """
@@ -48,7 +47,7 @@ PATIENCE_SECONDS: Final = 30
 """How long a majority may take to serve again."""
 RESTART_SECONDS: Final = 8
 """How long a majority of the nodes needs to restart the cluster, and then the service."""
-DIAL_SECONDS: Final = 0.3
+LISTEN_SECONDS: Final = 7
 """How long a running node needs to reach one that has started."""
 UNKNOWN_OUTCOME: Final = (Excluded, tools.CallFailed)
 SETTING: Final = "the setting"
@@ -84,7 +83,6 @@ class DurabilitySearch(NodesMachine):
         self._hung: dict[int, Node] = {}  # the nodes with a disk that hangs, each with the start at which it does
         self._leaders: dict[int, asyncio.Event] = {}  # each with the event at which it resigns
         self._removals: set[str] = set()  # the addresses whose removal the operator has asked for
-        self._had_silence = False  # a partition or a loss of power may have left connections that are dead
         self._begin_list()
 
     def _begin_list(self) -> None:
@@ -277,7 +275,6 @@ class DurabilitySearch(NodesMachine):
         """Note what each fault does to the premises. If a second or more is to pass, a majority has to serve again."""
         super()._inject(then=0)
         for fault in steps:
-            self._had_silence |= _is_silent(fault)
             match fault:
                 case node_faults.LoseDisk(node) | node_faults.DamageDisk(node) if node in self.cluster.numbers:
                     self._lost.add(node)
@@ -310,13 +307,9 @@ class DurabilitySearch(NodesMachine):
         return are_lost and bool(first - cluster.nodes.keys()) and first <= {*starting, *cluster.nodes}
 
     def _start_first_nodes(self, start: node_faults.Start) -> None:
-        """Give an added node the time to dial them. If it might not, they all get the setting ``join``."""
-        if self._had_silence or self._lost >= self.cluster.nodes.keys():
-            first, self.cluster._first = tuple(self._first_nodes()), []
-            super()._inject(node_faults.Crash(first), then=0)
-            super()._inject(start, node_faults.Start(first), then=0)
-        else:
-            super()._inject(start, then=DIAL_SECONDS)
+        """Let the added nodes run and reach them, for as long as they listen."""
+        added = tuple(sorted({*self.cluster.numbers} - self._first_nodes()))
+        super()._inject(node_faults.Heal(), node_faults.Start(added), start, then=LISTEN_SECONDS)
 
     def _remove(self, fault: node_faults.Fault, node: int) -> None:
         address, voters, running = self.cluster._address(node), self._voters, [*self.cluster.nodes.values()]
@@ -399,10 +392,3 @@ class DurabilitySearch(NodesMachine):
                 self._list_version = listed.version
                 self._voters = [node.number for node in listed.nodes if node.role == "voter"]
         return result
-
-
-def _is_silent(fault: node_faults.Fault) -> bool:
-    """Whether the fault breaks connections without telling the other end."""
-    if isinstance(fault, node_faults.Crash):
-        return not fault.power
-    return isinstance(fault, node_faults.Partition | node_faults.DamageDisk | node_faults.InterruptRemoval)
