@@ -81,6 +81,9 @@ def check_unit(text: str) -> None:
     else:
         _, command, *arguments = shlex.split(unit["Service"]["ExecStart"])
         assert load_command(command).parser.parse(arguments).services
+        # By default, a target waits for the units that it wants, and this one may wait for other hosts.
+        assert unit["Unit"]["DefaultDependencies"] == "no"
+        assert unit["Unit"]["Conflicts"] == unit["Unit"]["Before"] == "shutdown.target"
         folder = unit["Service"]["WorkingDirectory"]
         assert f"VSYNC_CONFIG={folder}/" in unit["Service"]["Environment"], "the file names its key by a relative path"
 
@@ -93,7 +96,8 @@ def check_manifest(text: str) -> None:
     for pod in range(stateful["replicas"]):
         environment = {each["name"]: each.get("value", "").replace("$(POD)", f"{name}-{pod}") for each in daemon["env"]}
         settings = settings_of({}, environment)
-        assert (settings.number, len(settings.cluster)) == (pod + 1, stateful["replicas"])
+        assert (settings.join[pod], len(settings.join)) == (settings.address, stateful["replicas"])
+        assert not settings.cluster, "a pod with a new volume could create a second cluster"
         assert settings.services
     assert stateful["podManagementPolicy"] == "Parallel"  # no pod is ready before the others run
     for probe in (daemon["readinessProbe"]["httpGet"], daemon["livenessProbe"]["httpGet"]):

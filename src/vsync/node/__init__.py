@@ -21,7 +21,7 @@ The entry points are here. Begin with ``node``, or follow a multicast in ``docs/
 - ``node``: the class ``Node``. It starts a new process when the last one has failed.
 - ``running``: ``run``, which handles SIGTERM, and restarts the application after an exclusion.
 - ``daemon``: ``Daemon``, one node that serves all processes of its host on a Unix socket.
-- ``creation``: ``create_cluster``, which writes the data directory of the first node of a cluster that is to grow.
+- ``creation``: ``create_cluster``, which writes the data directory of a new cluster's only node, offline.
 
 Each subpackage imports only those above it:
 

@@ -1,9 +1,7 @@
-"""``create_cluster``: the one-time act that begins a cluster of one node, which is to grow.
+"""``create_cluster``: writes the data directory of the only node of a new cluster, without a running node.
 
-A node whose setting ``cluster`` lists only itself bootstraps a cluster whenever its data directory is empty. It cannot
-tell its first start from one with a new disk, and by then the cluster may have other voters. So the permission to
-bootstrap must not stay in its settings. Here it is used once, to write the data directory. The node then runs with
-``join`` alone, with which an empty directory waits until another node tells it the list.
+It has the effect of ``vsync member init`` on a node whose ``join`` names only itself. The permission to bootstrap is
+used once, here, and does not stay in the node's settings.
 
 Spec: Discovery (Found).
 """
@@ -26,7 +24,7 @@ from vsync.node.values.settings import Settings
 
 
 async def create_cluster(address: str, directory: str | os.PathLike[str], *, machine: str = "") -> None:
-    """Write the data directory of the only node of a new cluster, as ``vsync member init`` does.
+    """Write the data directory of the only node of a new cluster, as ``vsync member init --directory`` does.
 
     Then start that node and all later ones with the setting ``join``, and without ``cluster``. Call this once, and
     never as a part of a node's start: on a replaced disk it would create a second cluster. It opens no port, so it
@@ -61,6 +59,9 @@ async def create_cluster(address: str, directory: str | os.PathLike[str], *, mac
 
 class _Unplugged(Network):
     """Nobody can reach the node while its directory is not in place. It has nobody to dial."""
+
+    def may_be_dialled_late(self, settings: Settings) -> bool:
+        return False
 
     async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
         return lambda: None

@@ -22,6 +22,7 @@ from typing import Any, Final, cast
 from vsync.node.net.keys import PEER_KEY, Keys
 from vsync.node.net.network import DIAL_SECONDS, PROBE_SECONDS, Connection, HandshakeFailed, Network
 from vsync.node.values.eras import EPOCH_SECONDS
+from vsync.node.values.settings import Settings
 from vsync.testing.virtual_loop import PROCESS, VirtualLoop
 
 RETRY_SECONDS: Final = 0.05
@@ -105,6 +106,7 @@ class Plug(Network):
         self.has_power = self.is_in = True
         self.ends: dict[_End, None] = {}
         self._listener = contextvars.copy_context()
+        self._had_a_process = address in wires.plugs
         wires.plugs[address] = self
 
     def pull(self, *, power: bool) -> None:
@@ -136,6 +138,10 @@ class Plug(Network):
 
     async def addresses_of(self, address: str) -> list[str]:
         return self.wires.names.get(address, [address])
+
+    def may_be_dialled_late(self, settings: Settings) -> bool:
+        """Any host may have lost power. Only at an address that was never used is there nothing to wait for."""
+        return self._had_a_process
 
     def microseconds(self) -> int:
         seconds = asyncio.get_running_loop().time() + self.wires.skew.get(self.host, 0)

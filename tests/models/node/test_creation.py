@@ -12,11 +12,13 @@ from vsync import tools
 from vsync.cli import main
 from vsync.node.host.environment import overridden
 from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.operations.initialization import initialize
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.persistent_state import PersistentState
 from vsync.testing import Cluster, SteppedCluster
 from vsync.testing.hosts import address_of
 from vsync.testing.node_faults import Crash, DamageDisk, Heal, LoseDisk, Partition, Start, Wait, inject
+from vsync.testing.virtual_network import Plug
 
 FIRST = address_of(1)
 
@@ -69,7 +71,7 @@ def test_a_second_cluster_stops_on_contact_with_the_last_disk_of_a_logged_servic
         cluster = stepped.cluster
         stepped.step(lambda cluster: cluster.add())
         stepped.wait(4)
-        stepped.step(lambda cluster: inject(cluster, Partition((3,)), LoseDisk(1), LoseDisk(2), Start((1, 2)), Wait(3)))
+        stepped.step(lambda cluster: inject(cluster, Partition((3,)), LoseDisk(1), LoseDisk(2), Start((1, 2)), Wait(9)))
         assert cluster.sites[1].status()["ready"]
         for faults in ([Heal()], [Crash((1, 2)), Start((1, 2))]):
             stepped.step(lambda cluster, faults=faults: inject(cluster, *faults, Wait(10)))
@@ -104,7 +106,7 @@ def test_new_disks_with_join_do_not_revive_the_list_of_a_node_that_has_missed_th
         stepped.wait(3)
         stepped.step(lambda cluster: cluster.crash(3))
         cluster = grown(stepped, 2)
-        cluster._first = []
+        cluster._first, cluster._joins = [], {host: [*map(address_of, cluster.numbers)] for host in cluster.numbers}
         faults = Crash((4, 5)), LoseDisk(1), LoseDisk(2), Start((1, 2, 3)), Wait(15)
         stepped.step(lambda cluster: inject(cluster, *faults))
         assert f"{address_of(4)}, {address_of(5)}, which may have a later" in cluster.sites[1].status()["waits_for"]
@@ -117,7 +119,7 @@ def test_an_added_node_does_not_stop_on_the_word_of_a_second_cluster(monkeypatch
     monkeypatch.setattr(LifecycleMachine, "is_second", lambda *_: False)
     with SteppedCluster(serve, nodes=2, directories=True) as stepped:
         cluster = grown(stepped, 1)
-        stepped.step(lambda cluster: inject(cluster, Crash((3,)), LoseDisk(1), LoseDisk(2), Start((1, 2)), Wait(3)))
+        stepped.step(lambda cluster: inject(cluster, Crash((3,)), LoseDisk(1), LoseDisk(2), Start((1, 2)), Wait(9)))
         stepped.step(lambda cluster: inject(cluster, Start((3,)), Wait(5)))
         assert cluster.sites[1].status()["ready"]
         assert not cluster.sites[3].supervisor.failure
@@ -134,11 +136,82 @@ def test_first_nodes_whose_states_are_all_damaged_do_not_take_that_for_their_fir
         assert voters_seen_by_all(stepped) == [1, 2]
 
 
-def test_a_simulated_cluster_that_grows_from_one_node_has_only_join() -> None:
-    with SteppedCluster(idle, nodes=1, directories=True) as stepped:
-        stepped.step(lambda cluster: cluster.add())
-        stepped.step(lambda cluster: (cluster.crash(1), cluster.start(1)))
-        assert stepped.cluster.sites[1].settings.cluster == ()
+@pytest.mark.slow
+@pytest.mark.parametrize(("down_seconds", "settings"), [(0.1, {}), (6.5, {"new": True})])
+def test_a_first_node_with_the_setting_cluster_waits_for_those_that_it_has_added(down_seconds, settings) -> None:
+    """Its host was silent, so the others still have their dead connections, or are in the middle of dialling it."""
+    with SteppedCluster(idle, nodes=1, directories=True, **settings) as stepped:
+        cluster = grown(stepped, 2)
+        assert [site.status()["could_split"] for site in cluster.sites.values()] == [[FIRST]] * 3
+        system = cluster.sites[2].status()["system"]
+        stepped.step(lambda cluster: (cluster.crash(1, power=False), cluster.cut(1)))
+        stepped.step(lambda cluster: inject(cluster, LoseDisk(1), Wait(down_seconds), Start((1,)), Wait(2), Heal()))
+        assert voters_seen_by_all(stepped) == [1, 2, 3]
+        assert (cluster.sites[1].settings.cluster, cluster.sites[1].status()["system"]) == ((FIRST,), system)
+
+
+def with_join(stepped: SteppedCluster) -> Cluster:
+    """Give the first nodes the settings of the manual."""
+    stepped.cluster._first = []
+    return stepped.cluster
+
+
+def init(cluster: Cluster, number: int = 1, seconds: float = 10):
+    return initialize(address_of(number), Plug(cluster._wires, "operator"), seconds)
+
+
+@pytest.mark.slow
+def test_empty_nodes_wait_for_init_and_never_create_a_cluster_again() -> None:
+    """No setting changes. The first nodes lose their disks while the one that was added is partitioned."""
+    with SteppedCluster(serve, nodes=2, directories=True) as stepped:
+        cluster = with_join(stepped)
+        stepped.wait(2)
+        assert f"`vsync member init {FIRST}`" in cluster.sites[1].status()["waits_for"]
+        assert [node.role for node in stepped.step(lambda cluster: init(cluster, 2))] == ["voter"] * 2
+        grown(stepped, 1)
+        assert cluster.sites[3].status()["could_split"] == []
+
+        stepped.step(lambda cluster: inject(cluster, Partition((3,)), LoseDisk(1), LoseDisk(2), Start((1, 2)), Wait(9)))
+        assert not any(cluster.sites[number].status()["system"] for number in (1, 2))
+        stepped.step(lambda cluster: inject(cluster, Heal(), Wait(4)))
+        assert cluster.sites[1].status()["cluster"] == [*map(address_of, (1, 2, 3))]
+
+
+@pytest.mark.slow
+def test_init_after_a_lost_disk_is_refused_whether_the_others_answer_or_not() -> None:
+    async def refusal(cluster: Cluster) -> str:
+        with pytest.raises(vsync.InputError) as caught:
+            await init(cluster, seconds=1)
+        return str(caught.value)
+
+    with SteppedCluster(idle, directories=True) as stepped:
+        cluster = with_join(stepped)
+        stepped.step(init)
+        stepped.step(lambda cluster: inject(cluster, Partition((1,)), LoseDisk(1), Start((1,)), Wait(1)))
+        assert "belongs to a cluster already" in stepped.step(refusal)
+        stepped.step(lambda cluster: cluster.crash(2, 3))
+        assert "All nodes in the setting join must run" in stepped.step(refusal)
+        assert cluster.sites[1].status()["cluster"] == []
+
+
+@pytest.mark.slow
+def test_init_starts_a_restored_cluster_also_at_a_node_that_is_empty() -> None:
+    with SteppedCluster(serve, nodes=2, directories=True, services=["store"]) as stepped:
+        stepped.wait(2)
+        stepped.step(lambda cluster: cluster.back_up_cluster(1))
+        stepped.step(lambda cluster: cluster.restore_cluster())
+        stepped.step(lambda cluster: inject(with_join(stepped), Crash((1, 2)), Start((1, 2))))
+        stepped.step(lambda cluster: init(cluster, 2))
+        assert voters_seen_by_all(stepped) == [1, 2]
+
+
+@pytest.mark.slow
+def test_the_status_promises_no_restart_with_one_disk_one_empty_node_and_one_down() -> None:
+    with SteppedCluster(serve, directories=True) as stepped:
+        stepped.wait(2)
+        stepped.step(lambda cluster: inject(cluster, Crash((1, 2, 3)), LoseDisk(2), Start((1, 2)), Wait(2)))
+        for site in stepped.cluster.sites.values():
+            assert f"must be running with their data, and {address_of(2)} has none" in site.status()["waits_for"]
 
 
 def test_init_needs_no_key_or_port_and_works_only_once(tmp_path: Path, capsys) -> None:
@@ -155,7 +228,7 @@ def test_init_needs_no_key_or_port_and_works_only_once(tmp_path: Path, capsys) -
 @pytest.mark.parametrize(
     ("arguments", "problem"),
     [
-        (["init", FIRST], "no data directory"),
+        (["init", FIRST, "--machine", "rack1"], "leave out --machine"),
         (["init", "nonsense", "--directory", "new"], "invalid address"),
         (["list", FIRST, "--directory", "new"], "--directory applies only to init"),
     ],

@@ -12,9 +12,9 @@ from msgspec.structs import replace
 
 from support.lifecycle import see, settings_of, votes
 from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.creation import LISTEN_MS
 from vsync.node.lifecycle.interface import EndSite, StartSite, Store
 from vsync.node.lifecycle.machine import LifecycleMachine
-from vsync.node.lifecycle.state import LISTEN_MS
 from vsync.types import SiteView
 
 NODES, HALF = (1, 2, 3), 2

@@ -5,7 +5,9 @@ from msgspec.structs import replace
 
 from support.lifecycle import (
     ALL,
+    CLUSTER,
     ERA,
+    FIRST,
     PATIENT_MS,
     PROMISE_MS,
     SYSTEM,
@@ -27,9 +29,12 @@ from support.lifecycle import (
     votes,
     willing,
 )
+from vsync.node.lifecycle.creation import announces_risk
 from vsync.node.lifecycle.interface import Dial, Observation, Phase, RequestJoin, Store
 from vsync.node.lifecycle.machine import LifecycleMachine
+from vsync.node.lifecycle.stored import StoredState
 from vsync.node.values.frames import Remembered
+from vsync.node.values.watermark_names import RESTORED
 from vsync.protocols.site_views import Votes
 
 LOGS = {"starts of store": 1}
@@ -186,18 +191,117 @@ def test_the_wait_for_leases_begins_again_with_a_list_that_is_learned():
     assert see(machine, now_ms=PATIENT_MS + PROMISE_MS).may_pledge()
 
 
-def test_a_node_listens_first_if_all_first_nodes_may_have_lost_a_later_list():
-    assert [founders(started(size=1), now_ms=ms) for ms in (499, 500)] == [[], [1]]
-    assert [founders(started(), hello(2), hello(3), now_ms=ms) for ms in (499, 500)] == [[], [1, 2, 3]]
-    alone = listing(0, "v")
-    assert started(1, disk(nodes=alone, cluster=settings_of(size=1).digest), size=1).listens_first
-    others = (
-        started(size=1, new=True),
-        started(size=1, directory=""),
-        started(1, disk(nodes=listing(1, "v"))),
-        started(1, disk()),
-    )
-    assert not any(each.listens_first for each in others)
+def listens(machine, *hellos):
+    """Return when a node first pledges itself."""
+    return next(ms for ms in (0, 499, 500, 841, 6999, 7000, 8999, 9000) if founders(machine, *hellos, now_ms=ms))
+
+
+def on_a_network(stored=None, **settings):
+    machine = see(LifecycleMachine(settings_of(**settings), "try1", may_be_dialled_late=True))
+    machine.started(stored)
+    machine.discovery.attempt = "try1"
+    return machine
+
+
+def test_an_empty_node_listens_until_each_node_that_knows_better_can_have_dialled_it():
+    assert listens(started(size=1)) == listens(started(), hello(2), hello(3)) == 500
+    assert listens(on_a_network(size=1)) == listens(on_a_network(size=1, new=True)) == 7000
+    assert listens(on_a_network(size=1, failure_seconds=3)) == 9000
+    assert listens(on_a_network(), hello(2), willing(3)) == 7000, "one disk of three does not vouch for the list"
+    assert listens(on_a_network(), invitation(1, 2, 3), willing(4)) == 7000
+    assert listens(on_a_network(), invitation(1, 2, 3, generation=2, doubts=True)) == 7000
+    assert listens(on_a_network(directory="", new=True), hello(2, new=True)) == 7000
+    assert not founders(started(size=1, now_ms=PATIENT_MS - 1)), "the time counts from its start"
+
+
+def test_a_node_does_not_listen_if_disks_vouch_for_the_list_or_it_has_had_none():
+    assert listens(on_a_network(), willing(2), willing(3)) == 0
+    assert listens(on_a_network(), invitation(1, 2, 3, generation=2)) == 0
+    assert listens(on_a_network(directory=""), hello(2), hello(3)) == 0
+    assert listens(on_a_network(disk()), hello(2), hello(3)) == 0
+
+
+def test_a_node_that_is_alone_in_its_first_list_lets_a_first_cluster_stop_it():
+    cluster = settings_of(size=1).digest
+    assert listens(on_a_network(disk(nodes=listing(0, "v"), cluster=cluster), size=1)) == 500
+    assert listens(on_a_network(disk(nodes=listing(1, "v"), cluster=cluster), size=1, lease_seconds=0.1)) == 499
+
+
+def test_the_setting_new_counts_for_nothing_beside_a_node_that_has_been_a_site():
+    others = hello(2, new=True), hello(3, new=True)
+    assert founders(started(size=5, new=True), *others, hello(4)) == [1, 2, 3, 4]
+    assert founders(started(size=5, new=True), *others, hello(4, generation=1)) == []
+
+
+def with_join(*, is_permitted=False, stored=None):
+    machine = started(1, stored, join=(address(2),))
+    machine.permitted(CLUSTER, FIRST) if is_permitted else machine.list_learned(CLUSTER, FIRST, runs=False)
+    return machine
+
+
+def test_empty_nodes_with_join_create_a_cluster_only_if_each_has_a_permission():
+    once, none = ([hello(n, permission=permission) for n in (2, 3)] for permission in ("once", "none"))
+    assert founders(with_join(is_permitted=True), *once) == [1, 2, 3]
+    assert founders(with_join(), *once) == founders(with_join(is_permitted=True), once[0], none[1]) == []
+    assert founders(with_join(), none[0], hello(3, permission="lasting")) == [1, 2, 3]
+    assert founders(started(), *none) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("kept", [{"generation": 2}, {"stored": record(3)}, {"record": record(3)}])
+def test_a_restart_needs_no_permission(kept):
+    empty = hello(2, permission="none")
+    assert founders(with_join(), empty, hello(3, permission="none", **kept)) == [1, 2, 3]
+    (told := with_join()).hello_received(hello(2, nodes=listing(1, "vvv")))
+    assert founders(told, empty, hello(3, permission="none")) == [1, 2, 3]
+
+
+def test_a_permission_lasts_for_one_attempt():
+    machine = with_join(is_permitted=True)
+    founders(machine, hello(2, permission="once"), hello(3, permission="once"))
+    for _ in range(6):
+        machine.tick()
+    assert (machine.phase, machine.hello().permission) == (Phase.SEEKING, "none")
+
+
+def test_only_an_empty_node_with_join_takes_a_permission():
+    join = {"join": (address(2),)}
+    (told := with_join()).hello_received(hello(2, nodes=listing(1, "vvv")))
+    (stopping := started(**join)).resign(None)
+    (damaged := see(LifecycleMachine(settings_of(**join), "try1"))).started(None, was_damaged=True)
+    restored = started(1, StoredState("", 0, watermarks={RESTORED: 5}), **join)
+    joining = after(with_join(), member(2, grants={1: (with_join().discovery.attempt, 3)}))
+    for machine in (with_join(stored=disk()), told, stopping, damaged, restored, joining, started()):
+        machine.permitted(CLUSTER, FIRST)
+        assert not machine.discovery.is_permitted
+
+
+@pytest.mark.parametrize(
+    ("settings", "roles", "expected"),
+    [
+        ({}, "vvvl", False),
+        ({}, "vvvv", True),
+        ({"new": True}, "vvv", True),
+        ({"new": True, "size": 2}, "vv", False),
+        ({"join": (address(2),)}, "vvvv", False),
+        ({"join": (address(2),), "cluster": ("nodes.example:7000",), "insecure": True}, "vvv", False),
+        ({"cluster": ("nodes.example:7000",), "insecure": True}, "vvv", True),
+    ],
+)
+def test_a_node_announces_whether_its_settings_could_create_a_second_cluster(settings, roles, expected):
+    machine = started(**settings)
+    machine.roster.adopt(CLUSTER, listing(1, roles))
+    assert machine.hello().could_split is expected
+
+
+def test_a_first_node_of_an_older_release_is_taken_to_be_a_risk_once_a_voter_was_added():
+    def risks(roles, **announced):
+        roster = started().roster
+        added = listing(1, roles, added=1).nodes[3:]
+        roster.adopt(CLUSTER, replace(FIRST, version=1, nodes=(*FIRST.nodes, *added)))
+        return [n for n in (2, 4) if announces_risk(hello(n, **announced), roster)]
+
+    assert (risks("vvvv"), risks("vvvl"), risks("vvvv", could_split=False)) == ([2], [], [])
+    assert risks("vvvl", could_split=True) == [2, 4]
 
 
 def test_a_node_whose_state_was_damaged_takes_no_part_in_a_first_bootstrap():

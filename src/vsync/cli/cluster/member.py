@@ -17,14 +17,17 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.creation import create_cluster
+from vsync.node.net.network import Network
 from vsync.node.operations.admin import Admin, ChangeUnconfirmed, NodeInfo
+from vsync.node.operations.initialization import initialize
 from vsync.node.values.settings import normalized, split
 
 DESCRIPTION = (
-    "List, add, remove or replace the nodes of a running cluster. ADDRESS can be any node. 'add' takes the address of "
-    "the new node, 'remove' the address or number of a node, and 'replace' the old node and the new address. A change "
-    "that would cost the majority is refused. A new node votes only once it has a data directory and its states. "
-    "'init' creates a one-node cluster: it writes the data directory of the node at ADDRESS, which then needs 'join'."
+    "Create a cluster, or list, add, remove or replace its nodes. ADDRESS can be any node. 'init' creates a cluster of "
+    "that node and those in its setting join, once: they must all be running, with empty data directories. 'add' takes "
+    "the address of the new node, 'remove' the address or number of a node, and 'replace' the old node and the new "
+    "address. A change that would cost the majority is refused. A new node votes only once it has a data directory and "
+    "its states."
 )
 EXIT_CODES = {
     0: "the cluster is created, the nodes are listed, or all running nodes have stored the change",
@@ -32,7 +35,7 @@ EXIT_CODES = {
     2: "the change is refused, or no node answers",
 }
 EXAMPLES = (
-    "vsync member init 127.0.0.1:7001 --directory data1",
+    "vsync member init 127.0.0.1:7001",
     "vsync member list 127.0.0.1:7001",
     "vsync member add 127.0.0.1:7001 127.0.0.1:7004",
     "vsync member replace 127.0.0.1:7001 127.0.0.1:7003 127.0.0.1:7005",
@@ -53,7 +56,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "nodes", nargs="*", metavar="NODE", help="the node to add or remove, or the old and the new one"
     )
-    parser.add_argument("--directory", metavar="DIR", help="with init: the new data directory of the node")
+    parser.add_argument(
+        "--directory", metavar="DIR", help="with init: contact no node, but write the directory of a one-node cluster"
+    )
     parser.add_argument("--machine", default="", metavar="NAME", help="a name for the host of the new node")
     parser.add_argument("--non-voting", action="store_true", help="with add: the node never votes")
     parser.add_argument(
@@ -64,12 +69,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     _check(arguments)
-    if arguments.action == "init":
-        return _init(arguments, terminal)
+    if arguments.directory:
+        return _write_directory(arguments, terminal)
     with status.network_of(arguments) as network:
         try:
-            admin = Admin(arguments.address, timeout_seconds=arguments.timeout, network=network)
-            nodes = asyncio.run(_perform(admin, arguments))
+            nodes = asyncio.run(_perform(arguments, network))
         except ChangeUnconfirmed as error:
             if terminal.json:
                 terminal.say(str(error))
@@ -83,7 +87,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node) for node in nodes]})
 
 
-def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+def _write_directory(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     asyncio.run(create_cluster(arguments.address, arguments.directory, machine=arguments.machine))
     address = normalized(arguments.address)
     terminal.show(
@@ -107,16 +111,19 @@ def _check(arguments: argparse.Namespace) -> None:
         raise InputError("--non-voting applies only to add")
     if arguments.machine and action in ("list", "remove"):
         raise InputError("--machine applies only to add and replace, and to init")
-    if action == "init" and not arguments.directory:
-        raise InputError("no data directory for the first node: pass --directory DIR")
+    if arguments.machine and action == "init" and not arguments.directory:
+        raise InputError("running nodes name their own hosts: leave out --machine, and give each the setting machines")
     if action != "init" and arguments.directory:
         raise InputError("--directory applies only to init")
     if not arguments.timeout > 0:
         raise InputError(f"a timeout of {arguments.timeout} s is not positive")
 
 
-async def _perform(admin: Admin, arguments: argparse.Namespace) -> list[NodeInfo]:
+async def _perform(arguments: argparse.Namespace, network: Network) -> list[NodeInfo]:
+    admin = Admin(arguments.address, timeout_seconds=arguments.timeout, network=network)
     match arguments.action, *arguments.nodes:
+        case ("init",):
+            return await initialize(arguments.address, network, arguments.timeout)
         case "add", address:
             return await admin.add(address, machine=arguments.machine, voting=not arguments.non_voting)
         case "remove", node:

@@ -74,6 +74,9 @@ def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for fields in status.get("sick_members", ()):
         sick = SickMember(fields["service"], fields["node"], fields["cause"])
         yield "sick member", f"{sick.service} at {sick.node}: {sick.explanation}"
+    for address in status.get("could_split", ()):
+        remedy = "replace its settings cluster and new by join"
+        yield "warning", f"{address} could create a second cluster if it lost its disk: {remedy}"
     for name, view in status["groups"].items():
         members = " ".join(view["members"])
         if name.startswith(LOBBY):

@@ -6,7 +6,7 @@ ended, makes an *attempt* to become a site, and decides from the ``Hello`` that 
 
 - If a system is running, its oldest site grants the node a new incarnation, with which it joins.
 - If all nodes that may vote are looking for a system, one proposes a new one, the others pledge themselves to it, and
-  they start. With the setting ``new``, a majority of nodes that have never run is enough.
+  they start. If they are all empty, they need a permission for that.
 - If only a majority is there, it may start a new system if its stored votes prove that the old one can never act again.
 
 A majority without that proof is not enough, as views shrink. Suppose that A and then B stop cleanly, and C
@@ -22,6 +22,8 @@ have stored that, the cluster is *guarded*, and any majority may restart it.
 - ``interface``: its phases, what it observes, and its effects.
 - ``stored``: what it keeps across starts.
 - ``discovery``: one attempt: proposing, pledging, and granting incarnations.
+- ``creation``: when nodes with empty data directories may begin a cluster.
+- ``giving_way``: which node leaves the view if a broken link keeps a healthy majority from serving.
 - ``majority_restart``: the pure functions that decide whether the stored votes allow a restart, and which of two
   systems is the later.
 - ``snapshots``: the state of a node as it appears in recorded steps.
@@ -30,5 +32,5 @@ have stored that, the cluster is *guarded*, and any majority may restart it.
 ``vsync.node.supervision`` gives the machine its inputs, and carries out its effects. The restart of a
 *service* from its logs is a separate matter, in ``vsync.node.durability``.
 
-Spec: Discovery, Lifecycle.
+Spec: Discovery, Lifecycle, Creation, GivingWay.
 """

@@ -50,6 +50,7 @@ class DiscoveryMachine:
         self.number = number
         self.attempt = attempt
         self.new = new
+        self.is_permitted = False  # an operator lets this attempt create the cluster
         self.system = ""
         self.incarnation = 0
         self.generation = 0  # that of the last system that the node has been in
@@ -105,8 +106,12 @@ class DiscoveryMachine:
 
     def enough(self, seeking: Heard) -> bool:
         """Whether this node and the seeking ones may bootstrap a system.  Spec: Lifecycle!AreAll, Lifecycle!AreNew."""
-        new = self.new + sum(hello.new for hello in seeking.values())
-        return self.members <= {self.number, *seeking} or (not self.listed.version and 2 * new > len(self.members))
+        if self.members <= {self.number, *seeking}:
+            return True
+        # The setting new may have been left on. A node that has been a site shows that the cluster is not new.
+        if self.listed.version or any(hello.generation for hello in seeking.values()):
+            return False
+        return 2 * (self.new + sum(hello.new for hello in seeking.values())) > len(self.members)
 
     def may_restart(self, others: Heard) -> bool:
         """Whether this node and the others have the records for a restart.  Spec: Lifecycle!MayRestart."""

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from vsync.actions import action
 from vsync.node.lifecycle import snapshots
 from vsync.node.lifecycle.discovery import Heard
+from vsync.node.lifecycle.giving_way import Health
 from vsync.node.lifecycle.interface import (
     TRANSITIONS,
     Announce,
@@ -56,8 +57,8 @@ class ForeignState(ValueError):
 class LifecycleMachine(LifecycleState):
     """How a node becomes a site, and becomes one again whenever that has ended."""
 
-    def __init__(self, settings: Settings, name: str) -> None:
-        super().__init__(settings, name)
+    def __init__(self, settings: Settings, name: str, *, may_be_dialled_late: bool = False) -> None:
+        super().__init__(settings, name, may_be_dialled_late=may_be_dialled_late)
         self._waited_seconds = self._stranded_seconds = 0
         self.recording = bool(settings.steps or settings.record)
 
@@ -100,7 +101,7 @@ class LifecycleMachine(LifecycleState):
             effects += self._restart(reason)
         self._show_record()
         if self.phase is Phase.SEEKING:
-            effects += self._seek(self.seen.heard)
+            effects += self._seek(self.way.without_obstacles(self.seen.heard))
         if self.phase is Phase.PLEDGED and self.discovery.all_pledged(self.seen.heard):
             effects += self._found()
         elif self.phase is Phase.RUNNING and self.view:
@@ -120,6 +121,17 @@ class LifecycleMachine(LifecycleState):
                 reason += f", without the state of {', '.join(map(repr, unlogged))}"
             return self._restart(reason, has_waited=True)
         return []
+
+    def health_checked(self, health: Health) -> list[Effect]:
+        """Announce its links, and end its site if that keeps a majority from serving. Called once a second."""
+        if not self.roster.me:
+            return []
+        self.way.tick(self.hello(), self.seen.heard, self.roster.listed, health, serves=self.serves())
+        if not (self.discovery.site and self.way.is_due and self.can_be_spared()):
+            return []
+        names = ", ".join(map(self.roster.address_of, self.obstructed()))
+        self.way.give_way()
+        return self._restart(f"it gives way to {names}, which can serve, and of which it does not reach all")
 
     def site_voted(self, votes: Votes | None) -> list[Effect]:
         """Store the votes of the site; None if it has learned of its exclusion."""
@@ -168,6 +180,14 @@ class LifecycleMachine(LifecycleState):
         knows_one = roster.has_run or roster.listed.version or self.discovery.system
         return [] if knows_one or cluster == roster.cluster else self._learn(cluster, listed, self.discovery.new)
 
+    def permitted(self, cluster: str, listed: NodeList) -> list[Effect]:
+        """Take the first list from an operator, who lets this attempt create that cluster.  Spec: Creation!Permit."""
+        if self.refusal_to_create() or self.is_stopping:
+            return []
+        effects = self.list_learned(cluster, listed, runs=False)
+        self.discovery.is_permitted = self.roster.cluster == cluster
+        return effects
+
     def refused(self, why: str) -> list[Effect]:
         """Stop, because the cluster has no place for this node."""
         if self.phase is Phase.REMOVED:
@@ -191,7 +211,7 @@ class LifecycleMachine(LifecycleState):
     @action("Lifecycle!Start")
     def _start(self, new: bool) -> list[Effect]:
         """Make the first attempt, or continue the stored one."""
-        self.idle_since_ms = self.seen.now_ms
+        self.started_ms = self.idle_since_ms = self.seen.now_ms
         self._store_roster()
         return [*self._attempt_again(new=new, name=self.stored.attempt), Announce()]
 
@@ -310,13 +330,18 @@ class LifecycleMachine(LifecycleState):
     def _seek(self, heard: Heard) -> list[Effect]:
         if granter := self.discovery.granter(heard):
             return self._join(granter)
-        if not self.may_pledge():
+        if not self.may_pledge() or self.obstructed():
             return []
         if invitation := self.discovery.invitation(heard):
-            return [] if invitation.doubts and self.unlisted_contacts() else self._pledge(invitation)
-        if (others := self.discovery.founders(heard)) is None:
+            invited = {number: hello for number, hello in heard.items() if number in invitation.grants}
+            return [] if self._awaits_news(invited, doubts=invitation.doubts) else self._pledge(invitation)
+        if (others := self.discovery.founders(heard)) is None or not self.may_create(others):
             return []
-        return [] if self.unlisted_contacts() and self.discovery.would_doubt(others) else self._invite(others)
+        return [] if self._awaits_news(others, doubts=self.discovery.would_doubt(others)) else self._invite(others)
+
+    def _awaits_news(self, others: Heard, *, doubts: bool) -> bool:
+        """Whether another node may yet show that the list with which these would bootstrap is outdated."""
+        return self.still_listens(others, doubts=doubts) or (doubts and bool(self.unlisted_contacts()))
 
     def _keep_promises(self, view: SiteView) -> list[Effect]:
         due = self.is_guarded(view), max(self.stored.lease_ms, self.longest_lease_ms)
@@ -325,7 +350,8 @@ class LifecycleMachine(LifecycleState):
 
     def _admit(self, view: SiteView) -> list[Effect]:
         seen = self.seen
-        seeking = [*filter(self.may_admit, self.discovery.grantees(seen.lately, view, seen.site.suspects))]
+        welcome = self.way.without_obstacles(seen.lately)
+        seeking = [*filter(self.may_admit, self.discovery.grantees(welcome, view, seen.site.suspects))]
         effects = self._grant(seeking, view) if seeking else []
         return effects + [RequestJoin(site=site) for site in self.discovery.given_up(seen.heard, view)]
 

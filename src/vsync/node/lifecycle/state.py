@@ -6,18 +6,20 @@ Spec: Lifecycle.
 from __future__ import annotations
 
 import hashlib
-from typing import Final
+from typing import Final, Literal
 
 from msgspec.structs import replace
 
-from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle import creation, majority_restart
 from vsync.node.lifecycle.discovery import DiscoveryMachine, Heard
+from vsync.node.lifecycle.giving_way import GivingWay
 from vsync.node.lifecycle.interface import Observation, Phase
 from vsync.node.lifecycle.majority_restart import generation_of
 from vsync.node.lifecycle.roster import UNKNOWN, Roster, node_at, numbers_of
 from vsync.node.lifecycle.stored import StoredState
 from vsync.node.values.frames import Hello, Remembered
 from vsync.node.values.settings import Settings, normalized
+from vsync.node.values.sick_members import HUNG_SECONDS
 from vsync.node.values.watermark_names import has_logs
 from vsync.protocols.lease import promise_ms
 from vsync.protocols.site_views import majority
@@ -28,8 +30,6 @@ PATIENCE_SECONDS: Final = 4
 
 A restart loses the state that is only in memory, so a site that can be reached has to be found first.
 """
-LISTEN_MS: Final = 500
-"""How long a node waits to be dialled before it bootstraps with its first list, in case it has lost a later one."""
 
 
 class LifecycleState:
@@ -38,15 +38,20 @@ class LifecycleState:
     Args:
         settings: Its settings.
         name: A random name, from which those of its attempts are derived.
+        may_be_dialled_late: Whether the other nodes may not have noticed the end of its last process.
     """
 
-    def __init__(self, settings: Settings, name: str) -> None:
+    def __init__(self, settings: Settings, name: str, *, may_be_dialled_late: bool = False) -> None:
         self.settings = settings
         self.roster = Roster(settings)
         self.phase = Phase.UNLISTED
         self.stored = StoredState(self.roster.cluster, self.roster.number)  # stays empty without a data directory
         self.view: SiteView | None = None  # that of its site
         self.seen = Observation()
+        self.started_ms = 0
+        self.listen_ms = creation.listen_ms(settings, may_be_dialled_late=may_be_dialled_late)
+        hung_seconds = settings.disk_seconds_max or HUNG_SECONDS
+        self.way = GivingWay(self.patience_seconds, hung_seconds + 2 * self.patience_seconds)
         self.idle_since_ms = 0  # since when it has had no site that could grant a lease
         self.has_waited = False  # its last site has looked for a quorum long enough
         self.has_resigned = False
@@ -127,12 +132,31 @@ class LifecycleState:
         promised_ms = promise_ms(max(self.longest_lease_ms, self.stored.lease_ms))
         return self.seen.now_ms - self.idle_since_ms >= promised_ms + 1000 * seconds
 
-    @property
-    def listens_first(self) -> bool:
-        """Whether it waits before a bootstrap, because all first nodes may have lost their disks with a later list."""
-        listed, settings = self.roster.listed, self.settings
-        may_all_be_empty = len(listed.nodes) == 1 or not self.stored.system
-        return bool(settings.directory) and not settings.new and not listed.version and may_all_be_empty
+    def still_listens(self, others: Heard, *, doubts: bool) -> bool:
+        """Whether it has to wait before a bootstrap with these nodes, since one that knows better may yet dial it."""
+        listed, waited_ms = self.roster.listed, self.seen.now_ms - self.started_ms
+        if self.stored.counts:
+            # It may be a second cluster that starts again. The first one then stops it (``is_second``).
+            return len(listed.nodes) == 1 and not listed.version and waited_ms < creation.LISTEN_MS
+        if not doubts and any(map(creation.has_been_a_site, others.values())):
+            return False  # their disks vouch for the list
+        if not self.settings.directory and self.discovery.members <= {self.roster.number, *others}:
+            return False  # it has had no disk to lose, and knows that no other member runs
+        return waited_ms < self.listen_ms
+
+    def may_create(self, others: Heard) -> bool:
+        """Whether a bootstrap with these nodes restarts a cluster, or they are permitted to create one."""
+        return bool(self.roster.listed.version) or creation.may_create([self.hello(), *others.values()])
+
+    def refusal_to_create(self) -> str:
+        """Return why this node cannot be in a new cluster; empty if it can.  Spec: Creation!IsEmpty."""
+        if self.stored.counts or self.roster.listed.version or self.discovery.system:
+            return "belongs to a cluster already. A node with a new disk needs no command: it joins by itself"
+        if self.was_damaged:
+            return "has belonged to a cluster, as its damaged data directory shows. To start over, empty that"
+        if not self.settings.join:
+            return "has the setting cluster. Start it with the setting join in its place"
+        return ""
 
     def would_start_over(self) -> bool:
         """Whether a bootstrap would create an empty cluster, although a damaged file shows that this node has run."""
@@ -149,7 +173,7 @@ class LifecycleState:
 
     def may_pledge(self) -> bool:
         """Whether no lease stands against a new system. Only in the first list are all holders among the founders."""
-        if self.would_start_over() or (self.listens_first and self.seen.now_ms - self.idle_since_ms < LISTEN_MS):
+        if self.would_start_over():
             return False
         return not (self.roster.listed.version or self.stored.proposed) or self.is_idle_for(0)
 
@@ -199,6 +223,22 @@ class LifecycleState:
             return "it does not vote, and the voters have restarted"
         return ""
 
+    def serves(self) -> bool:
+        """Whether its site holds a lease and suspects nobody, in a view with more than half of the listed voters."""
+        if not self.view or not self.seen.site.is_active or self.seen.site.suspects:
+            return False
+        return 2 * len(self.view.voters) > len(numbers_of(self.roster.listed, "voter"))
+
+    def obstructed(self) -> tuple[int, ...]:
+        """Return the nodes of the majority for which this one is in the way, if any."""
+        return self.way.obstructed(self.roster.number, self.seen.heard)
+
+    def can_be_spared(self) -> bool:
+        """Whether those could decide the next view if its site ended. It leaves no witness without a data directory."""
+        if self.settings.directory or not self.view or self.discovery.site not in self.view.voters:
+            return True
+        return majority([site for site in self.view.voters if site.site in self.obstructed()], self.view.voters)
+
     # -- Announcements --------------------------------------------------------------------------
 
     def ended_sites(self) -> Remembered | None:
@@ -219,7 +259,15 @@ class LifecycleState:
             nodes=roster.listed if roster.listed.version or roster.last_restore else None,
             confirmed_in=self.stored.system if self.stored.last_list == roster.listed else "",
             remembered=self.ended_sites() or majority_restart.dismissal(hello, self.seen.heard.values()),
+            permission=self._permission(),
+            could_split=creation.could_split(roster),
+            links=self.way.links,
         )
+
+    def _permission(self) -> Literal["lasting", "once", "none"]:
+        if not self.settings.join:
+            return "lasting"
+        return "once" if self.discovery.is_permitted else "none"
 
     def _show_record(self) -> None:
         discovery, stored = self.discovery, self.stored

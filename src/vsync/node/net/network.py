@@ -24,7 +24,7 @@ from vsync.node.net import sockets
 from vsync.node.net.keys import Keys, peer_key_of
 from vsync.node.net.resolver import Endpoint, Resolver
 from vsync.node.values.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decoded, frame_at, framed
-from vsync.node.values.settings import is_loopback, joined, split
+from vsync.node.values.settings import Settings, is_loopback, joined, split
 
 CONNECTIONS_MAX: Final = 256
 """A node accepts so many connections of operators and state transfers, besides one from each other node."""
@@ -227,6 +227,13 @@ class Network:
     async def addresses_of(self, address: str) -> list[str]:
         """Return the IP addresses for which an address stands, each with its port, or raise ``OSError``."""
         return [joined(*endpoint[:2]) for _, endpoint in await self._resolver.resolve(*split(address))]
+
+    def may_be_dialled_late(self, settings: Settings) -> bool:
+        """Return whether other nodes may not have noticed the end of an earlier process at the address of this one.
+
+        On loopback, the kernel closes the connections of a process that ends, unless a proxy or firewall is in between.
+        """
+        return not is_loopback(settings.address) or settings.trust_refusals is False
 
     def key_mismatch(self) -> str:
         """Return how the keys of a node may differ from these, if it closes a new connection without an answer."""

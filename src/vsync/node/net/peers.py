@@ -20,7 +20,16 @@ from vsync.errors import InputError, RemoteProtocolError
 from vsync.node.host.log import Log
 from vsync.node.lifecycle.roster import Roster, restored_at
 from vsync.node.net.network import Connection, Network, describe_error
-from vsync.node.values.frames import LEASES_VERSION, BackFrame, Datagrams, Frame, Hello, Ping, Status
+from vsync.node.values.frames import (
+    LEASES_VERSION,
+    SILENT_SECONDS_MAX,
+    BackFrame,
+    Datagrams,
+    Frame,
+    Hello,
+    Ping,
+    Status,
+)
 from vsync.node.values.settings import normalized
 from vsync.types import Address
 
@@ -28,8 +37,6 @@ REDIAL_SECONDS: Final = 0.2
 FIRST_REDIAL_SECONDS: Final = 0.002
 """The first retries come quickly, because a dying process may still listen just after closing its connections."""
 OVERDUE: Final = 2
-SILENT_SECONDS_MAX: Final = 4
-"""A connection is replaced after this much silence, or after twice ``failure_seconds`` if that is longer."""
 PROGRESS_SECONDS: Final = 0.05
 """How often parts of frames are reported as signs of life."""
 RENEWAL_SECONDS: Final = 0.1

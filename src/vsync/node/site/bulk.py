@@ -18,9 +18,9 @@ from vsync.effects import OpenBulk
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.messages import StateBlock
 from vsync.node.net.network import Connection, Network
-from vsync.node.net.peers import REDIAL_SECONDS, SILENT_SECONDS_MAX
+from vsync.node.net.peers import REDIAL_SECONDS
 from vsync.node.site.driver import Driver
-from vsync.node.values.frames import Block, Bulk, Frame, Ping
+from vsync.node.values.frames import SILENT_SECONDS_MAX, Block, Bulk, Frame, Ping
 from vsync.types import Address
 from vsync.wire.codec import decode, encode
 

@@ -11,6 +11,8 @@ from vsync.node.net.network import Connection
 from vsync.node.site import bulk
 from vsync.node.values.frames import (
     Bulk,
+    Candidate,
+    Create,
     Evict,
     Fetch,
     ForceQuorum,
@@ -22,6 +24,7 @@ from vsync.node.values.frames import (
     Testimony,
     Tunnel,
 )
+from vsync.node.values.settings import normalized, split
 
 if TYPE_CHECKING:
     from vsync.node.supervision.supervisor import SiteSupervisor
@@ -46,6 +49,8 @@ def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None
         node.services.fetched(connection, frame)
     elif isinstance(frame, Nodes):
         node.changes.serve(connection, frame, node.services)
+    elif isinstance(frame, Create):
+        connection.send(replace(frame, answer=_create(node, frame)))
     elif isinstance(frame, Tunnel) and node.accept_tunnel:
         node.accept_tunnel(connection, frame)
     elif isinstance(frame, Evict):
@@ -56,6 +61,17 @@ def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None
         connection.send(replace(frame, refusal=refusal))
     else:
         raise RemoteProtocolError(f"unexpected {type(frame).__name__} frame")
+
+
+def _create(node: SiteSupervisor, request: Create) -> Candidate:
+    """Take the permission to create a cluster, if the request has one, and describe the node as it was before."""
+    settings, address = node.settings, normalized(node.settings.address)
+    machine = settings.machine or split(address)[0]
+    refusal = node.machine.refusal_to_create()
+    if listed := request.nodes:
+        node.handle(lambda: node.machine.permitted(request.cluster, listed))
+        node.reconsider()
+    return Candidate(address, machine, settings.voting, settings.join, node.roster.last_restore, refusal)
 
 
 def _evict(node: SiteSupervisor, request: Evict) -> str:

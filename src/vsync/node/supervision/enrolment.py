@@ -125,6 +125,4 @@ class Enrolment:
             self.problem = f"{address} refuses, because {answer.refusal}"
         elif not answer.running:
             self.problem = f"{address} is not ready"
-            if self._roster.last_restore and not self._roster.listed.nodes and self._settings.join:
-                self.problem += "; to bootstrap a restored cluster, set cluster instead of join"
         return address, answer

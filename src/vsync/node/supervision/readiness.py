@@ -10,9 +10,9 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.creation import has_been_a_site
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.lifecycle.roster import Roster, numbers_of
-from vsync.node.lifecycle.stored import StoredState
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
 from vsync.node.storage.persistent_state import FILE
@@ -27,13 +27,16 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
     if machine.is_stopping:
         return "nothing: it is stopping"
     if not machine.roster.me:
-        return f"an entry in the list of nodes: {enrolment_problem or _unlisted(machine.roster)}"
+        cause = enrolment_problem or _unlisted(machine.roster)
+        if not machine.refusal_to_create():
+            cause += f". If the cluster does not exist yet, {_init(settings)}"
+        return f"an entry in the list of nodes: {cause}"
     if driver and driver.site.has_directory():
         if driver.check_activity():
             return ""
         if driver.has_majority and machine.view and not machine.has_quorum():
             present = [site.site for site in machine.view.sites if site not in driver.site.suspects()]
-            return f"half of the listed voters: {_too_few(present, settings.address, machine.roster)}"
+            return f"half of the listed voters: {_too_few(present, settings.address, peers)}"
         if driver.has_majority:
             return "a lease from more than half of its view: if round trips are that slow, raise lease_seconds"
         if spared := [peers.roster.address_of(site.site) for site in driver.site.spared()]:
@@ -45,6 +48,9 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
         return f"more than half of its view: {cause}"
     if discovery.system:
         return "its first view"
+    if chosen := machine.obstructed():
+        missed = _listed([peers.roster.address_of(number) for number in chosen if number in peers.unreached()])
+        return f"a connection with {missed}: check the network. Until then, it stays out so that the others can serve"
     if reason := _refuses_to_bootstrap(machine, peers):
         return reason
     if (number := running_node(peers)) is not None:
@@ -54,7 +60,7 @@ def waits_for(machine: LifecycleMachine, peers: Peers, driver: Driver | None, en
     if absent := [address for number, address in peers.others.items() if number in discovery.members - {*peers.heard}]:
         if number := min(discovery.members.intersection(peers.incompatible), default=0):
             return f"{_listed(absent)}, but cannot work with {peers.others[number]}: {peers.incompatible[number]}"
-        return _no_restart(absent, settings, peers, machine.stored)
+        return _no_restart(absent, peers)
     return "the other nodes to bootstrap the cluster"
 
 
@@ -80,7 +86,15 @@ def _refuses_to_bootstrap(machine: LifecycleMachine, peers: Peers) -> str:
             f"{_listed(unlisted)}, which may have a later list of nodes: start them; if they were removed, "
             "take them out of the setting join"
         )
+    if not machine.may_create(peers.heard):
+        return f"a cluster, since all its nodes are empty. If it does not exist yet, {_init(machine.settings)}"
+    if machine.still_listens(peers.heard, doubts=machine.discovery.would_doubt(peers.heard)):
+        return f"{machine.listen_ms / 1000:g} s after its start, in which a cluster that has had it could still call"
     return ""
+
+
+def _init(settings: Settings) -> str:
+    return f"create it with `vsync member init {settings.address}`"
 
 
 def _unlisted(roster: Roster) -> str:
@@ -89,30 +103,46 @@ def _unlisted(roster: Roster) -> str:
     return "it was removed, and asks whether it is back" if roster.is_removed else "it has asked for one"
 
 
-def _too_few(present: Collection[int], survivor: str, roster: Roster) -> str:
+def _too_few(present: Collection[int], survivor: str, peers: Peers) -> str:
     """Return how to continue when a view has shrunk below what a cluster with a logged service needs."""
+    roster = peers.roster
     absent = _listed([roster.address_of(number) for number in numbers_of(roster.listed, "voter").difference(present)])
-    force = f"run `vsync force-quorum {survivor}`"
-    return f"start {absent} with their data directories; if those are lost for good, {force}"
+    return f"start {absent} with their data directories; if those are lost for good, {_last_resort(survivor, peers)}"
 
 
-def _no_restart(absent: Collection[str], settings: Settings, peers: Peers, stored: StoredState) -> str:
+def _last_resort(survivor: str, peers: Peers) -> str:
+    """Return the advice for nodes that are gone. Forcing a quorum beside a majority that runs would split the cluster.
+
+    A silent node may be running behind a partition. So the command is named only if so many voters are known to be
+    down, or to have lost their data, that no majority is left on either side.
+    """
+    roster, hellos = peers.roster, {**peers.heard, peers.roster.number: peers.hello}
+    voters = numbers_of(roster.listed, "voter")
+    down = {number for number, hello in hellos.items() if not (hello.view or has_been_a_site(hello))}
+    if roster.trusts_refusals:
+        down |= peers.refused
+    left = voters - down
+    if 2 * max(len(left & hellos.keys()), len(left - {roster.number})) > len(voters):
+        return "follow the page Recovery of the manual"
+    return f"run `vsync force-quorum {survivor}`"
+
+
+def _no_restart(absent: Collection[str], peers: Peers) -> str:
     """Return why the nodes that run do not start the cluster without the ``absent`` ones."""
-    records = majority_restart.records_in([peers.hello, *peers.heard.values()])
-    if not stored.counts and not records:
+    roster, hellos = peers.roster, [peers.hello, *peers.heard.values()]
+    records = {hello.number: record for hello in hellos if (record := hello.stored or hello.record)}
+    if not records:
         return f"{_listed(absent)} to bootstrap the cluster: all nodes must be running and connected"
     restore = "if they are lost for good, see `vsync restore`"
-    if majority_restart.are_majority(records, peers.roster.listed) and (awaited := majority_restart.awaited(records)):
-        names = _listed([peers.roster.address_of(number) for number in awaited])
+    if majority_restart.may_restart(records, roster.listed):
+        return f"{_listed(absent)}; without them, the cluster restarts in a few seconds if the others reach each other"
+    if majority_restart.are_majority(records, roster.listed) and (awaited := majority_restart.awaited(records)):
+        names = _listed([roster.address_of(number) for number in awaited])
         return f"{names}, which ran last and may have continued without these nodes: start them; {restore}"
-    if 2 * len((voters := numbers_of(peers.roster.listed, "voter")) - {peers.roster.number, *peers.heard}) >= len(
-        voters
-    ):
-        return f"{_listed(absent)} to restart the cluster: more than half of the nodes must be running; {restore}"
-    return (
-        f"{_listed(absent)}; without them, the cluster restarts in a few seconds if more than half of the nodes have "
-        f"their data directories and run this release. If it does not, start them; {restore}"
-    )
+    need = "more than half of the nodes must be running"
+    if empty := [roster.address_of(hello.number) for hello in hellos if hello.number not in records]:
+        need += f" with their data, and {_listed(empty)} has none"
+    return f"{_listed(absent)} to restart the cluster: {need}; {restore}"
 
 
 def running_node(peers: Peers) -> int | None:
@@ -141,7 +171,7 @@ def _not_admitted(status: Mapping[str, Any] | None, address: str, settings: Sett
         return f", which requires a connection with every member: check the network between this node and {names}"
     present = [site.site for site in voters if site not in missing]
     if not status.get("has_majority", True) and 2 * len(present) < len(numbers_of(peers.roster.listed, "voter")):
-        return f", which has fewer than half of the listed voters: {_too_few(present, address, peers.roster)}"
+        return f", which has fewer than half of the listed voters: {_too_few(present, address, peers)}"
     return ""
 
 
@@ -164,7 +194,7 @@ def _no_majority(
             witnesses.append(address)
         else:
             forgotten.append(address)
-    force = f"run `vsync force-quorum {survivor}`" if set(sites).difference(missing) else "see `vsync restore`"
+    force = _last_resort(survivor, peers) if set(sites).difference(missing) else "see `vsync restore`"
     if 2 * (len(sites) - len(forgotten)) <= len(sites):
         return f"{_listed(forgotten)} restarted without a data directory and cannot vote; to continue, {force}"
     if 2 * (len(sites) - len(forgotten) - len(unreachable)) <= len(sites):

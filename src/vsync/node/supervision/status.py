@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from vsync.node.host.metrics import COUNTERS
+from vsync.node.lifecycle.creation import announces_risk
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.supervision.disk_gauge import DiskGauge
 from vsync.node.supervision.supervisor import SiteSupervisor
@@ -89,6 +90,7 @@ class StatusReporter:
             "lacks_services": self._missing_services(),
             "sick_members": [each._asdict() for each in self._sick_members()],
             "prefer_availability": supervisor.settings.prefer_availability,
+            "could_split": self._could_split(),
             "era": roster.listed.era,
             "system": supervisor.discovery.system,
             "site": str(site.who) if site else None,
@@ -118,6 +120,13 @@ class StatusReporter:
     def _sick_members(self) -> list[SickMember]:
         driver = self.supervisor.driver
         return sick_members(group.name for group in driver.site.all_groups()) if driver else []
+
+    def _could_split(self) -> list[str]:
+        """The nodes whose settings would let them create a second cluster after a lost disk, as last announced."""
+        peers, roster = self.supervisor.peers, self.supervisor.roster
+        hellos = {**peers.last, roster.number: peers.hello}
+        risky = {number for number, hello in hellos.items() if announces_risk(hello, roster)}
+        return [address for number, address in roster.addresses.items() if number in risky]
 
     def _lacking_states(self) -> list[str]:
         return sorted({name for client in self.supervisor.clients() for name in client.awaited()})

@@ -23,9 +23,9 @@ from vsync.messages import JoinRequest
 from vsync.node.host.log import Log
 from vsync.node.host.metrics import HISTOGRAMS, Histogram
 from vsync.node.lifecycle import interface as lifecycle
+from vsync.node.lifecycle.creation import LISTEN_MS
 from vsync.node.lifecycle.discovery import DiscoveryMachine
 from vsync.node.lifecycle.machine import LifecycleMachine
-from vsync.node.lifecycle.state import LISTEN_MS
 from vsync.node.net.network import Clock, Connection, Network
 from vsync.node.net.peers import REDIAL_SECONDS, Peers
 from vsync.node.site import bulk, resignation
@@ -43,6 +43,7 @@ from vsync.node.supervision import readiness
 from vsync.node.supervision.dispatch import dispatch
 from vsync.node.supervision.enrolment import Enrolment
 from vsync.node.supervision.node_changes import NodeChanges
+from vsync.node.supervision.service_health import health_of
 from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.node.values.frames import (
     NODES_VERSION,
@@ -74,7 +75,8 @@ class SiteSupervisor:
         self.steps = NodeRecorder(settings, self.log, network.clock) if network.clock else None
         self.counts: Counter[str] = Counter()
         self.latencies = {name: Histogram() for name in HISTOGRAMS}
-        self.machine = LifecycleMachine(settings, network.name())
+        is_late = network.may_be_dialled_late(settings)
+        self.machine = LifecycleMachine(settings, network.name(), may_be_dialled_late=is_late)
         self.roster = self.machine.roster
         self.peers = Peers(self.roster, network, self, self.discovery.hello(), self.log)
         self.send_datagram = self.peers.send_datagram
@@ -96,6 +98,7 @@ class SiteSupervisor:
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._waits_for = self._stays_for = ""
         self._is_done = False
+        self._waiting_processes = 0
         self._removed: dict[int, Hello] = {}  # what removed nodes have announced, before they were turned away
 
     def load_state(self) -> None:
@@ -112,7 +115,7 @@ class SiteSupervisor:
         self.is_open, self._on_failure, self._on_removal = True, on_failure, on_removal
         roster = self.roster
         self.peers.follow_roster(())
-        if self.machine.listens_first:
+        if self.settings.directory or self.settings.new:
             asyncio.get_running_loop().call_later((LISTEN_MS + 1) / 1000, self.reconsider)
         if self.settings.contacts:
             self.start(self._enrolment.run(lambda: not (self.discovery.system or readiness.running_node(self.peers))))
@@ -186,7 +189,11 @@ class SiteSupervisor:
             if self.services and driver and not driver.ended and driver.site.has_directory() and driver.was_active:
                 return self.services
             self._changed.clear()
-            await self._changed.wait()
+            self._waiting_processes += 1
+            try:
+                await self._changed.wait()
+            finally:
+                self._waiting_processes -= 1
         if self.machine.phase is lifecycle.Phase.REMOVED:
             raise InputError(self.failure)
         raise StorageError(self.failure) if self.failure else Refused(NOT_OPEN)
@@ -213,6 +220,8 @@ class SiteSupervisor:
         if self.services:
             self.services.tick()
         self.handle(self.machine.tick)
+        health = health_of(self.peers, self.driver, has_waiting_process=self._waiting_processes > 0)
+        self.handle(lambda: self.machine.health_checked(health))
         self.reconsider()
         if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
             self.peers.send(number, Status())
@@ -457,7 +466,7 @@ class SiteSupervisor:
 
     def _warn_if_outgrown(self) -> None:
         if self.roster.is_outgrown:
-            remedy = "replace it by join, with the addresses of the other nodes"
+            remedy = "replace it by join, with the addresses of all nodes"
             self.log.warning("after a disk fault, the setting cluster could bootstrap a second cluster", remedy=remedy)
 
     def _end_site(self, reason: str) -> None:

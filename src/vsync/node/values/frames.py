@@ -30,6 +30,9 @@ NODES_VERSION: Final = 6
 REPLIES_VERSION: Final = 7
 """The version that adds the packet ``DirectReply``."""
 
+SILENT_SECONDS_MAX: Final = 4
+"""A connection is replaced after this much silence, or after twice ``failure_seconds`` if that is longer."""
+
 LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
 NAME_MAX: Final = 300
@@ -79,6 +82,18 @@ class Record(msgspec.Struct, frozen=True):
     last_list: NodeList | None = None
 
 
+class Links(msgspec.Struct, frozen=True):
+    """What a node announces so that a majority can be found whose nodes reach each other.
+
+    ``vsync.node.lifecycle.giving_way`` explains the fields.
+    """
+
+    unreached: tuple[Number, ...] = ()
+    is_fit: bool = True
+    choice: tuple[Number, ...] = ()
+    in_the_way: tuple[Number, ...] = ()
+
+
 class Hello(_Frame, frozen=True, kw_only=True):
     """A node's description of itself. It is the first frame of a connection, and is sent again when it changes.
 
@@ -103,6 +118,10 @@ class Hello(_Frame, frozen=True, kw_only=True):
     ``doubts`` if too few of its nodes have their disks to vouch for the watermarks. If it has installed or confirmed
     the list ``nodes``, then ``confirmed_in`` names the last system in which it has been a site. Only a node that
     ``checks_views`` may be sent a ``ViewCheck``.
+
+    Its ``permission`` to create a cluster is lasting if it has the setting ``cluster``, and it ``could_split`` the
+    cluster if that has become dangerous (``vsync.node.lifecycle.creation``). Older releases announce neither of these,
+    nor their ``links``.
     """
 
     versions: tuple[int, int]
@@ -137,6 +156,9 @@ class Hello(_Frame, frozen=True, kw_only=True):
     doubts: bool = False
     confirmed_in: str = ""
     checks_views: bool = False
+    permission: Literal["lasting", "once", "none"] = "lasting"
+    could_split: bool | None = None
+    links: Links | None = None
 
     def as_json(self) -> dict[str, Any]:
         """Return whose announcement this is, for a recorded step."""
@@ -292,6 +314,28 @@ class Nodes(_Frame, frozen=True):
     answer: NodesAnswer | None = None
 
 
+class Candidate(msgspec.Struct, frozen=True):
+    """A node's settings, when its data directory was ``restored``, and why it cannot be in a new cluster, if so."""
+
+    address: str
+    machine: str
+    voting: bool
+    join: tuple[str, ...]
+    restored: int
+    refusal: str
+
+
+class Create(_Frame, frozen=True):
+    """An operator's permission to create a ``cluster`` of these ``nodes``; without them, only a question.
+
+    It is echoed with the ``answer``.
+    """
+
+    cluster: str = ""
+    nodes: NodeList | None = None
+    answer: Candidate | None = None
+
+
 class Tunnel(_Frame, frozen=True):
     """Bytes between a node and a process that an operator's command runs there."""
 
@@ -309,7 +353,7 @@ BackFrame = LeaseFrame | ViewCheck
 """What goes on the connection that the receiver has dialled, where it waits behind no multicast."""
 Frame = (
     Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | ForceQuorum | BackFrame | Fetch
-    | StatePiece | Credit | Evict | RaiseWatermark | Tunnel | Nodes
+    | StatePiece | Credit | Evict | RaiseWatermark | Tunnel | Nodes | Create
 )  # fmt: skip
 
 decoded: Final = decoder_of(Frame)

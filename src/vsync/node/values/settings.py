@@ -31,8 +31,9 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     Attributes:
         address: Where the other nodes reach this one, as ``host:port``. Required unless ``socket`` is set.
-        cluster: The addresses of all nodes, in any order, spelled the same way at every node; or one host name that
-            resolves to them. Once the list of nodes has been changed, it is only the first list.
+        cluster: Instead of ``join``, for nodes that keep no data: the addresses of all nodes, in any order, spelled the
+            same way at every node; or one host name that resolves to them. They create a cluster whenever they are
+            all empty. Once the list of nodes has been changed, it is only the first list.
         machines: A name for the host of each node, in the order of ``cluster``; without such a list, for this node's
             host alone. Defaults to the hosts in the addresses.
         socket: The Unix socket of a daemon. An application that uses a daemon needs only this, and a
@@ -59,8 +60,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         trust_refusals: Whether a refused connection proves that a node has stopped. By default it does only if all
             addresses are loopback.
         processes_max: How many processes a daemon serves at once. It refuses further ones.
-        join: Instead of ``cluster``: one or more nodes of a running cluster, to which this node adds itself. A host
-            name stands for all its addresses.
+        join: Nodes of the cluster, which this node asks to admit it. ``vsync member init`` creates a cluster of them.
+            A host name stands for all its addresses.
         voting: Whether a node that adds itself becomes a voter. Turn it off for a client.
         services: The names of the services, or other groups, that this node should run. It is ready only while each has
             a member at this node that has its state. With a daemon, this is a setting of the daemon.

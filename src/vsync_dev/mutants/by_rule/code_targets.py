@@ -44,6 +44,7 @@ TARGETS: Final = {
             "models/node/test_lifecycle_rules.py",
             "models/node/test_lifecycle_lists.py",
             "models/node/test_lifecycle_records.py",
+            "models/node/test_giving_way_rules.py",
         ),
         loops=False,
     ),

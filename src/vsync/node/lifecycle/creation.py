@@ -1,0 +1,70 @@
+"""Creation: when nodes with empty data directories may begin a cluster.
+
+An empty node cannot tell its first start from a start with a new disk. Suppose that A begins alone, with the setting
+``cluster`` naming itself, and that B and C are added later. A loses its disk. Its settings still say that it is the
+whole cluster, so it creates a second one, beside that of B and C.
+
+Nodes with the setting ``join`` cannot make that mistake. They create a cluster only when ``vsync member init`` has
+given each of them a *permission*, which lasts for one attempt and is never stored.
+
+The setting ``cluster`` is a lasting permission. The best that such a node can do is to wait until every node that knows
+better has had the time to dial it.
+
+Spec: Creation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final
+
+from vsync.node.lifecycle.roster import Roster
+from vsync.node.values.frames import SILENT_SECONDS_MAX, Hello
+from vsync.node.values.settings import Settings
+
+LISTEN_MS: Final = 500
+"""How long an empty node waits to be dialled, if the others saw its last process end. They dial five times a second."""
+RECONNECT_SECONDS: Final = 3
+"""The time that another node needs to notice that a connection has timed out, and to open a new one."""
+
+
+def listen_ms(settings: Settings, *, may_be_dialled_late: bool) -> int:
+    """Return how long an empty node waits to be dialled.
+
+    A host that dies closes no connection. The other nodes dial it again only when theirs have timed out.
+    """
+    if not may_be_dialled_late:
+        return LISTEN_MS
+    silence_seconds = max(SILENT_SECONDS_MAX, 2 * settings.failure_seconds)
+    return round(1000 * (silence_seconds + RECONNECT_SECONDS))
+
+
+def has_been_a_site(hello: Hello) -> bool:
+    """Whether a seeking node still has the data directory with which it was in a view."""
+    return bool(hello.generation or hello.stored or hello.record)
+
+
+def may_create(founders: Collection[Hello]) -> bool:
+    """Whether these nodes may bootstrap a system of the first list.  Spec: Creation!MayCreate."""
+    if any(has_been_a_site(hello) or hello.permission == "lasting" for hello in founders):
+        return True
+    # One permission is not enough: a node that was partitioned during the first start may still have its own when
+    # the others have lost their disks.
+    return all(hello.permission == "once" for hello in founders)
+
+
+def could_split(roster: Roster) -> bool:
+    """Whether a node's settings would let it create a cluster beside a running one, if it had lost its disk."""
+    settings = roster.settings
+    if settings.join:
+        return False
+    needs_only_some = settings.new and len(settings.cluster) > 2
+    return roster.is_outgrown or needs_only_some or settings.names_nodes
+
+
+def announces_risk(hello: Hello, roster: Roster) -> bool:
+    """Whether another node ``could_split``. An older release does not say, so each of its first nodes is taken to."""
+    if hello.could_split is not None:
+        return hello.could_split
+    added = {node.number: node.added for node in roster.listed.nodes if node.role == "voter"}
+    return added.get(hello.number) == 0 and any(added.values())

@@ -1,0 +1,183 @@
+"""Giving way: how a majority of nodes that reach each other gets to serve, whatever the links of the others do.
+
+All nodes of a view must reach each other. So if the link between A and C breaks, one of them stays outside, say C. If
+A's application then stops, B and C could serve, but C cannot join while A is in the view. A has to give way.
+
+Once a second, each node announces its ``Links``: whom it does not reach, and whether it is *fit*, which means that it
+has a member of each service that lacks members. A node that has been unable to serve for a while also announces a
+*choice*: the best majority that it sees, of which it is a part, and whose nodes all reach each other. All rank such
+majorities alike, and each node of the best one sees it, so these agree. Two majorities share a node, so no other is
+agreed. A node that reaches only a part of the agreed majority is *in the way*: it ends its site, and takes no part in
+joins and restarts until the majority serves or chooses again.
+
+Nothing here matters for safety, since a site may end at any time, and any announcement may be ignored.
+
+Nodes do not take turns at evicting each other. Nobody chooses while the view serves, and of two majorities that are
+equally fit, the one in the view wins. A node outside cannot know whether its member would work, so one that has given
+way counts as unfit for a time that doubles whenever it has to do so again.
+
+Spec: GivingWay.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import combinations
+from typing import Final
+
+from attrs import frozen
+from msgspec.structs import replace
+
+from vsync.node.lifecycle import majority_restart
+from vsync.node.lifecycle.roster import numbers_of
+from vsync.node.values.frames import Hello, Links
+from vsync.types import NodeList
+
+Hellos = Mapping[int, Hello]
+"""The announcements of a node and of those that it hears, by node number."""
+
+CONFIRMATIONS: Final = 2
+"""For how many seconds a node must be in the way. A link that has come back is announced a second late."""
+FIRST_REST: Final = 4
+"""How long a node counts as unfit when it has given way, in units of its patience. The others may have to restart."""
+_NO_NEWS: Final = Links()
+
+
+@frozen(kw_only=True)
+class Health:
+    """How a node and its services are doing.
+
+    Attributes:
+        unreached: The nodes with which it lacks a working connection in either direction.
+        is_short: A logged service waits for more members, or for a sick one that is needed.
+        lacks_member: It has no healthy member for such a service. Without a site: it could not have one.
+    """
+
+    unreached: tuple[int, ...] = ()
+    is_short: bool = False
+    lacks_member: bool = False
+
+
+def links_of(hello: Hello) -> Links:
+    """Return what a node announces about its links. One that has nothing to report leaves that out."""
+    return hello.links or _NO_NEWS
+
+
+def are_linked(one: Hello, other: Hello) -> bool:
+    """Whether two nodes reach each other."""
+    return other.number not in links_of(one).unreached and one.number not in links_of(other).unreached
+
+
+def can_take_part(hello: Hello) -> bool:
+    """Whether a node is in a view, or could enter one that has no lease. One that has lost its disk could not."""
+    return bool(hello.view or hello.generation or not hello.durable)
+
+
+def majorities(nodes: frozenset[int], hellos: Hellos, voters: int) -> Iterator[frozenset[int]]:
+    """Yield majorities among these nodes in which all reach each other, including all that cannot be extended.
+
+    Spec: GivingWay!Majorities.
+    """
+    if 2 * len(nodes) <= voters:
+        return
+    broken = (one for one, other in combinations(sorted(nodes), 2) if not are_linked(hellos[one], hellos[other]))
+    if (node := next(broken, None)) is None:
+        yield nodes
+        return
+    neighbours = frozenset(other for other in nodes if are_linked(hellos[node], hellos[other]))
+    yield from majorities(nodes - {node}, hellos, voters)
+    yield from majorities(neighbours, hellos, voters)
+
+
+def rank(nodes: frozenset[int], hellos: Hellos) -> tuple[int, int, int, list[int]]:
+    """Return a key by which all nodes find the same majority best.  Spec: GivingWay!Rank."""
+    fit = sum(links_of(hellos[number]).is_fit for number in nodes)
+    in_view = sum(bool(hellos[number].view) for number in nodes)
+    return fit, in_view, len(nodes), sorted(nodes)
+
+
+def choice_of(own: Hello, hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
+    """Return the best majority that a node is in; none if there is none.  Spec: GivingWay!Choose."""
+    voters = numbers_of(listed, "voter")
+    able = [hello for hello in hellos.values() if hello.number in voters and can_take_part(hello)]
+    near = frozenset(hello.number for hello in able if are_linked(own, hello))
+    if own.number not in near:
+        return ()
+    found = majorities(near, hellos, len(voters))
+    return tuple(sorted(max(found, key=lambda nodes: rank(nodes, hellos), default=())))
+
+
+def in_the_way(choice: tuple[int, ...], hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
+    """Return the nodes that reach only a part of a majority, if that is agreed.  Spec: GivingWay!IsInTheWay."""
+    chosen = [hellos[number] for number in choice]
+    if not chosen or any(links_of(hello).choice != choice for hello in chosen):
+        return ()
+    # Without a site among them, they have to restart the cluster. That may need the very node that is in the way.
+    records = {hello.number: hello.stored for hello in chosen if hello.stored}
+    if not any(hello.system for hello in chosen) and not majority_restart.may_restart(records, listed):
+        return ()
+    unreached = [set(links_of(hello).unreached) for hello in chosen]
+    return tuple(sorted(set.union(*unreached) - set.intersection(*unreached)))
+
+
+class GivingWay:
+    """What one node announces about its links, and whether it has to give way. It counts time in calls of ``tick``.
+
+    Args:
+        patience_seconds: How long a node is unable to serve before it chooses. Ordinary failures are handled by then.
+        proof_seconds: How long it must serve to show that it is fit. A disk that hangs is noticed by then.
+    """
+
+    def __init__(self, patience_seconds: float, proof_seconds: float) -> None:
+        self.links: Links | None = None
+        self._patience_seconds = patience_seconds
+        self._proof_seconds = proof_seconds
+        self._served_seconds = self._stalled_seconds = self._lacking_seconds = self._in_the_way_seconds = 0
+        self._rest_seconds = 0.0  # how much longer it counts as unfit
+        self._times_given_way = 0  # since it has last shown that it is fit
+
+    def tick(self, own: Hello, heard: Hellos, listed: NodeList, health: Health, *, serves: bool) -> None:
+        """Renew ``links``. The node ``serves`` if it has a lease, in a working view with a majority of the voters."""
+        self._count(health, serves=serves and not health.is_short)
+        is_fit = self._rest_seconds <= 0 and self._lacking_seconds < self._patience_seconds
+        self.links = Links(unreached=health.unreached, is_fit=is_fit)
+        if self._stalled_seconds >= self._patience_seconds:
+            own = replace(own, links=self.links)
+            self.links = replace(self.links, choice=choice_of(own, {**heard, own.number: own}, listed))
+            hellos = {**heard, own.number: replace(own, links=self.links)}
+            self.links = replace(self.links, in_the_way=in_the_way(self.links.choice, hellos, listed))
+        if self.links == _NO_NEWS:
+            self.links = None
+        self._in_the_way_seconds = self._in_the_way_seconds + 1 if self.obstructed(own.number, heard) else 0
+
+    def obstructed(self, number: int, heard: Hellos) -> tuple[int, ...]:
+        """Return the agreed majority for which this node is in the way, if it still misses one of those."""
+        unreached = (self.links or _NO_NEWS).unreached
+        for links in map(links_of, heard.values()):
+            if number in links.in_the_way and not set(links.choice).isdisjoint(unreached):
+                return links.choice
+        return ()
+
+    def without_obstacles(self, heard: Hellos) -> Hellos:
+        """Leave out the nodes that are in the way, so that they are neither admitted nor waited for."""
+        announced = [self.links or _NO_NEWS, *map(links_of, heard.values())]
+        obstacles = {number for links in announced for number in links.in_the_way}
+        return {number: hello for number, hello in heard.items() if number not in obstacles}
+
+    @property
+    def is_due(self) -> bool:
+        """Whether the node has been in the way for long enough to end its site."""
+        return self._in_the_way_seconds >= CONFIRMATIONS
+
+    def give_way(self) -> None:
+        """Note that the node ends its site for a majority.  Spec: GivingWay!GiveWay."""
+        self._rest_seconds = FIRST_REST * self._patience_seconds * 2**self._times_given_way
+        self._times_given_way += 1
+
+    def _count(self, health: Health, *, serves: bool) -> None:
+        self._served_seconds = self._served_seconds + 1 if serves else 0
+        self._stalled_seconds = 0 if serves else self._stalled_seconds + 1
+        self._lacking_seconds = self._lacking_seconds + 1 if health.lacks_member else 0
+        self._rest_seconds -= 1
+        if self._served_seconds >= self._proof_seconds:
+            self._times_given_way = 0
