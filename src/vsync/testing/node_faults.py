@@ -128,6 +128,28 @@ class HangDisk:
 
 
 @frozen
+class SlowDisk:
+    """Each write at the node takes so long, until a ``RepairDisk``."""
+
+    node: int
+    seconds: float
+
+
+@frozen
+class FillDisk:
+    """Something else fills the node's disk, until a ``RepairDisk``."""
+
+    node: int
+
+
+@frozen
+class RepairDisk:
+    """The node's disk no longer hangs, and is neither slow nor filled."""
+
+    node: int
+
+
+@frozen
 class AddNode:
     """An operator adds a node on a new host."""
 
@@ -177,7 +199,7 @@ class Restore:
 
 
 Instant = Crash | Start | Partition | Heal | Pause | LimitBandwidth | SkewClock
-DiskFault = LoseDisk | DamageDisk | HangDisk
+DiskFault = LoseDisk | DamageDisk | HangDisk | SlowDisk | FillDisk | RepairDisk
 Command = AddNode | RemoveNode | ReplaceNode | ForceQuorum | BackUp | Restore
 Fault = Instant | Stop | Wait | DiskFault | Command | InterruptRemoval
 
@@ -234,10 +256,12 @@ async def inject(cluster: Cluster, *faults: Fault) -> None:
         match fault:
             case Stop(nodes):
                 for node in nodes:
+                    if cluster._is_paused(node):  # a paused node would never finish
+                        cluster.resume(node)
                     await cluster.stop(node)
             case Wait(seconds):
                 await asyncio.sleep(seconds)
-            case LoseDisk() | DamageDisk() | HangDisk():
+            case LoseDisk() | DamageDisk() | HangDisk() | SlowDisk() | FillDisk() | RepairDisk():
                 if fault.node in cluster.numbers:
                     await _break_disk(cluster, fault)
             case AddNode() | RemoveNode() | ReplaceNode() | ForceQuorum() | BackUp() | Restore():
@@ -270,6 +294,12 @@ def inject_now(cluster: Cluster, *faults: Instant) -> None:
                 cluster.skew_clock(node, seconds)
             case _:
                 assert_never(fault)
+
+
+def repairs(cluster: Cluster) -> list[Fault]:
+    """Return the steps that end all pauses, and repair the disks that are slow or filled."""
+    paused = [Pause(node, is_paused=False) for node in cluster.numbers if cluster._is_paused(node)]
+    return [*paused, *(RepairDisk(node) for node in cluster.numbers if cluster._disk(node).is_impaired)]
 
 
 async def give(cluster: Cluster, command: Command) -> bool:
@@ -330,5 +360,11 @@ async def _break_disk(cluster: Cluster, fault: DiskFault) -> None:
             await cluster.damage_files(node, files, at=at)
         case HangDisk(node):
             cluster.hang_disk(node)
+        case SlowDisk(node, seconds):
+            cluster.slow_disk(node, seconds)
+        case FillDisk(node):
+            cluster.fill_disk(node)
+        case RepairDisk(node):
+            cluster.repair_disk(node)
         case _:
             assert_never(fault)

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial, wraps
 from operator import attrgetter
+from pathlib import Path
 from typing import Any, ClassVar, Final, Self, TypeVar
 
 import hypothesis
@@ -29,8 +30,8 @@ T = TypeVar("T")
 Rule = TypeVar("Rule", bound=Callable[..., None])
 
 FAULTS: Final = (
-    *("crash", "stop", "restart", "fail_all", "swap", "partition"),
-    *("lose_disk", "damage_disk", "hang_disk"),
+    *("crash", "stop", "restart", "fail_all", "swap", "crash_loop", "pause", "partition", "cut_link"),
+    *("lose_disk", "damage_disk", "roll_back_disk", "hang_disk", "slow_disk", "fill_disk"),
     *("add_node", "remove_node", "replace_node", "force_quorum", "back_up", "restore"),
 )
 NODES_MAX: Final = 7
@@ -134,6 +135,7 @@ class NodesMachine(RuleBasedStateMachine):
         self.backups = 0
         self._saved: Any = None  # what ``before_backup`` returned for the last of them
         self._is_up = False
+        self._copies: dict[Path, dict[str, bytes]] = {}  # of each data directory, for ``roll_back_disk``
         self._earlier_error = sys.exception()
 
     async def main(self, node: Node) -> object:
@@ -306,16 +308,39 @@ class NodesMachine(RuleBasedStateMachine):
         self._inject(node_faults.Crash(tuple(nodes), power=False), node_faults.Start(others), then=then)
 
     @_fault
+    @_if_any(_running)
+    @rule(node=_one_of(_running), times=st.sampled_from([4, 2]), then=_THEN)
+    def crash_loop(self, node: int, times: int = 4, then: float = SETTLE_SECONDS) -> None:
+        """The node loses power every two seconds, so many times, and starts again a second after each."""
+        down = node_faults.Crash((node,), power=False), node_faults.Wait(1), node_faults.Start((node,))
+        self._inject(*([*down, node_faults.Wait(1)] * times)[:-1], then=then)
+
+    @_fault
+    @_if_any(_running)
+    @rule(node=_one_of(_running), seconds=st.sampled_from([1.5, 0.5, 5, None]), then=_THEN)
+    def pause(self, node: int, seconds: float | None = 1.5, then: float = SETTLE_SECONDS) -> None:
+        """The node stands still, as after SIGSTOP: for so many seconds, or with None until ``heal``."""
+        end = [] if seconds is None else [node_faults.Wait(seconds), node_faults.Pause(node, is_paused=False)]
+        self._inject(node_faults.Pause(node), *end, then=then)
+
+    @_fault
+    @precondition(lambda self: len(self.cluster.numbers) > 1)
+    @rule(nodes=_some_of(_ALL, 2), one_way=st.booleans(), then=_THEN)
+    def cut_link(self, nodes: Sequence[int], one_way: bool = False, then: float = SETTLE_SECONDS) -> None:
+        """The link between these two nodes is cut; if ``one_way``, only from the first to the second."""
+        self._inject(node_faults.Partition(tuple(nodes[:1]), tuple(nodes[1:]), "out" if one_way else "both"), then=then)
+
+    @_fault
     @rule(nodes=_some_of(_ALL, 1, 1, 2, 3), then=_THEN)
     def partition(self, nodes: Sequence[int], then: float = SETTLE_SECONDS) -> None:
         """These nodes are partitioned from the others."""
         self._inject(node_faults.Partition(tuple(nodes)), then=then)
 
-    @precondition(lambda self: self.cluster._wires.cut)
+    @precondition(lambda self: self.cluster._wires.cut or node_faults.repairs(self.cluster))
     @rule(then=_THEN)
     def heal(self, then: float = SETTLE_SECONDS) -> None:
-        """All partitions end."""
-        self._inject(node_faults.Heal(), then=then)
+        """All partitions and pauses end, links work again, and disks that are slow or filled are repaired."""
+        self._inject(node_faults.Heal(), *node_faults.repairs(self.cluster), then=then)
 
     @_fault
     @rule(node=_NODE, then=_THEN)
@@ -335,6 +360,25 @@ class NodesMachine(RuleBasedStateMachine):
     def hang_disk(self, node: int, then: float = SETTLE_SECONDS) -> None:
         """Reads and writes of the node's logs no longer return, until it crashes."""
         self._inject(node_faults.HangDisk(node), then=then)
+
+    @_fault
+    @rule(node=_NODE, seconds=st.sampled_from([2, 0.4, 0.02]), then=_THEN)
+    def slow_disk(self, node: int, seconds: float = 2, then: float = SETTLE_SECONDS) -> None:
+        """Each write at the node takes so many seconds, until ``heal``."""
+        self._inject(node_faults.SlowDisk(node, seconds), then=then)
+
+    @_fault
+    @rule(node=_NODE, then=_THEN)
+    def fill_disk(self, node: int, then: float = SETTLE_SECONDS) -> None:
+        """Something else fills the node's disk, until ``heal``. A node that cannot store a vote exits."""
+        self._inject(node_faults.FillDisk(node), then=then)
+
+    @_fault
+    @rule(node=_NODE, files=st.sampled_from(["*", "*.log.*"]), then=_THEN)
+    def roll_back_disk(self, node: int, files: str = "*", then: float = SETTLE_SECONDS) -> None:
+        """The node crashes, and these of its files are put back to a copy from the beginning of the run."""
+        self._inject(then=0)
+        self._inject(node_faults.LoseDisk(node, files, self._copies.get(self.cluster.directory(node))), then=then)
 
     @_fault
     @precondition(lambda self: len(self.cluster.numbers) < self._nodes_max)
@@ -383,9 +427,10 @@ class NodesMachine(RuleBasedStateMachine):
     @precondition(lambda self: self.backups)
     @rule(everywhere=st.booleans(), then=_THEN)
     def restore(self, everywhere: bool = False, then: float = SETTLE_SECONDS) -> None:
-        """An operator ends all partitions, replaces the cluster by one from the last backup, and sees it start."""
-        self._inject(node_faults.Heal(), then=0)
+        """An operator heals the cluster, replaces it by one from the last backup, and sees that start."""
+        self.heal(then=0)
         if self._step(partial(node_faults.give, command=node_faults.Restore(everywhere)), 0):
+            self._copies.clear()  # they are of another cluster
             self.after_restore(self._saved)
             self._step(Cluster.ready, 0)
         self._inject(then=START_SECONDS + then)
@@ -411,4 +456,8 @@ class NodesMachine(RuleBasedStateMachine):
             self._is_up = True
             self._stepped.step(Cluster.ready)
             self._stepped.wait(START_SECONDS)
+            if "roll_back_disk" in self.faults:
+                self._copies = {
+                    self.cluster.directory(each): self.cluster.backup(each) for each in self.cluster.numbers
+                }
         return self._stepped.step(action, seconds=seconds + 120)

@@ -203,6 +203,9 @@ class NodeProcesses(Hosts):
             self._disks[host] = VirtualDisk(self._folder / str(host))
         return self._disks[host]
 
+    def _is_paused(self, number: int) -> bool:
+        return any(self._running[key].process.is_paused for key in self._parts([number], None))
+
     def _fail(self, error: BaseException, where: str = "") -> None:
         """End the run with this error, unless it has one already."""
         if not any(error is each for each in self._errors):  # it may pass through several tasks
@@ -260,13 +263,16 @@ class NodeProcesses(Hosts):
     def _start_daemon(self, number: int) -> None:
         async def serve() -> None:
             async with daemon:
-                await asyncio.Event().wait()
+                supervisor = daemon.site.supervisor
+                while not (supervisor.failure and process in process.disk.refused):
+                    await asyncio.sleep(1)
+                raise StorageError(supervisor.failure)  # ``vsync node`` exits, too
 
         settings = self._settings_of(number)
         plugs = Plug(self._wires, settings.address), Plug(self._wires, settings.socket, settings.address)
-        daemon = Daemon(settings, *plugs)
+        daemon, process = Daemon(settings, *plugs), VirtualProcess()
         self.sites[number] = daemon.site
-        self._launch(number, "daemon", _Running(VirtualProcess(), plugs, daemon.abort), serve)
+        self._launch(number, "daemon", _Running(process, plugs, daemon.abort), serve)
 
     def _start_application(self, number: int) -> None:
         has_started = False
@@ -309,7 +315,7 @@ class NodeProcesses(Hosts):
                     return
                 if isinstance(error, StorageError) and self._hosts[number] in self._damaged:
                     self._timeline.fault([number], "refuses", "its damaged files, and exits")
-                elif isinstance(error, StorageError) and running.process.disk.foreign_bytes:
+                elif isinstance(error, StorageError) and running.process in running.process.disk.refused:
                     self._timeline.fault([number], "exits", "because its disk is full")
                 else:
                     self._fail(error, f"at node {number}, ")

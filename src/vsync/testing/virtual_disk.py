@@ -44,9 +44,15 @@ class VirtualDisk:
         self.size = LARGE_BYTES
         self.foreign_bytes = 0  # what something else has written
         self.seconds = HEALTHY_SECONDS
+        self.refused: set[VirtualProcess] = set()  # the processes whose writes have failed while it was filled
         self._hung: set[VirtualProcess] = set()
         self._queues: dict[object, _Queue] = {}  # by thread, while it has work
         self._is_in_thread = False
+
+    @property
+    def is_impaired(self) -> bool:
+        """Whether it is slow, or something else has filled it."""
+        return self.seconds > HEALTHY_SECONDS or self.foreign_bytes > 0
 
     # -- Time -----------------------------------------------------------------------------------
 
@@ -144,7 +150,7 @@ class VirtualDisk:
     def check_room(self, database: Path, size: int) -> None:
         """Raise SQLite's error for a full disk, unless a database can commit so many more bytes."""
         if self.is_limited and size + COMMIT_BYTES > self._room_of(database):
-            raise _full()
+            raise self._full()
 
     @contextlib.contextmanager
     def committing(self, database: Path, sql: sqlite3.Connection) -> Iterator[None]:
@@ -155,11 +161,18 @@ class VirtualDisk:
             yield
             added_bytes = PAGE_BYTES * max(0, _pages_in_use(sql) - pages)
             if sql.total_changes != changes and added_bytes + COMMIT_BYTES > room:
-                raise _full()
+                raise self._full()
         else:
             yield
         if sql.total_changes != changes and self.seconds > HEALTHY_SECONDS and not self._is_in_thread:
             _loop().block(self.seconds, is_reported=False)
+
+    def _full(self) -> sqlite3.OperationalError:
+        if self.foreign_bytes and (process := PROCESS.get()):
+            self.refused.add(process)
+        error = sqlite3.OperationalError("database or disk is full")
+        error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_FULL, "SQLITE_FULL"
+        return error
 
     def _room_of(self, database: Path) -> int:
         """The free space, and the stale end of the database's write-ahead log, which is overwritten."""
@@ -198,12 +211,6 @@ def end_of_current_frames(wal: BinaryIO) -> int:
 def _pages_in_use(sql: sqlite3.Connection) -> int:
     ((pages,),) = sql.execute("SELECT page_count - freelist_count FROM pragma_page_count, pragma_freelist_count")
     return int(pages)
-
-
-def _full() -> sqlite3.OperationalError:
-    error = sqlite3.OperationalError("database or disk is full")
-    error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_FULL, "SQLITE_FULL"
-    return error
 
 
 def _loop() -> VirtualLoop:

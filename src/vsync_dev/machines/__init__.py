@@ -12,6 +12,7 @@ Begin with `state_machine`, whose class `Search` is the common base, and then wi
 - `site_model`: whole sites in the simulator. `recording` writes a failing run as a trace that can be replayed.
 
 `durability` stands apart: it searches whole nodes, with disks and an operator, on `vsync.testing.nodes_machine`.
+`durability_observers` has its watches, locks and sessions, and `durability_pace` its demands on the pace.
 `durability_runs` makes many such runs, also with the planted bugs of `durability_mutants`, and `lifecycle_steps`
 has TLC validate their steps.
 

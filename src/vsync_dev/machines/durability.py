@@ -1,14 +1,16 @@
 """The promise of durability, as the oracle of a state machine on whole nodes that keep a logged map.
 
-1. No update is lost that was acknowledged, or that a read has shown. If too many disks are gone for that, the service
-   must wait and not serve a shorter history. So *every* read must have all such updates, while a voter has its disk.
-2. The service runs whenever more than half of the voters run with their disks. A disk that hangs has failed.
-3. There are never two leaders.
+1. No update is lost that was acknowledged, or that a read or a watch has shown. If too many disks are gone for that,
+   the service must wait and not serve a shorter history. So *every* linearizable read must have all such updates, while
+   a voter has its disk. A disk that is rolled back at the worst moment can lose updates, but then a log has to say so.
+2. The service runs at the healthy pace whenever more than half of the voters run with their disks, and reach each other
+   (``durability_pace``). A disk that hangs, is slow or is full has failed, and so has a node that is paused.
+3. There are never two leaders, or two holders of a lock, and a session keeps its keys (``durability_observers``).
 4. No revision is handed out twice, and a removal that a restart has dropped does not take effect later.
 5. No node stops for good, unless the operator has asked to remove it.
 
-Clients run all the time: the first and the last node stand for election, each member reads when it has joined, and
-the oldest writes in each view.
+Clients run all the time: the first and the last node stand for election and take turns with a lock, each member
+reads when it has joined, every second one watches, and the oldest writes in each view.
 
 The oracle knows only which faults it has injected and what the calls returned. It does not ask the nodes what they
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
@@ -28,7 +30,6 @@ import contextlib
 import math
 from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from functools import partial
-from itertools import count
 from typing import ClassVar, Final, NamedTuple, TypeVar
 
 from hypothesis import strategies as st
@@ -40,6 +41,8 @@ from vsync.node import Excluded, Node, Refused
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.nodes_machine import NodesMachine
+from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME, Observers
+from vsync_dev.machines.durability_pace import PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
 
 T = TypeVar("T")
 
@@ -49,7 +52,6 @@ RESTART_SECONDS: Final = 8
 """How long a majority of the nodes needs to restart the cluster, and then the service."""
 LISTEN_SECONDS: Final = 7
 """How long a running node needs to reach one that has started."""
-UNKNOWN_OUTCOME: Final = (Excluded, tools.CallFailed)
 SETTING: Final = "the setting"
 """Stands among the keys for the change of a ``Configuration``."""
 
@@ -75,9 +77,14 @@ class DurabilitySearch(NodesMachine):
     def __init__(self) -> None:
         super().__init__()
         self._stores: dict[int, Store] = {}  # of the nodes at which the service runs
-        self._keys = count(1)
         self._promised: set[str] = set()  # the keys that were acknowledged or read
         self._revisions: set[int] = set()
+        self._observers = Observers(lambda: self._promised)
+        self._lock_users: dict[int, Node] = {}  # each runs until its node crashes, whatever ``main`` does
+        self._deadlines = Deadlines()
+        self._probes: dict[int, asyncio.Task[bool]] = {}  # the last put by which the pace was measured at each node
+        self._ends_with_rollback = False
+        self._refusals: list[str] | None = None  # while a rollback may have lost updates: why members refuse to join
         self._served_until: dict[int, float] = {}
         self._lost: set[int] = set()  # the nodes whose disks were lost or damaged, and that have not served since
         self._hung: dict[int, Node] = {}  # the nodes with a disk that hangs, each with the start at which it does
@@ -94,15 +101,20 @@ class DurabilitySearch(NodesMachine):
         """Keep the map and its log, and run the clients."""
         service, has_new_view = tools.Service(node, "store"), asyncio.Event()
         store = Store(node, tools.Map(service, "table", int), tools.Configuration(service, "setting", bool, False))
+        tools.Semaphores(service)
         tools.Recovery(service)
         service.on_view(lambda view: has_new_view.set())
-        with self._client(node, partial(self._stand, node)):
+        if self._is_candidate(node) and self._lock_users.get(node.number) is not node:
+            self._lock_users[node.number] = node
+            self._start_client(node, partial(self._observers.take_turns, node, self.cluster))
+        with self._client(node, partial(self._stand, node)), self._noting_refusals():
             async with service:
                 self._stores[number := node.number] = store
                 self._served_until[number] = math.inf
                 self._lost.discard(number)
                 try:
-                    with self._client(node, partial(self._use, service, store, has_new_view)):
+                    use, watch = partial(self._use, service, store, has_new_view), partial(self._watch, store)
+                    with self._client(node, use), self._client(node, watch):
                         await service.serve()
                 finally:
                     if self._stores.get(number) is store:
@@ -136,6 +148,19 @@ class DurabilitySearch(NodesMachine):
         self.restart([each for each in self.cluster.numbers if each != node], then=1)
         self.heal(then=0)
 
+    @precondition(lambda self: self._stores and {"slow_disk", "fail_all"} <= {*self.faults})
+    @rule()
+    def interrupt_write(self) -> None:
+        """All members apply an update, and are asked for it. Before any has logged it, all lose power, and restart."""
+        if not (serving := self._serving()):
+            return
+        everyone = tuple(self.cluster.numbers)
+        self._inject(*(node_faults.SlowDisk(node, 0.6) for node in everyone), then=0)
+        self._call_all(self._put, serving[:1], seconds=0.05)
+        self._call_all(lambda store: self._observers.peek(store.table), seconds=0.02)
+        self._inject(node_faults.Crash(everyone, power=False), *map(node_faults.RepairDisk, everyone), then=0.1)
+        self.start(everyone)
+
     def lead(self, node: int) -> None:
         """Leaders resign until it is the turn of this node, if it is a candidate."""
         self.wait(0)
@@ -148,7 +173,8 @@ class DurabilitySearch(NodesMachine):
         self._call_all(self._put)
 
     def read(self) -> None:
-        """Each node at which the service runs reads all keys."""
+        """Each node at which the service runs reads all keys, with a plain read and then a linearizable one."""
+        self._call_all(lambda store: self._observers.peek(store.table))
         self._call_all(self._scan)
 
     def at_end(self) -> None:
@@ -176,6 +202,8 @@ class DurabilitySearch(NodesMachine):
         if self._kept:
             self.fail_all(then=1)
         self.read()
+        if self._ends_with_rollback and len(self.cluster.numbers) == len(self._voters) == 3 and self._is_calm():
+            self._roll_back_at_the_worst_moment()
 
     def before_backup(self) -> frozenset[str]:
         """A backup has all that was promised before it began."""
@@ -192,7 +220,15 @@ class DurabilitySearch(NodesMachine):
 
     @contextlib.contextmanager
     def _client(self, node: Node, work: Callable[[], Awaitable[None]]) -> Iterator[None]:
-        """Run a client during the block. Its error fails the run at once, even if a hung disk keeps ``main``."""
+        """Run a client during the block."""
+        task = self._start_client(node, work)
+        try:
+            yield
+        finally:
+            task.cancel()
+
+    def _start_client(self, node: Node, work: Callable[[], Awaitable[None]]) -> asyncio.Task[None]:
+        """Its error fails the run at once, even if a hung disk keeps ``main``."""
 
         async def run() -> None:
             try:
@@ -203,14 +239,24 @@ class DurabilitySearch(NodesMachine):
             except Exception as error:
                 is_open = self.cluster.nodes.get(node.number) is node and node.number not in self.cluster._stopping
                 is_removed = isinstance(error, InputError) and node.settings.address in self._removals
-                if isinstance(error, AssertionError) or (is_open and not is_removed):
+                is_full = isinstance(error, tools.StorageError) and "disk is full" in str(error)
+                if isinstance(error, AssertionError) or (is_open and not is_removed and not is_full):
                     self.cluster._fail(error, f"in a client at node {node.number}, ")
 
-        task = asyncio.create_task(run())
+        return asyncio.create_task(run())
+
+    @contextlib.contextmanager
+    def _noting_refusals(self) -> Iterator[None]:
         try:
             yield
-        finally:
-            task.cancel()
+        except tools.StorageError as error:
+            if self._refusals is None:
+                raise
+            self._refusals.append(str(error))
+
+    async def _watch(self, store: Store) -> None:
+        if store.node.number % 2 == 0:
+            await self._observers.watch(store.table)
 
     async def _use(self, service: tools.Service, store: Store, has_new_view: asyncio.Event) -> None:
         await self._scan(store)
@@ -222,7 +268,7 @@ class DurabilitySearch(NodesMachine):
             await has_new_view.wait()
 
     async def _put(self, store: Store) -> bool:
-        promised, key, undecided = self._promised, f"key{next(self._keys)}", [*self._undecided]
+        promised, key, undecided = self._promised, self._observers.new_key(), [*self._undecided]
         try:
             revision = await store.table.put(key, 1)
         except UNKNOWN_OUTCOME:
@@ -241,17 +287,23 @@ class DurabilitySearch(NodesMachine):
     async def _scan(self, store: Store) -> None:
         with contextlib.suppress(*UNKNOWN_OUTCOME):
             promised, expected = self._promised, set(self._promised)
+            sessions = self._observers.running_sessions(self.cluster)
             found = set(await store.table.scan())
+            expected |= sessions & self._observers.running_sessions(self.cluster)
             lost = ", ".join(sorted(expected.difference(found, [SETTING] * store.setting.value)))
             assert not lost or promised is not self._promised, f"node {store.node.number} serves, but has lost {lost}"
-            promised |= found
+            promised |= {key for key in found if key.startswith("key")}
+
+    def _is_candidate(self, node: Node) -> bool:
+        return node.number in (self.cluster.numbers[0], self.cluster.numbers[-1])
 
     async def _stand(self, node: Node) -> None:
-        is_candidate = node.number in (self.cluster.numbers[0], self.cluster.numbers[-1])
+        is_candidate = self._is_candidate(node)
         while is_candidate:
             with contextlib.suppress(tools.LockLost):
                 async with tools.Election(node, "leader").lead():
-                    assert not self._leaders, f"node {node.number} leads, and so does node {min(self._leaders)}"
+                    others = [each for each in self._leaders if not self.cluster.is_suspended(each)]
+                    assert not others, f"node {node.number} leads, and so does node {min(others)}"
                     self._leaders[number := node.number] = resigns = asyncio.Event()
                     try:
                         await resigns.wait()
@@ -264,10 +316,12 @@ class DurabilitySearch(NodesMachine):
             resigns.set()
         await asyncio.sleep(0.1)
 
-    def _call_all(self, function: Callable[[Store], Awaitable[object]]) -> None:
-        for node in self._serving():
+    def _call_all(
+        self, function: Callable[[Store], Awaitable[object]], nodes: Sequence[int] = (), seconds: float = 1
+    ) -> None:
+        for node in nodes or self._serving():
             if store := self._stores.get(node):
-                self.call(node, partial(function, store), seconds=1)
+                self.call(node, partial(function, store), seconds=seconds)
 
     # -- The oracle -----------------------------------------------------------------------------
 
@@ -275,7 +329,11 @@ class DurabilitySearch(NodesMachine):
         """Note what each fault does to the premises. If a second or more is to pass, a majority has to serve again."""
         super()._inject(then=0)
         for fault in steps:
+            deadline = self._deadlines.after(fault, self._now(), is_calm=self._is_calm())
             match fault:
+                case node_faults.LoseDisk(node, backup=backup) if backup:
+                    self._roll_back(fault)
+                    continue
                 case node_faults.LoseDisk(node) | node_faults.DamageDisk(node) if node in self.cluster.numbers:
                     self._lost.add(node)
                     if self._lost.issuperset(self._voters):
@@ -292,9 +350,47 @@ class DurabilitySearch(NodesMachine):
                     self._force(fault)
                     continue
             super()._inject(fault, then=0)
+            if self.has_clients and deadline is not None and (then >= 1 or not deadline):
+                self._expect_service(seconds=deadline)
         super()._inject(then=then)
-        if self.has_clients and steps and then >= 1 and not self.cluster._wires.cut:
+        if self.has_clients and steps and then >= 1:
             self._expect_service()
+
+    def _roll_back(self, fault: node_faults.LoseDisk) -> None:
+        """The node is started while a healthy majority serves without it. Otherwise its old votes could count."""
+        node, self._ends_with_rollback = fault.node, fault.files == "*"
+        if node not in self.cluster.numbers:
+            return
+        self.crash([node], then=0)
+        if self._has_majority() and not self.cluster._wires.cut and not is_impaired(self.cluster, node):
+            self._expect_service()
+            self._lost.add(node)
+            super()._inject(fault, node_faults.Start((node,)), then=0)
+            ends = self._now() + RESTART_SECONDS
+            while node in self._lost and self._now() < ends:
+                self.wait(0.25)
+            if node in self._lost:  # as during its probation
+                self.lose_disk(node, then=0)
+
+    def _roll_back_at_the_worst_moment(self) -> None:
+        """Two nodes acknowledge updates. One of them is rolled back, and restarts the service with the third."""
+        rolled_back, witness, absent = self.cluster.chance.sample(self._voters, 3)
+        backup = self.cluster.backup(rolled_back)
+        self.stop([absent], then=0)
+        self._expect_service()
+        self.crash([rolled_back, witness], power=False, then=0)
+        promised, self._refusals = self._promised - {SETTING}, []
+        self._promised, self._revisions = set(), set()
+        super()._inject(
+            node_faults.LoseDisk(rolled_back, "*", backup), node_faults.Start((rolled_back, absent)), then=0
+        )
+        self.wait(RESTART_SECONDS)
+        super()._inject(node_faults.Start((witness,)), then=4)
+        self.read()
+        is_reported = any("put back to an older copy" in each for each in self._refusals)
+        assert is_reported or promised <= self._promised, (
+            f"a rollback has lost updates, but the logs say {self._refusals}"
+        )
 
     def _first_nodes(self) -> set[int]:
         """The nodes with the setting ``cluster``."""
@@ -321,6 +417,7 @@ class DurabilitySearch(NodesMachine):
             self._undecided[address] = [*undecided, voters, [each for each in voters if each != node]]
 
     def _force(self, command: node_faults.ForceQuorum) -> None:
+        self._inject(*node_faults.repairs(self.cluster), then=0)  # or a forced recovery might come too early
         promised, self._promised = self._promised, set()
         if not self._step(partial(node_faults.give, command=command), 0):
             promised |= self._promised
@@ -348,32 +445,44 @@ class DurabilitySearch(NodesMachine):
         with contextlib.suppress(Refused, Excluded):  # refused if the service has restarted by itself
             await tools.force_recovery(self.cluster.nodes[node], "store")
 
-    def _expect_service(self, or_wait: float = 0) -> None:
+    def _expect_service(self, or_wait: float = 0, seconds: float = PATIENCE_SECONDS) -> None:
         """Without a majority, the nodes get ``or_wait`` seconds, in which they must not serve a shorter history."""
         if not self._has_majority():
             self.wait(or_wait)
             return
-        ends = self._now() + PATIENCE_SECONDS
-        while self._has_majority() and not self._acknowledges():
-            able, voters = self._able(), self._voters
-            assert self._now() < ends, f"the nodes {able} of {voters} run with their disks, but no write succeeds"
+        ends = self._now() + seconds
+        while self._has_majority() and not self._keeps_pace():
+            problem = f"the nodes {self._able()} of {self._voters} run with their disks, but no write succeeds"
+            assert self._now() < ends, f"{problem} at the healthy pace within {seconds:g} s"
             self.wait(0.25)
 
-    def _has_majority(self) -> bool:
-        """While a change of the list is undecided, that has to be a majority of both lists."""
-        able, lists = {*self._able()}, [self._voters, *(each for both in self._undecided.values() for each in both)]
-        return all(2 * len(able.intersection(voters)) > len(voters) for voters in lists)
+    def _in_majorities(self) -> set[int]:
+        """While a change of the list is undecided, a majority has to be one of both lists."""
+        lists = [self._voters, *(each for both in self._undecided.values() for each in both)]
+        return in_healthy_majorities(self.cluster, self._able(), lists)
 
-    def _acknowledges(self) -> bool:
-        for node in self._serving():
-            if node in self._able() and (task := self.call(node, partial(self._put, self._stores[node]), seconds=2)):
-                return task.done() and not task.cancelled() and task.result()
+    def _has_majority(self) -> bool:
+        return bool(self._in_majorities())
+
+    def _keeps_pace(self) -> bool:
+        """Whether a put returns in time at a node of a healthy majority. One whose last put still waits is skipped."""
+        for node in sorted(self._in_majorities().intersection(self._serving())):
+            if (store := self._stores.get(node)) and (node not in self._probes or self._probes[node].done()):
+                task = self.call(node, partial(self._put, store), seconds=PACE_SECONDS)
+                if task and task.done() and not task.cancelled() and task.result():
+                    return True
+                if task:
+                    self._probes[node] = task
         return False
+
+    def _is_calm(self) -> bool:
+        """Whether all nodes serve, and have no fault."""
+        return not self.cluster._wires.cut and {*self.cluster.numbers} <= self._stores.keys() & self._able()
 
     def _able(self) -> Collection[int]:
         """The nodes that run with their disks."""
-        running = self.cluster.nodes
-        return sorted(n for n, node in running.items() if n not in self._lost and self._hung.get(n) is not node)
+        running = [n for n, node in self.cluster.nodes.items() if self._hung.get(n) is not node]
+        return sorted(n for n in running if n not in self._lost and not is_impaired(self.cluster, n))
 
     def _serving(self) -> Sequence[int]:
         self.wait(0)

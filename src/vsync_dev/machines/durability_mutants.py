@@ -17,10 +17,11 @@ from vsync.node.storage import integrity
 from vsync.node.storage.database import DamagedError
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
-from vsync.tools.durability import lobby, recovery
+from vsync.tools.durability import lobby, recovery, sickness
 from vsync.tools.durability.sickness import SicknessMachine
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
+from vsync.tools.members.read_gate import ReadGate
 
 MUTANTS: dict[str, Mutant] = {}
 """By name. ``machine`` is the kind of fault, and ``killer`` a part of the message of the check that finds it."""
@@ -78,6 +79,24 @@ def restart_needs_the_last_view(plant: Planting) -> None:
 def disk_has_no_deadline(plant: Planting) -> None:
     """A member whose disk hangs stays in its group."""
     plant.setattr(SicknessMachine, "ticked", lambda *_: [])
+
+
+@_mutant("The worst member sets the pace", WAITS)
+def slow_member_stays(plant: Planting) -> None:
+    """A member leaves only if one write takes ten seconds."""
+    plant.setattr(SicknessMachine, "is_lagging", property(lambda self: self._is_hung))
+
+
+@_mutant("The worst member sets the pace", WAITS)
+def flapping_member_returns_at_once(plant: Planting) -> None:
+    """There is no probation."""
+    plant.setattr(sickness, "probation_seconds", lambda strikes: 0)
+
+
+@_mutant("What is shown is lost", LOST)
+def reads_do_not_wait_for_logs(plant: Planting) -> None:
+    """A plain read shows an update that has been applied, but not logged."""
+    plant.setattr(ReadGate, "is_durable", lambda self, seen: True)
 
 
 @_mutant("A majority runs, and waits", WAITS)

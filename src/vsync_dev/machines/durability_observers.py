@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Collection
+from collections.abc import Callable
 from itertools import count
 from typing import Final
 
@@ -33,39 +33,37 @@ RETRY_SECONDS: Final = 0.3
 class Epoch:
     """What has been promised since the last fault that is allowed to lose updates, such as a forced quorum."""
 
-    keys: set[str] = Factory(set)  # those that were acknowledged or shown
-    revisions: dict[int, str] = Factory(dict)  # the key that each has written
+    keys: set[str]  # those that were acknowledged or shown
     token: int = 0  # the greatest
-    holders: dict[int, int] = Factory(dict)  # the nodes that are inside the lock, each with its token
+    holders: set[int] = Factory(set)  # the nodes that are inside the lock
     ephemeral: dict[str, int] = Factory(dict)  # the keys of the running sessions, each with its node
 
 
 class Observers:
-    """Runs these clients, and keeps what they have been shown in ``epoch``."""
+    """Runs these clients. ``promised`` returns the promised keys, in another set for each epoch."""
 
-    def __init__(self) -> None:
-        self.epoch = Epoch()
-        self._numbers = count(1)
+    def __init__(self, promised: Callable[[], set[str]]) -> None:
+        self._promised = promised
+        self._epoch = Epoch(promised())
+        self._keys, self._sessions = count(1), count(1)
         self._epoch_of: dict[str, Epoch] = {}  # a node that lags may show a key of an earlier one
+
+    @property
+    def epoch(self) -> Epoch:
+        """The current one."""
+        if self._epoch.keys is not self._promised():
+            self._epoch = Epoch(self._promised())
+        return self._epoch
 
     def new_key(self) -> str:
         """Return a key that is about to be put."""
-        self._epoch_of[key := f"key{next(self._numbers)}"] = self.epoch
+        self._epoch_of[key := f"key{next(self._keys)}"] = self.epoch
         return key
 
-    def shown(self, key: str, revision: int) -> str:
-        """Promise a key. Return what is wrong if another one has been shown with the same revision."""
-        epoch = self._epoch_of[key]
-        epoch.keys.add(key)
-        if epoch is self.epoch and epoch.revisions.setdefault(revision, key) != key:
-            return f"the revision {revision} is handed out twice"
-        return ""
-
-    def running_sessions(self, cluster: Cluster, among: Collection[str] | None = None) -> set[str]:
+    def running_sessions(self, cluster: Cluster) -> set[str]:
         """Return the ephemeral keys whose owners rely on them now."""
         owned = self.epoch.ephemeral.items()
-        running = {key for key, node in owned if node in cluster.nodes and not cluster.is_suspended(node)}
-        return running if among is None else running.intersection(among)
+        return {key for key, node in owned if node in cluster.nodes and not cluster.is_suspended(node)}
 
     async def peek(self, table: tools.Map[int]) -> None:
         """Read all keys from one replica, with a plain read."""
@@ -89,7 +87,7 @@ class Observers:
         client = tools.Client(node, "store")
         table, locks = tools.Map(client, "table", int), tools.Semaphores(client)
         while True:
-            epoch, key = self.epoch, f"session{next(self._numbers)}"
+            epoch, key = self.epoch, f"session{next(self._sessions)}"
             with contextlib.suppress(*UNKNOWN_OUTCOME):
                 async with tools.Session(node, timeout=SESSION_SECONDS) as session:
                     await table.put(key, 1, ephemeral=session)
@@ -105,10 +103,11 @@ class Observers:
     async def _hold(self, epoch: Epoch, node: int, token: int, cluster: Cluster) -> None:
         if epoch is self.epoch:
             others = [each for each in epoch.holders if each in cluster.nodes and not cluster.is_suspended(each)]
-            assert not others, f"node {node} holds the lock, and so does node {others[0]}"
+            assert not others, f"node {node} holds the lock, and so does node {min(others)}"
             assert token > epoch.token, f"node {node} gets the fencing token {token} after {epoch.token}"
-        epoch.token = epoch.holders[node] = token
+        epoch.token = token
+        epoch.holders.add(node)
         try:
             await asyncio.sleep(HOLD_SECONDS)
         finally:
-            del epoch.holders[node]
+            epoch.holders.discard(node)

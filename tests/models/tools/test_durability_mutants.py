@@ -29,6 +29,9 @@ PROGRAMS = {
         "state.fail_all(cleanly=True, damaged=[], missing=[4], then=3)",
     ],
     "disk_has_no_deadline": ["state.hang_disk(node=3)"],
+    "slow_member_stays": ["state.slow_disk(node=3)"],
+    "flapping_member_returns_at_once": ["state.crash_loop(node=3)"],
+    "reads_do_not_wait_for_logs": ["state.interrupt_write()"],
     "damaged_log_is_awaited": [
         "state.reseed(seed=796, non_voter=False, daemons=True)",
         "state.fail_all(cleanly=False, damaged=[3], missing=[1, 2], then=0.3)",
