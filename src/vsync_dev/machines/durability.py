@@ -80,6 +80,7 @@ class DurabilitySearch(NodesMachine):
         self._promised: set[str] = set()  # the keys that were acknowledged or read
         self._revisions: set[int] = set()
         self._observers = Observers(lambda: self._promised)
+        self._is_observed = False
         self._lock_users: dict[int, Node] = {}  # each runs until its node crashes, whatever ``main`` does
         self._deadlines = Deadlines()
         self._probes: dict[int, asyncio.Task[bool]] = {}  # the last put by which the pace was measured at each node
@@ -104,7 +105,7 @@ class DurabilitySearch(NodesMachine):
         tools.Semaphores(service)
         tools.Recovery(service)
         service.on_view(lambda view: has_new_view.set())
-        if self._is_candidate(node) and self._lock_users.get(node.number) is not node:
+        if self._is_observed and self._is_candidate(node) and self._lock_users.get(node.number) is not node:
             self._lock_users[node.number] = node
             self._start_client(node, partial(self._observers.take_turns, node, self.cluster))
         with self._client(node, partial(self._stand, node)), self._noting_refusals():
@@ -128,9 +129,16 @@ class DurabilitySearch(NodesMachine):
         nodes=st.sampled_from([3, 3, 3, 3, 3, 3, 2, 2, 2, 4, 4, 5]),
         daemons=st.booleans(),
         non_voter=st.sampled_from([False, False, False, True]),
+        observed=st.just(True),
     )
-    def reseed(self, seed: int = 0, nodes: int = 3, daemons: bool = False, non_voter: bool = False) -> None:
-        """The first step also chooses the cluster. Its last node may be a ``non_voter``, if two voters are left."""
+    def reseed(
+        self, seed: int = 0, nodes: int = 3, daemons: bool = False, non_voter: bool = False, observed: bool = False
+    ) -> None:
+        """The first step also chooses the cluster. Its last node may be a ``non_voter``, if two voters are left.
+
+        Watches, locks and sessions run only if it is ``observed``. Every random run is, but few scripts need them.
+        """
+        self._is_observed = observed
         voters = max(2, nodes - non_voter)
         self._stepped._discard()
         self._create_cluster(voters, daemons)
@@ -255,7 +263,7 @@ class DurabilitySearch(NodesMachine):
             self._refusals.append(str(error))
 
     async def _watch(self, store: Store) -> None:
-        if store.node.number % 2 == 0:
+        if self._is_observed and store.node.number % 2 == 0:
             await self._observers.watch(store.table)
 
     async def _use(self, service: tools.Service, store: Store, has_new_view: asyncio.Event) -> None:
