@@ -170,9 +170,7 @@ class VirtualDisk:
     def _full(self) -> sqlite3.OperationalError:
         if self.foreign_bytes and (process := PROCESS.get()):
             self.refused.add(process)
-        error = sqlite3.OperationalError("database or disk is full")
-        error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_FULL, "SQLITE_FULL"
-        return error
+        return disk_full_error()
 
     def _room_of(self, database: Path) -> int:
         """The free space, and the stale end of the database's write-ahead log, which is overwritten."""
@@ -206,6 +204,13 @@ def end_of_current_frames(wal: BinaryIO) -> int:
 
     frames = max(0, wal.seek(0, os.SEEK_END) - HEADER.size) // frame_bytes
     return HEADER.size + frame_bytes * bisect_left(range(frames), True, key=is_stale)
+
+
+def disk_full_error() -> sqlite3.OperationalError:
+    """Return what SQLite raises on a full disk."""
+    error = sqlite3.OperationalError("database or disk is full")
+    error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_FULL, "SQLITE_FULL"
+    return error
 
 
 def _pages_in_use(sql: sqlite3.Connection) -> int:

@@ -58,6 +58,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         action="store_true",
         help="in place of kills and pauses: total failures from which two nodes come back, and lost or damaged disks",
     )
+    command.add_argument("--disks", action="store_true", help="add disks that are slow, hung or full")
     command.add_argument("--daemons", action="store_true", help="run each node as a daemon, with its program attached")
     command.add_argument(
         "--workload",
@@ -86,6 +87,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 workloads,
                 durability=arguments.durability,
                 daemons=arguments.daemons,
+                disks=arguments.disks,
             )
         if report.wrong:
             kept = shutil.copytree(scratch, f"{scratch}-kept", ignore=shutil.ignore_patterns("*.sock"))

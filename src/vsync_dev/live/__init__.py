@@ -11,6 +11,7 @@ does not survive its driver. Begin with `speed` and `member`, the simplest pair.
     transfer     transfer_member   a large state transfer                      vsync dev bench
     large_map    (the same file)   pauses and memory of a large logged map     vsync dev bench
     faults       faults_member     kills, pauses and partitions                vsync dev faults
+    sick         (the same file)   the pace beside a sick member               python -m vsync_dev.live.sick
     links        links_member      slow, distant and lossy links               vsync dev links
 
 `compared` and `paired` measure beside other systems (`peers`) or another release. The contestants take turns, because
@@ -18,5 +19,6 @@ the speed of a shared host drifts: measured one after the other, the same progra
 `recording_cost` compares nodes with and without the setting `record` in the same way.
 
 Three modules stand in for a network. `proxies` makes partitions on the loopback interface, without root. `hosts` puts
-each node into a network namespace of its own, and `delay_line` adds delay and loss between those.
+each node into a network namespace of its own, and `delay_line` adds delay and loss between those. `faulty_disk`
+makes a disk slow, hung or full.
 """

@@ -38,7 +38,8 @@ from vsync.testing.campaign.workloads.recovery import Logged
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.disks import with_flipped_bit
 from vsync.testing.local import LocalCluster
-from vsync_dev.live import faults_member
+from vsync.tools.durability.sickness import PROBATION_SECONDS_MAX
+from vsync_dev.live import faults_member, faulty_disk
 from vsync_dev.live.hosts import Hosts
 from vsync_dev.live.proxies import Proxies
 
@@ -62,6 +63,13 @@ NETWORK_KINDS: Final = (*LASTING, "cut off briefly", "loss")
 LOSS_PERCENT: Final = 20
 DISK_KINDS: Final = ("disk lost", "bit flipped", "file truncated")
 DURABILITY_KINDS: Final = ("all stopped, two back", "all killed, two back", *DISK_KINDS)
+SICK_DISKS: Final = {
+    "slow disk": "2",
+    "throttled disk": "0.3",
+    "hung disk": faulty_disk.HUNG,
+    "full disk": faulty_disk.FULL,
+}
+"""The faults that make a member sick, each with the state of its disk."""
 SLOW_CHAIN_SECONDS: Final = 0.2
 """The pause between the messages of the chain under those faults, whose gaps have no limit."""
 
@@ -91,16 +99,19 @@ def inject_faults(
     *,
     durability: bool = False,
     daemons: bool = False,
+    disks: bool = False,
 ) -> Report:
     """Inject so many faults into three nodes that run these workloads. With ``hosts``, the network fails, too.
 
-    With ``durability``, the nodes have the faults in ``DURABILITY_KINDS`` instead of those in ``KINDS``.
+    With ``durability``, the nodes have the faults in ``DURABILITY_KINDS`` instead of those in ``KINDS``. With
+    ``disks``, they also have those in ``SICK_DISKS``.
 
     Each round has its traces, histories and logs in a folder of its own in this empty one. The first violation ends
     the run.
     """
     report, chance = Report(), Random(seed)
     kinds = (DURABILITY_KINDS if durability else KINDS) + (NETWORK_KINDS if hosts else ())
+    kinds += tuple(SICK_DISKS) if disks else ()
     # Each kind comes once before any comes again, so that a short run has them all.
     plan = [kind for _ in range(0, faults, len(kinds)) for kind in chance.sample(kinds, len(kinds))][:faults]
 
@@ -200,8 +211,11 @@ class _Round:
                 self._signal(victim, signal.SIGSTOP)
                 await asyncio.sleep(self.chance.uniform(*((1.2, 1.6) if kind == "SIGSTOP" else (0.05, 0.5))))
                 self._signal(victim, signal.SIGCONT)
+        elif kind in SICK_DISKS:
+            await self._expect_all_members(kind)
+            await self._sicken_disk(kind, victim)
         elif kind in DURABILITY_KINDS:
-            await self._expect_service(f"before {kind!r}", *self.cluster.addresses)
+            await self._expect_all_members(kind)
             await (self._break_disk if kind in DISK_KINDS else self._bring_two_back)(kind, victim)
         else:
             await self._crash(kind, victim)
@@ -224,6 +238,24 @@ class _Round:
                 await asyncio.sleep(self.chance.uniform(0.3, 1.2))
                 await self._kill(victim)
             await self._start(*victims)
+
+    async def _sicken_disk(self, kind: str, victim: int) -> None:
+        """The other two have to serve while the fault lasts. A node whose disk is full may exit, and is restarted."""
+        directory = self.folder / f"data{victim}"
+        with self._fault("crash" if kind == "full disk" else "pause", victim):
+            # Without its entry, the exit of the process is no error.
+            process = self.cluster.processes.pop(victim) if kind == "full disk" else None
+            faulty_disk.set_disk(directory, SICK_DISKS[kind])
+            try:
+                await asyncio.sleep(self.chance.uniform(0.5, 4))
+                await self._expect_service(f"during {kind!r}", *self.gaps)
+            finally:
+                faulty_disk.set_disk(directory, faulty_disk.HEALTHY)
+                if process:
+                    self.cluster.processes[victim] = process
+            if process:
+                await self._kill(victim)
+                await self._start(victim)
 
     async def _bring_two_back(self, kind: str, victim: int) -> None:
         """The node that stays away is the last to fail, so it may have the longest log."""
@@ -325,9 +357,14 @@ class _Round:
 
     # -- Recovery -------------------------------------------------------------------------------
 
-    async def _expect_service(self, when: str, *numbers: int) -> None:
+    async def _expect_all_members(self, kind: str) -> None:
+        """Faults in quick succession make a member flap, so its probation may have to end first."""
+        seconds = RECOVERY_SECONDS + PROBATION_SECONDS_MAX
+        await self._expect_service(f"before {kind!r}", *self.cluster.addresses, seconds=seconds)
+
+    async def _expect_service(self, when: str, *numbers: int, seconds: float = RECOVERY_SECONDS) -> None:
         """Wait until each logged service has worked at these nodes. Raise ``EngineError`` if one does not."""
-        deadline = time.monotonic() + RECOVERY_SECONDS
+        deadline = time.monotonic() + seconds
         logged = [name for name, workload in self.workloads.items() if isinstance(workload, Logged)]
         for name, since in [(name, len(self._logged(name).history)) for name in logged]:
             while nodes := self._logged(name).unserved(numbers, since):
@@ -348,7 +385,7 @@ class _Round:
             self.report.wrong.append(f"{RECOVERY_SECONDS} s after a fault, not all nodes are members again")
 
     async def _let_workloads_recover(self) -> None:
-        deadline = time.monotonic() + RECOVERY_SECONDS
+        deadline = time.monotonic() + RECOVERY_SECONDS + PROBATION_SECONDS_MAX
         while time.monotonic() < deadline and not self.report.wrong:
             await asyncio.sleep(1)
             await self._recover()

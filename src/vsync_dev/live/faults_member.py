@@ -29,6 +29,7 @@ from vsync.node.running import served
 from vsync.testing import History
 from vsync.testing.campaign.workloads import WORKLOADS, Workload
 from vsync.testing.campaign.workloads.hosting import Hosting
+from vsync_dev.live import faulty_disk
 from vsync_dev.live.member import end_with_the_parent
 from vsync_dev.live.proxies import ProxiedLoop
 
@@ -109,6 +110,7 @@ def _main() -> None:
     parser.add_argument("--daemon", action="store_true")
     given = parser.parse_args()
     end_with_the_parent()
+    faulty_disk.install(Path(settings_of({}).directory))
     loop = partial(ProxiedLoop, *map(int, given.proxy.split(","))) if given.proxy else None
     with contextlib.suppress(asyncio.CancelledError), asyncio.Runner(loop_factory=loop) as runner:
         workloads = make_workloads(given.workloads, given.seed, given.folder).values()

@@ -8,14 +8,14 @@ from typing import Final
 from attrs import evolve, frozen
 
 from vsync.errors import InputError
-from vsync.testing.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.testing.campaign.faults import DAEMON_FAULTS, DISK_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.testing.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
 from vsync.testing.campaign.scenarios import NEED_FIVE_NODES, SCENARIOS
 from vsync.testing.campaign.workloads import WORKLOADS
 
 GROUPS: Final = "groups"
 """The workload of `vsync.testing.campaign.group_calls`; the others are those of `vsync.testing.campaign.workloads`."""
-FAULTS: Final = (*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *NODE_CHANGES)
+FAULTS: Final = (*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *DISK_FAULTS, *NODE_CHANGES)
 LARGE: Final = 9
 """In a view of so many sites, heartbeats and acknowledgements no longer go from all to all."""
 MOST_HARMFUL: Final[dict[str, tuple[str, ...]]] = {
@@ -82,7 +82,7 @@ def node_configuration_for(seed: int, workload: str = "", fault: str = "") -> No
         drawn,
         sites=3 if fault == "renewal" else drawn.sites,
         daemons=drawn.daemons or fault in DAEMON_FAULTS,
-        directories=drawn.directories or fault in FILE_FAULTS + NODE_CHANGES,
+        directories=drawn.directories or fault in FILE_FAULTS + DISK_FAULTS + NODE_CHANGES,
         faults=((fault,),),
         older=(drawn.workload, fault) == ("recovery", "renewal"),  # the other workloads rely on leases
         scenario="",
@@ -111,6 +111,8 @@ def _drawn(seed: int, workload: str) -> NodeConfiguration:
     if directories and sites < LARGE and (changes := Random(f"changes {seed}")).random() < 0.12:
         (change,) = changes.choices(NODE_CHANGES, (3, 4, 3, 1))
         faults = ((change, *changes.choices(OVERLAPPING, k=changes.choice((0, 1, 2)) * (change in WITH_FAULTS))),)
+    if directories and (disks := Random(f"disks {seed}")).random() < 0.1:
+        faults += ((disks.choice(DISK_FAULTS),),)
     if workload == "first-come" and chance.random() < 0.5:  # only one such fault in ten finds two requests in a race
         faults += (("at_a_bad_moment",),) * 3
     return NodeConfiguration(

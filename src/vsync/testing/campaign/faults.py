@@ -17,7 +17,19 @@ from vsync.testing.campaign.injector import Injector
 from vsync.testing.campaign.node_changes import NODE_CHANGES, NodeChanges
 from vsync.testing.campaign.progress import Progress, within
 from vsync.testing.cluster import Part
-from vsync.testing.node_faults import DamageDisk, Direction, LoseDisk, Partition, SkewClock, inject, inject_now
+from vsync.testing.node_faults import (
+    DamageDisk,
+    Direction,
+    FillDisk,
+    LoseDisk,
+    Partition,
+    RepairDisk,
+    SkewClock,
+    SlowDisk,
+    Wait,
+    inject,
+    inject_now,
+)
 from vsync.testing.virtual_loop import block
 from vsync.types import SITE_MAX
 
@@ -43,6 +55,7 @@ DAEMON_FAULTS: Final = ("application_crash", "daemon_crash", "application_pause"
 EXCLUSIVE: Final = ("total_failure", "blackout", "majority_restart", "rolling_restart")
 FILE_FAULTS: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory", "flipped_bit")
 """These hit one node during a total failure, in which the logs of the nodes differ."""
+DISK_FAULTS: Final = ("slow_disk", "full_disk")
 
 LOGS: Final = "*.log.sqlite*"
 
@@ -183,6 +196,14 @@ class Faults(Injector):
     async def flipped_bit(self) -> None:
         """A bit has flipped in a file of one node."""
         await self._damage("flipped bits", self.chance.choice((LOGS, "memory.*")), flips=True)
+
+    async def slow_disk(self) -> None:
+        """The disk of one node takes long for each write."""
+        await self._sicken("slow disks", SlowDisk(self._victim(), self.chance.choice((0.3, 2))))
+
+    async def full_disk(self) -> None:
+        """Something else fills the disk of one node."""
+        await self._sicken("full disks", FillDisk(self._victim()))
 
     # -- Processes that run, but too slowly -----------------------------------------------------
 
@@ -348,6 +369,16 @@ class Faults(Injector):
         await self._start_all()
         await asyncio.sleep(self.chance.uniform(1, 2) if take_turns else 0)
         self._release(*late)
+
+    async def _sicken(self, name: str, fault: SlowDisk | FillDisk) -> None:
+        """The other nodes have to serve meanwhile. A node that cannot store a vote is blocked, or exits."""
+        self.count(name, f"node {fault.node}")
+        self.premises.slow([fault.node])
+        with self._lasting("pause" if isinstance(fault, SlowDisk) else "crash", [fault.node]):
+            await inject(self.cluster, fault, Wait(self._seconds()))
+            await self.expect_service([number for number in self.numbers if number != fault.node])
+            await inject(self.cluster, RepairDisk(fault.node), Wait(2))  # until it has exited, or is no longer blocked
+            self.start(fault.node)
 
     async def _restart_without_application(self, *numbers: int) -> None:
         self.held.update(numbers)

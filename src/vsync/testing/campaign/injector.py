@@ -57,6 +57,8 @@ COUNTED: Final = (
     "lost directories",
     "outdated directories",
     "flipped bits",
+    "slow disks",
+    "full disks",
     "clean stops",
     "added nodes",
     "removed nodes",

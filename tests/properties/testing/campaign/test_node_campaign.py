@@ -35,7 +35,7 @@ from vsync.sim.replaying.replay import Replay, ReplayResult
 from vsync.site import Site
 from vsync.testing import Cluster, simulate
 from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
-from vsync.testing.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.testing.campaign.faults import DAEMON_FAULTS, DISK_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.testing.campaign.histories import _force_if_stuck
 from vsync.testing.campaign.mutants import MUTANTS
 from vsync.testing.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
@@ -108,7 +108,7 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert {each.workload for each in drawn} == {"groups", *WORKLOADS}
     assert {each.scenario for each in drawn} == {"", *SCENARIOS}
     faults = {name for each in drawn for names in each.faults for name in names}
-    assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *NODE_CHANGES}
+    assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *DISK_FAULTS, *NODE_CHANGES}
 
 
 @pytest.mark.slow
