@@ -313,14 +313,15 @@ class NodesMachine(RuleBasedStateMachine):
     def crash_loop(self, node: int, times: int = 4, then: float = SETTLE_SECONDS) -> None:
         """The node loses power every two seconds, so many times, and starts again a second after each."""
         down = node_faults.Crash((node,), power=False), node_faults.Wait(1), node_faults.Start((node,))
-        self._inject(*([*down, node_faults.Wait(1)] * times)[:-1], then=then)
+        rounds = (*down, node_faults.Wait(1)) * times
+        self._inject(*rounds[:-1], then=then)
 
     @_fault
     @_if_any(_running)
     @rule(node=_one_of(_running), seconds=st.sampled_from([1.5, 0.5, 5, None]), then=_THEN)
     def pause(self, node: int, seconds: float | None = 1.5, then: float = SETTLE_SECONDS) -> None:
         """The node stands still, as after SIGSTOP: for so many seconds, or with None until ``heal``."""
-        end = [] if seconds is None else [node_faults.Wait(seconds), node_faults.Pause(node, is_paused=False)]
+        end = () if seconds is None else (node_faults.Wait(seconds), node_faults.Pause(node, is_paused=False))
         self._inject(node_faults.Pause(node), *end, then=then)
 
     @_fault
@@ -336,7 +337,7 @@ class NodesMachine(RuleBasedStateMachine):
         """These nodes are partitioned from the others."""
         self._inject(node_faults.Partition(tuple(nodes)), then=then)
 
-    @precondition(lambda self: self.cluster._wires.cut or node_faults.repairs(self.cluster))
+    @precondition(lambda self: bool(self.cluster._wires.cut or node_faults.repairs(self.cluster)))
     @rule(then=_THEN)
     def heal(self, then: float = SETTLE_SECONDS) -> None:
         """All partitions and pauses end, links work again, and disks that are slow or filled are repaired."""
