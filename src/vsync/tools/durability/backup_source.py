@@ -85,7 +85,7 @@ class BackupSource:
         with contextlib.ExitStack() as opened:
             directory = None if is_replay() else self._directory  # a replay leaves the data directory alone
             file = opened.enter_context(tempfile.TemporaryFile(dir=directory))
-            opened.callback(self._space.backups.pop, file)
+            opened.callback(self._space.take_back, file)
             await self._space.lend(file)
             updates = await self._write_checkpoint(file)
             opened.pop_all()
@@ -166,7 +166,7 @@ class BackupSource:
     def _drop(self, caller: Address) -> None:
         if caller in self._waiting:
             file, timer = self._waiting.pop(caller)
-            del self._space.backups[file]
+            self._space.take_back(file)
             timer.cancel()
             with contextlib.suppress(OSError):
                 file.close()

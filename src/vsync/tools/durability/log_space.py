@@ -123,6 +123,11 @@ class LogSpace:
         if self.is_tight:  # the other services on the disk must not take it for foreign data
             self.wake()
 
+    def take_back(self, file: IO[bytes]) -> None:
+        """Note that the file of a backup is being closed."""
+        if self.backups.pop(file):
+            self.wake()
+
     async def keep_watching(self) -> None:
         """Run as long as the member, and do nothing before ``begin``."""
         await self._woken.wait()
@@ -132,10 +137,14 @@ class LogSpace:
                 while True:
                     self._woken.clear()
                     was_raised, was_tight = self._is_raised, self.is_tight
+                    # A backup's room counts as free for a moment when it ends, which must not end the alarm.
+                    may_end = not self.backups
                     await self._measure(thread)
                     self._warn_in_time()
                     await self._leave_if_crowded()
-                    await self._report(self._budget.is_full(was_full=was_raised))
+                    is_full = self._budget.is_full(was_full=was_raised)
+                    if is_full or (may_end and not self.backups):
+                        await self._report(is_full)
                     self.has_looked.set()
                     if self._is_raised != was_raised:
                         await self._show(shown)
@@ -248,8 +257,7 @@ class LogSpace:
     async def _report(self, is_full: bool) -> None:
         """Raise or end the alarm of this member, and wait until that is delivered.  Spec: SpaceAlarm!Report."""
         member = self._member
-        # The room that a backup has borrowed is about to be needed again, so the alarm does not end meanwhile.
-        while is_full != self._is_raised and (is_full or not self.backups):
+        while is_full != self._is_raised:
             view = member.group.view.number
             if is_full and not await self._all_know(view):
                 return
