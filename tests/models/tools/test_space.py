@@ -1,6 +1,6 @@
 """Data cannot outgrow its disks: the alarm, its reserve, and starts without room for a second copy of the log.
 
-Spec: SpaceAlarm.
+Spec: SpaceAlarm, MCRecoveryDrop.
 """
 
 import asyncio
@@ -412,7 +412,9 @@ def tail(view: int, first: int, letters: str) -> Tail:
 )
 def test_a_log_is_continued_only_if_it_is_a_beginning_of_the_history(own, theirs, source, expected) -> None:
     wanted = expected and Continuation(expected[0], tail(0, 0, expected[1]).changes)
-    assert continuation(own, theirs, source, 4) == wanted
+    assert continuation(own, theirs, source, 4, is_of_source=True) == wanted
+    has_compared = theirs.first < own.end
+    assert continuation(own, theirs, source, 4, is_of_source=False) == (wanted if has_compared else None)
 
 
 def test_a_log_of_another_start_or_era_is_not_continued_and_only_a_covered_view_supersedes_one() -> None:

@@ -24,9 +24,11 @@ from vsync.node.storage.database import DiskFullError
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.log_reuse import LogReuse
 from vsync.tools.durability.log_space import LogSpace, NoRoomError
-from vsync.tools.logs.log import CHUNKS, Extension, LogFile, Record, Staging, Summary, extend, records_of
+from vsync.tools.logs.log import CHUNKS, PART_BYTES, Extension, LogFile, Record, Staging, Summary, extend, records_of
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.envelopes import ENTRIES
+from vsync.tools.rpc.replies import ALL, CallFailed
 
 CHANGE_BYTES: Final = 32
 """What an update counts towards the size of the log besides its own bytes."""
@@ -150,6 +152,12 @@ class Checkpoints:
                 self.space.compaction_ends(is_compacted=bool(staging), failed_bytes=self._failed_bytes)
 
     async def _replace_log(self, staging: Staging) -> None:
+        if staging.size > PART_BYTES:
+            # A checkpoint hides its updates from the comparison in ``log_reuse``, so it must have none that only this
+            # member has got. Each member answers this request after it has applied them.
+            with contextlib.suppress(CallFailed):
+                await self._member.caller.ask(self._member.watch, ENTRIES, None, "cbcast", ALL)
+        self._reuse.is_source = isinstance(staging, Extension) and self._member.group.brought_state
         self._staged = staging
         self._on_staged()
         await self._is_replaced.wait()

@@ -14,7 +14,7 @@ half of the holders and have logged all that was acknowledged, so no promise res
 One of the two nearly always applies. If the others are enough, they cover a view while the joiner is away. If they are
 not, nothing has been acknowledged since its last write, and so it lacks little.
 
-Spec: Recovery (Write).
+Spec: Durability (EndWrite); MCRecoveryDrop (DropLog).
 """
 
 from __future__ import annotations
@@ -44,6 +44,9 @@ COMPARED_BYTES: Final = 1 << 22
 """So much of the end of a joiner's log is compared with the log of the oldest member."""
 ANSWER_SECONDS: Final = 5
 
+Page = tuple[Tail, bool]
+"""Changes of the oldest member's log, and whether that ``is_source``."""
+
 
 class Continuation(NamedTuple):
     """What turns a log into the state with which its member has joined: ``cut`` so many changes off, then add these."""
@@ -65,17 +68,19 @@ def source_for(log: Mark, group: Mark) -> Mark | None:
     return None
 
 
-def continuation(own: Tail, theirs: Tail, source: Mark, joined_at: int) -> Continuation | None:
+def continuation(own: Tail, theirs: Tail, source: Mark, joined_at: int, *, is_of_source: bool) -> Continuation | None:
     """Return how to continue a joiner's log, or None unless it is a beginning of the history of the group.
 
     Marks alone cannot show that, because a member that fails may have logged an update which the others never got. So
-    the logs have to agree wherever both have the updates; and if that is nowhere, they must have ended in one view.
+    the logs have to agree wherever both have the updates. A large checkpoint has only updates that all members of its
+    view have got. So if one hides all common updates, it is enough that both logs have ended in that view; provided
+    that theirs ``is_of_source``: it is still the log from which the group was restarted, and no later checkpoint.
     """
     shared = min(own.mark.updates, source.updates, joined_at)
     if max(own.first, theirs.first) > shared or theirs.end < joined_at:
         return None
     compared = max(own.first, theirs.first)
-    if compared == shared and own.mark.view != source.view:
+    if compared == shared and not (is_of_source and own.mark.view == source.view):
         return None
     if own.between(compared, shared) != theirs.between(compared, shared):
         return None
@@ -94,6 +99,7 @@ class LogReuse:
     """Both ends at one member. ``mark`` returns the position of its replicas."""
 
     file: LogFile
+    is_source = False  # whether the group was restarted from that file, and no checkpoint has replaced it since
 
     def __init__(self, member: Member, mark: Callable[[], Mark]) -> None:
         self._member, self._mark = member, mark
@@ -117,10 +123,10 @@ class LogReuse:
         shared = min(log.mark.updates, source.updates, joined_at)
         own = await self.file.run("read log tail", partial(self.file.tail, shared, COMPARED_BYTES), Tail())
         try:
-            theirs = await self._fetch(own.first, joined_at, group.starts)
+            theirs, is_of_source = await self._fetch(own.first, joined_at, group.starts)
         except (CallFailed, TimeoutError):  # that member has failed, or runs an older release
             return None
-        return continuation(own, theirs, source, joined_at)
+        return continuation(own, theirs, source, joined_at, is_of_source=is_of_source)
 
     def _are_ordered(self, items: Collection[str]) -> bool:
         """Whether all members log the updates of these items in one order, so that a count says which a log has."""
@@ -128,35 +134,36 @@ class LogReuse:
         is_pending = any(ITEM + name in member.rollout.pending for name in items)
         return not is_pending and all(member.entries.required.get(f"update {name}") != "cbcast" for name in items)
 
-    async def _fetch(self, first: int, end: int, starts: int) -> Tail:
+    async def _fetch(self, first: int, end: int, starts: int) -> Page:
         """Return the updates between two counts from the log of the oldest member, or as many of the last as it has."""
         oldest = self._member.group.view.members[0]
-        fetched = await self._fetch_page(oldest, first, end, starts)
+        fetched, is_of_source = await self._fetch_page(oldest, first, end, starts)
         while fetched.end < end:
-            page = await self._fetch_page(oldest, fetched.end, end, starts)
+            page, _ = await self._fetch_page(oldest, fetched.end, end, starts)
             if page.first != fetched.end or not page.changes:  # a checkpoint has replaced that log meanwhile
                 break
             fetched.changes += page.changes
-        return fetched
+        return fetched, is_of_source
 
-    async def _fetch_page(self, oldest: Address, first: int, end: int, starts: int) -> Tail:
+    async def _fetch_page(self, oldest: Address, first: int, end: int, starts: int) -> Page:
         member = self._member
         async with asyncio.timeout(ANSWER_SECONDS):
             while True:
                 replies = await member.caller.ask(
-                    member.watch, FETCH, (oldest, first), "cbcast", 1, Tail, among=[oldest]
+                    member.watch, FETCH, (oldest, first), "cbcast", 1, Page, among=[oldest]
                 )
-                page: Tail = replies[0].body
+                page, is_of_source = replies[0].body
                 # Until that member has logged the join of this one, its file may even be the log with which it came.
                 has_join = member.service.node.address in page.mark.nodes and page.mark.updates >= end
                 if page.mark.starts == starts and has_join:
-                    return page
+                    return page, is_of_source
                 await asyncio.sleep(RETRY_SECONDS)
 
-    async def _asked(self, request: Request[tuple[Address, int]]) -> Tail | None:
+    async def _asked(self, request: Request[tuple[Address, int]]) -> Page | None:
         asked, first = request.body
         if asked != self._member.group.me:
             return None
         check_is_member(request.sender, self._member.group.view.members)
         request.rank = 0  # a successor that has no rank yet has a log, too
-        return await self.file.run("read log tail", lambda: self.file.tail(first, 0).page(PAGE_BYTES), Tail())
+        page = await self.file.run("read log tail", lambda: self.file.tail(first, 0).page(PAGE_BYTES), Tail())
+        return page, self.is_source

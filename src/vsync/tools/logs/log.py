@@ -201,10 +201,12 @@ class LogFile:
             await self.run("reclaim log", self._delete_some, None)
         used, free = await self.run("log pages", self._pages, (0, 0))
         if free > (0 if all_pages else max(SPARE_PAGES, SPARE_FACTOR * used)):
-            with contextlib.suppress(DiskFullError):  # moving pages takes some room, too; the log can still use them
+            if all_pages:  # moving pages goes through the write-ahead log, for which the disk may have no more room
+                await self.run("reclaim log", self._empty_wal, None)
+            with contextlib.suppress(DiskFullError):  # the log itself can still use the pages
                 while await self.run("shrink log", self._free_some, False):
                     pass
-                await self.run("reclaim log", partial(self._execute, "PRAGMA wal_checkpoint(TRUNCATE)"), None)
+            await self.run("reclaim log", self._empty_wal, None)
 
     async def drop_staged(self) -> None:
         """Delete what a crash or a checkpoint that did not fit has left beside the log, and shrink the file."""
@@ -293,9 +295,9 @@ class LogFile:
                 sql.executescript("VACUUM")
             return False
 
-    def _execute(self, statement: str) -> None:
-        with self._database.statement() as sql:
-            sql.executescript(statement)
+    def _empty_wal(self) -> None:
+        with contextlib.suppress(DiskFullError), self._database.statement() as sql:
+            sql.executescript("PRAGMA wal_checkpoint(TRUNCATE)")
 
     def _read(self) -> Iterator[Record]:
         self._mark, self._records, place = Mark(), 0, 0
