@@ -116,4 +116,6 @@ def test_no_model_keeps_its_planted_bug():
     assert [name for name in right if right[name] == models[name].configuration] == []
     assert right["MCAbcastLive_BeginsAhead"].settings == models["MCAbcastLiveAnswered"].configuration.settings
     assert right["MCAbcast_OvertakesAbcasts"].replacements["MulticastSome"] == "OneOfEach"
-    assert refused == ["MCAPAgreement_Minority", "MCAPAgreement_Forgets"]
+    assert refused == []
+    with pytest.raises(InputError, match="no twin"):
+        _without_its_bug(models["MCAbcastRefines_IgnoresPending"], [])

@@ -29,6 +29,8 @@ from vsync.modelcheck.tlc.tlc import find_java
 
 ITF = Path(__file__).parent / "apalache" / "installs_after_flush.itf.json"
 WITH_CONSTANTS = ITF.with_name("agreement_minority.itf.json")
+AGREEMENT = ("--spec-directory", str(ITF.parent))
+"""The options that select a user's inductive models."""
 
 HOLDS = 'echo "The outcome is: NoError   I@10:00:00.000"; echo "EXITCODE: OK"'
 VIOLATED = f"""\
@@ -105,7 +107,7 @@ def own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def models(*names: str):  # type: ignore[no-untyped-def]
     """Returns models of the user, or of the specification."""
-    lists = (Path("apalache.toml"), spec_file("apalache.toml"))
+    lists = (Path("apalache.toml"), ITF.with_name("apalache.toml"), spec_file("apalache.toml"))
     known = {model.name: model for path in lists for model in load_symbolic_models(path)}
     return [known[name] for name in names]
 
@@ -231,7 +233,7 @@ def test_where_it_is_not_installed_nothing_is_checked(
 def test_some_checked_and_some_not_is_not_checked(fake, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
     """If some models are not checked, the exit code is 2, and the table shows the others."""
     fake(f'case "$@" in *=NextMinority*) exit 255;; esac; {HOLDS}')
-    assert main(["models", "--engine", "apalache", "APAgreement", "APAgreement_Minority", "--json"]) == 2
+    assert main(["models", "--engine", "apalache", *AGREEMENT, "APAgreement", "APAgreement_Minority", "--json"]) == 2
     first, second = json.loads(capsys.readouterr().out)["models"]
     assert (first["as_expected"], first["verdict"]) == (True, "holds")
     assert (second["as_expected"], second["verdict"]) == (False, None)
@@ -249,7 +251,7 @@ def test_there_is_no_time_limit_unless_one_is_given(words, limit, monkeypatch: p
         return [SymbolicResult(model=model, not_run="not started") for model in models]
 
     monkeypatch.setattr("vsync.cli.modelcheck.apalache_models.run_symbolic_models", run)
-    assert main(["models", "--engine", "apalache", "APAgreement", *words]) == 2
+    assert main(["models", "--engine", "apalache", *AGREEMENT, "APAgreement", *words]) == 2
     assert limits == [limit]
 
 
@@ -283,7 +285,15 @@ def test_constants_in_the_states_are_skipped(fake, tmp_path: Path) -> None:  # t
     trace = read_itf(WITH_CONSTANTS.read_bytes(), name="it")
     assert [set(state) for state in trace.states] == [{"promised", "accepted"}] * 2
     fake(VIOLATED.replace(str(ITF), str(WITH_CONSTANTS)))
-    words = ["models", "--engine", "apalache", "APAgreement_Minority", "--counterexamples", str(tmp_path / "found")]
+    words = [
+        "models",
+        "--engine",
+        "apalache",
+        *AGREEMENT,
+        "APAgreement_Minority",
+        "--counterexamples",
+        str(tmp_path / "found"),
+    ]
     assert main(words) != 2
     assert [path.name for path in (tmp_path / "found").iterdir()] == ["APAgreement_Minority.itf.json"]
 
@@ -435,7 +445,7 @@ def test_the_real_apalache_proves_the_invariant_and_refutes_the_mistakes(tmp_pat
     except EngineMissing as missing:
         pytest.skip(str(missing))
     names = ("APAgreement", "APAgreement_Minority", "APAgreement_Forgets")
-    assert main(["models", "--engine", "apalache", *names, "--counterexamples", str(tmp_path)]) == 0
+    assert main(["models", "--engine", "apalache", *AGREEMENT, *names, "--counterexamples", str(tmp_path)]) == 0
     assert main(["show", str(tmp_path / "APAgreement_Minority.itf.json"), "-o", str(tmp_path / "a.svg")]) == 0
 
 

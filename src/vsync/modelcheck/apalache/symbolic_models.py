@@ -2,7 +2,7 @@
 
 `apalache.toml` stands beside the specification. Each table is one model:
 
-    [APAgreement]                    # spec/checks/apalache/APAgreement.tla, unless `module` names another
+    [APAgreement]                    # APAgreement.tla beside this file, unless `module` names another
     checks = "SiteViews"             # the module under test
     kind = "inductive"               # inductive or bounded: see vsync.modelcheck.apalache.apalache
     constants = "CInit"              # gives the constants their values
@@ -23,7 +23,7 @@ has `length`, the largest number of steps, instead of `start` and `implies`. Tab
 is none, or if the model's table has these keys itself, they go into that table. A verdict counts as Apalache's only
 while the digest is that of the present modules and questions.
 
-Spec: `spec/checks/apalache/apalache.toml` and `spec/checks/apalache/AP*.tla`.
+Spec: `spec/checks/apalache/apalache.toml`.
 """
 
 import re

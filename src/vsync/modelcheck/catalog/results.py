@@ -10,7 +10,7 @@
     MCFlush = { digest = "0123456789abcdef" }
 
     [apalache]    # Apalache: its verdict, its version, and a digest of what it was asked
-    APAgreement = { verdict = "holds", apalache = "0.62.1", digest = "0123456789abcdef" }
+    APProveFlush = { verdict = "holds", apalache = "0.62.1", digest = "0123456789abcdef" }
 
 The file serves its directory and all folders below it. A directory of your own gets one if you create it empty. Each
 model has one line, and the lines are sorted, so that changes of different models can be merged.

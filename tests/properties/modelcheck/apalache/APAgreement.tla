@@ -16,7 +16,6 @@
 (*                                                                          *)
 (* The invariant holds at first, every step keeps it wherever it holds, and *)
 (* it implies AgreementInv; so that holds in runs of any length.            *)
-(* MCAPAgreement has TLC begin in all states in which it holds.             *)
 (*                                                                          *)
 (* Source: Lamport, The Part-Time Parliament, 1998; the invariant is that   *)
 (* of his module Voting.                                                    *)
