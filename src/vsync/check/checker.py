@@ -224,6 +224,8 @@ class TraceChecker:
 
     def _result(self, ending: Ending) -> CheckResult:
         groups = list(self._groups.values()) or [_ScopeChecker(DEFAULT_GROUP, self._excluded, self._whole)]
+        for scope in (self._whole, *groups):
+            scope.kinds.update(dict.fromkeys(ending.recorded, 0))  # a guarantee needs only that they are recorded
         findings = [finding for scope in (self._whole, *groups) for finding in scope.findings(self._excluded)]
         findings = list(in_order(findings))
         following = implied({(f.group, f.guarantee): f.violation for f in findings if f.violation is not None})

@@ -87,7 +87,9 @@ class NormalizedTrace:
                 gaps.note_late_starts(compact, spans)
                 self.incomplete.update(gaps.ending_early(compact, spans))
         crashed = frozenset(log.name for log in logs if log.gaps and log.has_crashed)
-        self.ending = Ending(complete=complete, crashed=crashed, unpromised=plan.unpromised)
+        self.ending = Ending(
+            complete=complete, crashed=crashed, unpromised=plan.unpromised, recorded=frozenset(header.records or ())
+        )
         self.incomplete.update(compact.with_gaps, (log.name for log in logs if truncated and not log.has_crashed))
         if self._may_lack_processes:
             self.incomplete.update({*filter(None, compact.reported_sender)}.difference(compact.logs))

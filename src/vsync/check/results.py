@@ -59,11 +59,13 @@ class Ending:
         complete: Whether they record every crash and leave.
         crashed: The processes whose crashes are left out of the events, because they come after a gap.
         unpromised: The guarantees that the system does not promise, whether or not the caller asks for them.
+        recorded: The kinds of events that the logs would have, if any had happened.
     """
 
     complete: bool = False
     crashed: frozenset[str] = frozenset()
     unpromised: frozenset[str] = frozenset()
+    recorded: frozenset[str] = frozenset()
 
     @property
     def lossy(self) -> bool:

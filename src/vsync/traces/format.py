@@ -105,6 +105,7 @@ class Header:
         incomplete: The processes whose logs may be missing, begin late or end early; True stands for all.
         release: The version of vsync that wrote the trace; None before 0.2.0 and if another program wrote it.
         complete: Whether the logs have no gaps and record every crash and leave.
+        records: Kinds of events that the source records, so that none has happened if the trace has none.
     """
 
     source: str = ""
@@ -121,6 +122,7 @@ class Header:
     incomplete: tuple[str, ...] | bool | None = None
     release: str | None = __version__
     complete: bool | None = None
+    records: tuple[str, ...] | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -419,6 +421,7 @@ class TraceReader(JsonLines):
             processes=self._names(fields, "processes", None),
             guarantees=self._names(fields, "guarantees", None),
             promises=self._names(fields, "promises", None),
+            records=self._names(fields, "records", None),
             version=version,
             protocols=self._take(fields, "protocols", int, "an integer", default=1),
             run=None if fields.get("run") is None else self._name(fields, "run"),

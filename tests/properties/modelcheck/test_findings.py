@@ -8,7 +8,9 @@ from rich.text import Text
 
 from support.command_line import CommandLine
 from support.pictures import all_words, cards_at, playbacks_in, steps_in
+from vsync.check.checker import check_file
 from vsync.cli.modelcheck.counterexamples import shortened
+from vsync.modelcheck.tla.behaviours import Behaviour, write_trace
 from vsync.modelcheck.tla.changes import describe, describe_changes
 from vsync.modelcheck.tla.values import read_state, read_value
 
@@ -113,3 +115,34 @@ def test_only_changes_are_described() -> None:
     before = read_state("/\\ f = (p1 :> {1} @@ p2 :> {2})\n/\\ g = 7")
     after = read_state("/\\ f = (p1 :> {1} @@ p2 :> {3})\n/\\ g = 7")
     assert describe_changes(before, after) == ["f[p2] gains 3", "f[p2] loses 2"]
+
+
+def event(kind: str, view: int, members: str, message: tuple = ()) -> str:
+    """An event of a history, as TLC prints it."""
+    return (
+        f'[event |-> "{kind}", view |-> [id |-> {view}, members |-> <<{members}>>], primitive |-> "cbcast", '
+        f"message |-> <<{', '.join(map(str, message))}>>, sender |-> {{}}, state |-> <<>>]"
+    )
+
+
+FIRST, SECOND = event("install", 1, "p, q, r"), event("install", 2, "p, q")
+SENT, DELIVERED = (event(kind, 1, "p, q, r", ("r", 1)) for kind in ("multicast", "deliver"))
+
+
+@pytest.mark.parametrize(
+    ("p", "q", "r", "to", "violated"),
+    [
+        ([SECOND], [DELIVERED, SECOND], [SENT], "p, q", ["VirtualSynchrony"]),
+        ([SECOND], [DELIVERED, SECOND], [SENT], "q", []),
+        ([SECOND], [SECOND], [SENT], "p, q", []),
+        ([], [], [SENT, event("install", 2, "p, r")], "p, q, r", ["Atomicity"]),
+    ],
+    ids=["lost in a list", "not for the other", "lost by all", "lost before any delivery"],
+)
+def test_the_checker_sees_a_lost_message_in_a_counterexample(p, q, r, to, violated, tmp_path: Path) -> None:
+    """Even if the run lacks what the rules of a trace go by: a group, or any delivery."""
+    p, q, r = (", ".join([FIRST, *events]) for events in (p, q, r))
+    history = read_value(f"(p :> <<{p}>> @@ q :> <<{q}>> @@ r :> <<{r}>>)")
+    state = {"history": history, "lists": read_value(f"{{[id |-> <<r, 1>>, to |-> {{{to}}}]}}")}
+    write_trace(Behaviour(variables=tuple(state), states=(state,)), tmp_path / "run.jsonl", source="TLC")
+    assert [each.guarantee for each in check_file(tmp_path / "run.jsonl").violations] == violated

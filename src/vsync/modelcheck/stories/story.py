@@ -15,7 +15,7 @@ from vsync.errors import InputError
 from vsync.modelcheck.stories.conclusion import DEADLOCK, Conclusion, FormulaArgument, from_trace
 from vsync.modelcheck.stories.sentences import StepTeller
 from vsync.modelcheck.stories.value_words import ValueWords
-from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_header
+from vsync.modelcheck.tla.behaviours import Behaviour, events_by_state, trace_header, with_lists_as_groups
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.engine_process import scratch_directory
@@ -80,6 +80,8 @@ class Counterexample:
     def write_trace(self, path: Path, *, source: str) -> dict[int, int]:
         """Writes the service events as a trace, if there are any, and returns the step of each line."""
         numbered = [(step, event) for step, events in enumerate(self.events, 1) for event in events]
+        lines = with_lists_as_groups([event for _, event in numbered])
+        numbered = [(step, line) for (step, _), of_event in zip(numbered, lines, strict=True) for line in of_event]
         if numbered:
             with TraceWriter(path, trace_header(self._behaviour, source=source)) as writer:
                 for _, event in numbered:

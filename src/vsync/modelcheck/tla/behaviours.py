@@ -10,14 +10,15 @@ The events are written in the order of the run. If the first state already has t
 counterexamples of Apalache, they are written process by process, and the checkers put them in order.
 
 A message may be for only some members of the view. Histories lack its destinations, so they are taken from the messages
-in other variables.
+in other variables. In a trace, the rules about views bind only messages to groups. So if a destination has left the
+view without such a message, its list is written as a group, whose views are those of the model cut down to the list.
 
 Spec: VSProperties (histories), VSGroups (logs).
 """
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -46,8 +47,9 @@ def write_trace(behaviour: Behaviour, path: Path, *, source: str) -> None:
     """Writes the run as a trace. Raises InputError if it has no variable `history` or `log`."""
     events = list(service_events(behaviour, name=f"the counterexample of {path.stem}"))
     with TraceWriter(path, trace_header(behaviour, source=source)) as writer:
-        for event in events:
-            writer.write(event)
+        for lines in with_lists_as_groups(events):
+            for line in lines:
+                writer.write(line)
 
 
 def write_drawing(behaviour: Behaviour, path: Path, *, source: str) -> None:
@@ -82,7 +84,46 @@ def _written(value: Any) -> str:
 def trace_header(behaviour: Behaviour, *, source: str) -> Header:
     """Returns the header of the trace."""
     seen = _histories(behaviour.states[-1])
-    return Header(source=source, processes=None if seen is None else tuple(sorted(map(named, seen))))
+    processes = None if seen is None else tuple(sorted(map(named, seen)))
+    # A counterexample is as short as possible, so it may end before any delivery, and yet lose a message.
+    return Header(source=source, processes=processes, records=("deliver",))
+
+
+def with_lists_as_groups(events: Sequence[dict[str, Any]]) -> list[list[dict[str, Any]]]:
+    """Returns the lines of a trace for each event: itself, and after an install those of the lists' groups."""
+    lost = _lost_in_lists(events)
+    groups = {"+".join(to): to for to in lost.values()}
+    lines = []
+    for event in events:
+        of_event = [event]
+        if event["event"] == "multicast" and event["message"] in lost:
+            of_event = [event | {"to": ["+".join(event["to"])]}]
+        elif event["event"] == "install":
+            for group, to in groups.items():
+                if event["process"] in to:
+                    members = [member for member in event["view"]["members"] if member in to]
+                    of_event.append(event | {"group": group, "view": event["view"] | {"members": members}})
+        lines.append(of_event)
+    return lines
+
+
+def _lost_in_lists(events: Sequence[dict[str, Any]]) -> dict[str, list[str]]:
+    """Returns the lists of the messages that one of their destinations has left the view without."""
+    if any("group" in event for event in events):
+        return {}  # the model has groups of its own
+    views: dict[str, int] = {}
+    listed = []
+    for event in events:
+        if event["event"] == "install":
+            views[event["process"]] = event["view"]["id"]
+        elif event["event"] == "multicast" and "to" in event:
+            listed.append((event["message"], event["to"], views.get(event["process"], 0)))
+    delivered = {(event["process"], event["message"]) for event in events if event["event"] == "deliver"}
+    return {
+        message: to
+        for message, to, view in listed
+        if any(views.get(process, 0) > view and (process, message) not in delivered for process in to)
+    }
 
 
 def service_events(behaviour: Behaviour, *, name: str) -> Iterator[dict[str, Any]]:

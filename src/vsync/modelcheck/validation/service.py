@@ -74,7 +74,8 @@ class _Sequence:
     def can_check(self, group: str, name: str) -> bool:
         """Whether the group, or all groups together, have the kinds of events that a guarantee needs."""
         across_groups = GUARANTEES[name].across_groups
-        return not lacking(name, {each.event.kind for each in self.events if across_groups or group in each.groups})
+        kinds = {each.event.kind for each in self.events if across_groups or group in each.groups}
+        return not lacking(name, kinds | self.ending.recorded)
 
 
 @attrs.define
