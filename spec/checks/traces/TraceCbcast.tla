@@ -39,6 +39,10 @@ TraceInit ==
     /\ time     = [p \in Process |-> <<>>]
     /\ heard    = [p \in Process |-> [q \in Process |-> <<>>]]
 
+(* What has arrived.                                                        *)
+Came(e) == net[e.q][e.p][1]
+CameWith(e) == {m.id : m \in Came(e).messages}
+
 (* The recorded step, by its name and arguments.                            *)
 Step(e) ==
     CASE e.action = "Cbcast!Multicast" -> Multicast(e.p, e.n)
@@ -47,16 +51,18 @@ Step(e) ==
       [] e.action = "Cbcast!Install"     -> Install(e.p)
       [] e.action = "Cbcast!Acknowledge" -> Acknowledge(e.p)
       [] e.action = "Cbcast!ReceiveAcknowledgement" ->
-            ReceiveAcknowledgement(e.p, e.q)
+            ReceiveAcknowledgement(e.p, e.q) /\ Came(e).view = e.k /\ Came(e).time = e.counts
       [] e.action = "Cbcast!Forget"      -> Forget(e.p)
-      [] e.action = "Flush!Receive"      -> Receive(e.p, e.q) /\ UNCHANGED ordering
-      [] e.action = "Flush!ReceiveFlush" -> ReceiveFlush(e.p, e.q) /\ UNCHANGED ordering
-      [] e.action = "Flush!ReceiveReady" -> ReceiveReady(e.p, e.q) /\ UNCHANGED ordering
+      [] e.action = "Flush!Receive"      -> Receive(e.p, e.q) /\ CameWith(e) = e.ids /\ UNCHANGED ordering
+      [] e.action = "Flush!ReceiveFlush" ->
+            ReceiveFlush(e.p, e.q) /\ Came(e).view = e.k /\ CameWith(e) = e.ids /\ UNCHANGED ordering
+      [] e.action = "Flush!ReceiveReady" -> ReceiveReady(e.p, e.q) /\ Came(e).view = e.k /\ UNCHANGED ordering
       [] e.action = "Flush!Discard"      -> Discard(e.p, e.q) /\ UNCHANGED ordering
       [] e.action = "Flush!Confirm"      -> Confirm(e.p, e.n) /\ UNCHANGED ordering
       [] e.action = "Flush!Forward" ->
             /\ e.n \in ToldNext(e.p)
             /\ views[e.n].members = e.time
+            /\ Continuing(e.n) = e.continuing
             /\ Forward(e.p)
             /\ UNCHANGED ordering
       [] e.action = "Flush!Crash"        -> Crash(e.p) /\ UNCHANGED ordering

@@ -53,7 +53,8 @@ CbcastStep(e) ==
       [] e.action = "CbcastLists!ReceiveAcknowledgement" ->
             /\ ReceiveAcknowledgement(e.p, e.q) /\ UNCHANGED numbering
             /\ Came(e).view = e.k /\ SameCounts(e.p, Came(e).time, Counts(e.time))
-      [] e.action = "CbcastLists!TellStability" -> TellStability(e.p, e.q) /\ UNCHANGED numbering
+      [] e.action = "CbcastLists!TellStability" ->
+            TellStability(e.p, e.q) /\ Recalled(e.p, e.q) = e.ids /\ UNCHANGED numbering
       [] e.action = "CbcastLists!ReceiveStability" ->
             /\ ReceiveStability(e.p, e.q) /\ UNCHANGED numbering
             /\ Came(e).view = e.k /\ Came(e).time = <<e.number, e.ids>>

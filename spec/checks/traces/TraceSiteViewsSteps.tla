@@ -25,6 +25,13 @@ AnswersAsRecorded(e) ==
         /\ e.asked = <<Len(packet.views), packet.ballot, packet.proposal>>
         /\ net'[e.q][e.s] = Removed(net[e.q][e.s], i)
 
+(* The packet that the step has taken is as recorded.                       *)
+Took(e, IsAsRecorded(_)) == \E i \in Arriving(net, e.q, e.s) : IsAsRecorded(net[e.q][e.s][i])
+
+(* The recorded view is installed, and follows the recorded previous one.   *)
+InstallsAsRecorded(e) ==
+    \E views \in {known'[e.s]} : Last(views) = e.view /\ views[Len(views) - 1] = e.previous
+
 (* The recorded step, by its name and arguments.                            *)
 Step(e) ==
     CASE e.action = "SiteViews!Suspect"  -> Suspect(e.s, e.sites)
@@ -34,15 +41,17 @@ Step(e) ==
       [] e.action = "SiteViews!TakeOver" -> TakeOver(e.s)
       [] e.action = "SiteViews!Reconsider" -> Reconsider(e.s)
       [] e.action = "SiteViews!Commit"   -> Commit(e.s)
-      [] e.action = "SiteViews!ReceiveReport"   -> ReceiveReport(e.s, e.q)
-      [] e.action = "SiteViews!Respond"         -> Respond(e.s, e.q)
-      [] e.action = "SiteViews!ReceiveResponse" -> ReceiveResponse(e.s, e.q)
-      [] e.action = "SiteViews!Acknowledge"     -> Acknowledge(e.s, e.q)
+      [] e.action = "SiteViews!ReceiveReport"   ->
+            ReceiveReport(e.s, e.q) /\ Took(e, LAMBDA packet : packet.wanted = e.reported)
+      [] e.action = "SiteViews!Respond"         -> Respond(e.s, e.q) /\ promised'[e.s] = e.ballot
+      [] e.action = "SiteViews!ReceiveResponse" ->
+            ReceiveResponse(e.s, e.q) /\ Took(e, LAMBDA packet : packet.proposal = e.proposal)
+      [] e.action = "SiteViews!Acknowledge"     -> Acknowledge(e.s, e.q) /\ accepted'[e.s] = e.proposal
       [] e.action = "SiteViews!ReceiveAcknowledgement" ->
             ReceiveAcknowledgement(e.s, e.q)
       [] e.action = "SiteViews!Refuse"          -> Refuse(e.s, e.q)
-      [] e.action = "SiteViews!ReceiveRefusal"  -> ReceiveRefusal(e.s, e.q)
-      [] e.action = "SiteViews!Install"         -> Install(e.s, e.q)
+      [] e.action = "SiteViews!ReceiveRefusal"  -> ReceiveRefusal(e.s, e.q) /\ promised'[e.s] = e.ballot
+      [] e.action = "SiteViews!Install"         -> Install(e.s, e.q) /\ InstallsAsRecorded(e)
       [] e.action = "SiteViews!Inform"          -> Inform(e.s, e.q)
       [] e.action = "SiteViews!Dismiss"         -> Dismiss(e.s, e.q)
       [] e.action = "SiteViews!Summon"          -> Summon(e.s, e.q)

@@ -165,7 +165,8 @@ GroupsStep(s, e) ==
       [] e.action = "Groups!ReturnFlush"    -> ReturnFlush(s, e.p, e.n)
       [] e.action = "Groups!ReceiveWelcome" -> Takes(s, "welcome", LAMBDA m : m.members = e.newcomers)
       [] e.action = "Groups!ReceiveRequest" ->
-            Takes(s, "request", LAMBDA m : m.request = {Groups!Request(e.p, e.g, e.credentials)})
+            /\ Takes(s, "request", LAMBDA m : m.request = {e.request})
+            /\ e.request.process = e.p /\ e.request.group = e.g
       [] e.action = "Groups!ApplyChanges" -> Apply(s) /\ agreedAt[s][applied'[s]] = Groups!Changes(e.changes)
       [] e.action = "Groups!ApplySites"   -> Apply(s) /\ agreedAt[s][applied'[s]] = Groups!SiteView(e.view)
 

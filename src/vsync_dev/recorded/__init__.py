@@ -7,7 +7,8 @@ makes them, and `vsync.sim.generated_traces` calls that for the tests and the bu
 
 Begin with `recipes`, which explains how to write one. `draft` is a trace that is being changed. A change finds its
 place by what a step says and not by its line, so it still applies after the protocol has gained a step. `catalogue`
-collects the recipes.
+collects the recipes. A mistake that only gives one field another value needs no recipe: `falsified` does that to each
+field by rule.
 
 - The recipes are in a module for each protocol: `cbcast`, `gbcast`, `site_views`, `groups`, `state_transfer`, `link`
   and `failure_detector`. `system` has the mistakes between two layers.

@@ -38,14 +38,6 @@ def join_leave_crash() -> list[Line]:
     return run.lines
 
 
-@tampered("cbcast/counts_one_too_many", coordinator_crashes, "the vector counts a message that was not delivered")
-def counts_one_too_many(trace: Draft) -> Line:
-    """The vector counts one more message of the first member."""
-    step = trace.first("Cbcast!Deliver")
-    step["variables"]["time"][0] += 1
-    return step
-
-
 @tampered(
     "cbcast/delivers_before_it_receives", coordinator_crashes, "a delivery stands before the receipt of the message"
 )

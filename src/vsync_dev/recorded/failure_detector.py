@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from vsync.protocols.failure_detector import Pace
 from vsync.sim.environment import moves
 from vsync.types import Address
 from vsync_dev.recorded.draft import Draft, Line, module
@@ -107,19 +106,6 @@ def does_not_withdraw(trace: Draft) -> Line:
     return step
 
 
-@tampered(
-    "failure_detector/does_not_adapt",
-    slow_site,
-    "the timeout stays as it was, although a longer silence has been broken",
-    DETECTORS,
-)
-def does_not_adapt(trace: Draft) -> Line:
-    """The timeout is the shortest, as before the silence."""
-    step = trace.first("FailureDetector!Trust")
-    step["variables"]["timeout"][step["arguments"]["t"]] = Pace().floor_ms
-    return step
-
-
 @tampered("failure_detector/ignores_a_member", slow_site, "a heartbeat of a member counts for nothing", DETECTORS)
 def ignores_a_member(trace: Draft) -> Line:
     """The heartbeat is taken as one of a site outside the view."""
@@ -138,65 +124,9 @@ def misses_a_heartbeat(trace: Draft) -> Line:
     return late
 
 
-@tampered(
-    "failure_detector/counts_its_sleep",
-    held_up_and_excluded,
-    "a site that was paused counts that as silence of the others",
-    DETECTORS,
-)
-def counts_its_sleep(trace: Draft) -> Line:
-    """The silences are longer by the time that the site was paused."""
-    resumed = next(line for line in trace.lines if line.get("move") == "resume")
-    step = trace.first("FailureDetector!Beat", after=resumed, by=resumed["site"])
-    paused = next(line for line in trace.lines if line.get("move") == "pause")
-    for who in step["variables"]["silence"]:
-        step["variables"]["silence"][who] += resumed["at_ms"] - paused["at_ms"]
-    return step
-
-
-@tampered(
-    "failure_detector/hears_another",
-    held_up_and_excluded,
-    "a heartbeat counts for another site than that which sent it",
-    DETECTORS,
-)
-def hears_another(trace: Draft) -> Line:
-    """The heartbeat of the second site counts for the third."""
-    step = trace.first("FailureDetector!Hear", by=str(ONE), t=str(TWO))
-    step["arguments"]["t"] = str(THREE)
-    return step
-
-
 @tampered("failure_detector/doubts_itself", held_up_and_excluded, "a site believes another that suspects it", DETECTORS)
 def doubts_itself(trace: Draft) -> Line:
     """The site that believes another is the suspected one."""
     step = trace.first("FailureDetector!Doubt")
     step["arguments"]["Q"] = step["variables"]["suspected"] = [step["site"]]
-    return step
-
-
-@tampered(
-    "failure_detector/remembers_the_excluded",
-    held_up_and_excluded,
-    "a site keeps watching one that is not in the new view",
-    DETECTORS,
-)
-def remembers_the_excluded(trace: Draft) -> Line:
-    """The record of the excluded site stays as it was in the step before."""
-    step = trace.first("FailureDetector!Watch", where=lambda line: len(line["arguments"]["Q"]) == 2)
-    before = trace.all("FailureDetector!Hear", by=step["site"], before=step)[-1]
-    step["variables"] = {**before["variables"], "view": step["variables"]["view"]}
-    return step
-
-
-@tampered(
-    "failure_detector/blames_and_trusts",
-    two_do_not_hear_each_other,
-    "a site knows that another must be excluded, and does not suspect it",
-    DETECTORS,
-)
-def blames_and_trusts(trace: Draft) -> Line:
-    """Nobody is suspected after the step that blames the younger site."""
-    step = trace.first("FailureDetector!Blame")
-    step["variables"]["suspected"] = []
     return step

@@ -206,19 +206,6 @@ def settles_before_all_close(trace: Draft) -> Line:
 
 
 @tampered(
-    "gbcast/takes_less_than_was_told",
-    crash_join_exclusion,
-    "of what another one told when it closed the epoch, a message is not taken",
-    BEGINNING,
-)
-def takes_less_than_was_told(trace: Draft) -> Line:
-    """The last message is not taken."""
-    step = trace.first("Gbcast!ReceiveClose")
-    del step["variables"]["received"][step["arguments"]["messages"][-1]]
-    return step
-
-
-@tampered(
     "gbcast/ends_before_all_settle",
     crash_join_exclusion,
     "an epoch ends though a member has not said that it knows all of it",
@@ -259,16 +246,6 @@ def delivers_out_of_order(trace: Draft) -> Line:
 
 
 @tampered(
-    "gbcast/counts_no_epoch", crash_join_exclusion, "the number of the epoch stays the same at its end", BEGINNING
-)
-def counts_no_epoch(trace: Draft) -> Line:
-    """The first epoch ends without a new number."""
-    step = trace.first("Gbcast!End")
-    step["variables"]["epoch"] -= 1
-    return step
-
-
-@tampered(
     "gbcast/installs_with_a_gbcast_left",
     crash_join_exclusion,
     "a view is installed with a GBCAST of the last one not delivered",
@@ -285,19 +262,6 @@ def installs_with_a_gbcast_left(trace: Draft) -> Line:
 
 
 @tampered(
-    "gbcast/leaves_out_a_member",
-    crash_join_exclusion,
-    "the first member is not taken for one that continues in the next view",
-    BEGINNING,
-)
-def leaves_out_a_member(trace: Draft) -> Line:
-    """The mistake is in the second view."""
-    step = trace.first("Flush!Forward", where=lambda line: line["arguments"]["view"]["id"] == 2)
-    del step["arguments"]["continuing"][0]
-    return step
-
-
-@tampered(
     "gbcast/listens_to_the_excluded", crash_join_exclusion, "a message of a site that is excluded is taken", BEGINNING
 )
 def listens_to_the_excluded(trace: Draft) -> Line:
@@ -308,19 +272,6 @@ def listens_to_the_excluded(trace: Draft) -> Line:
     step["action"] = "Flush!Receive"
     step["arguments"] = {"carried": [], "message": message, "q": str(FOUR)}
     step["variables"]["received"][message] = 0
-    return step
-
-
-@tampered(
-    "gbcast/forgets_what_to_wait_for",
-    crash_join_exclusion,
-    "a delivered message is missing from the causal context",
-    BEGINNING,
-)
-def forgets_what_to_wait_for(trace: Draft) -> Line:
-    """The delivered message is missing in what later multicasts depend on."""
-    step = trace.first("Abcast!DeliverAtOnce", where=lambda line: bool(line["variables"]["context"]))
-    step["variables"]["context"] = []
     return step
 
 
@@ -356,26 +307,6 @@ def a_proposal_overtakes(trace: Draft) -> Line:
 
 
 @tampered(
-    "gbcast/proposes_what_it_has_seen",
-    crash_join_exclusion,
-    "a number is proposed that is not greater than all seen before",
-    BEGINNING,
-)
-def proposes_what_it_has_seen(trace: Draft) -> Line:
-    """The last proposal is the number before."""
-    step = trace.all("Abcast!Propose")[-1]
-    variables = step["variables"]
-    own = next(
-        proposal
-        for proposal in variables["proposals"]
-        if (proposal["id"], proposal["by"]) == (step["arguments"]["m"], step["site"])
-    )
-    own["number"] -= 1
-    variables["clock"] -= 1
-    return step
-
-
-@tampered(
     "gbcast/orders_before_all_propose",
     crash_join_exclusion,
     "a destination's proposal never came, and yet the ABCAST has its number",
@@ -385,19 +316,6 @@ def orders_before_all_propose(trace: Draft) -> Line:
     """The last proposal is missing."""
     step = _follows(trace, "Abcast!Order", "Abcast!ReceiveProposal")
     trace.remove(_before(trace, step))
-    return step
-
-
-@tampered(
-    "gbcast/orders_by_less_than_the_maximum",
-    crash_join_exclusion,
-    "the number of an ABCAST is not the greatest that was proposed",
-    BEGINNING,
-)
-def orders_by_less_than_the_maximum(trace: Draft) -> Line:
-    """The number is lower by one."""
-    step = _follows(trace, "Abcast!Order", "Abcast!ReceiveProposal")
-    step["variables"]["received"][step["arguments"]["m"]] -= 1
     return step
 
 
@@ -441,16 +359,6 @@ def delivers_by_hearsay(trace: Draft) -> Line:
     answer = trace.all("Flush!Receive", by=str(THREE), q=str(TWO), before=order)[-1]
     step = {**answer, "action": "Abcast!DeliverInOrder", "arguments": {"m": name}}
     return trace.insert(step, before=trace.lines[trace.place(answer) + 1])
-
-
-@tampered(
-    "gbcast/takes_more_for_stable", large_view, "a site treats a message as stable that nobody has reported stable"
-)
-def takes_more_for_stable(trace: Draft) -> Line:
-    """The first notice says only what was delivered."""
-    told = trace.first("CbcastLists!ReceiveStability")
-    told["arguments"]["stable"] = [f"{TWO}:1"]
-    return told
 
 
 @tampered("gbcast/gatherer_ends_early", gathered_epoch, "the gatherer ends an epoch before the last member has settled")

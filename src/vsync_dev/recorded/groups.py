@@ -104,11 +104,6 @@ def batched() -> list[Line]:
     return run.lines
 
 
-def _has(line: Line, kind: str) -> bool:
-    """Whether a step applies a change of this kind."""
-    return any(change["change"] == kind for change in line["arguments"]["changes"])
-
-
 @tampered(
     "groups/asks_with_other_credentials",
     killed,
@@ -118,22 +113,6 @@ def asks_with_other_credentials(trace: Draft) -> Line:
     """The first request has other credentials."""
     step = trace.first("Groups!AskToJoin")
     step["arguments"]["credentials"] = "stolen"
-    return step
-
-
-@tampered("groups/changes_another_number", killed, "a group gets a view whose number is one too high")
-def changes_another_number(trace: Draft) -> Line:
-    """The first view of the group is wrong at one site."""
-    step = trace.first("Groups!ApplyChanges", where=lambda line: bool(line["variables"]["directory"]))
-    step["variables"]["directory"][0]["view"]["id"] += 1
-    return step
-
-
-@tampered("groups/delivers_what_nobody_sent", killed, "a site delivers a message that was never multicast")
-def delivers_what_nobody_sent(trace: Draft) -> Line:
-    """The message has a number that its sender has not reached."""
-    step = trace.first("Groups!Deliver")
-    step["arguments"]["m"] += "77"
     return step
 
 
@@ -157,55 +136,9 @@ def delivers_some_of_it(trace: Draft) -> Line:
     return step
 
 
-@tampered(
-    "groups/keeps_who_left",
-    leaves_and_fails,
-    "a change takes a member out of its group, and one site keeps it in its directory",
-)
-def keeps_who_left(trace: Draft) -> Line:
-    """The member that leaves is still the last one of the view."""
-    step = trace.first("Groups!ApplyChanges", where=lambda line: _has(line, "leave"))
-    left = next(change["process"] for change in step["arguments"]["changes"] if change["change"] == "leave")
-    step["variables"]["directory"][0]["view"]["members"].append(left)
-    return step
-
-
-@tampered("groups/keeps_what_is_refused", leaves_and_fails, "a process is refused, and a site keeps its request")
-def keeps_what_is_refused(trace: Draft) -> Line:
-    """The request remains at the site that has checked it."""
-    verify = trace.all("Groups!Verify")[-1]
-    step = trace.first("Groups!ApplyChanges", by=verify["site"], where=lambda line: _has(line, "refuse"))
-    step["variables"]["asked"] = trace.all("Groups!ReceiveRequest", by=verify["site"])[-1]["variables"]["asked"]
-    return step
-
-
 @tampered("groups/multicasts_out_of_turn", leaves_and_fails, "the second multicast of a process counts as its fourth")
 def multicasts_out_of_turn(trace: Draft) -> Line:
     """Two numbers are left out."""
     step = trace.first("Groups!Multicast", where=lambda line: line["arguments"]["ids"][0].endswith(":2"))
     step["arguments"]["ids"][0] = step["arguments"]["ids"][0].removesuffix("2") + "4"
-    return step
-
-
-@tampered(
-    "groups/forgets_a_request",
-    site_crashes_and_returns,
-    "a site that is asked to admit a process does not keep the request",
-)
-def forgets_a_request(trace: Draft) -> Line:
-    """The first request is gone as soon as it has come."""
-    step = trace.first("Groups!ReceiveRequest")
-    step["variables"]["asked"] = []
-    return step
-
-
-@tampered(
-    "groups/knows_too_much",
-    site_crashes_and_returns,
-    "a site thinks that another knows the directory, which nobody has told",
-)
-def knows_too_much(trace: Draft) -> Line:
-    """The other site is not in the first view."""
-    step = trace.first("Groups!ApplySites")
-    step["variables"]["informed"].append("9.1")
     return step

@@ -282,19 +282,6 @@ def listens_to_the_old(trace: Draft) -> Line:
 
 
 @tampered(
-    "link/forgets_that_it_forgot",
-    site_returns,
-    "nothing is kept of an end that is forgotten, so that its datagrams would reopen the link",
-    LINKS,
-)
-def forgets_that_it_forgot(trace: Draft) -> Line:
-    """The forgotten incarnation is not ignored from then on."""
-    step = trace.first("Link!Forget", q=str(THREE))
-    step["variables"]["oldest"]["3"] = THREE.incarnation
-    return step
-
-
-@tampered(
     "link/forgets_its_own_past",
     site_returns,
     "a site that has come back forgets its former incarnation as if that were the end of a link",

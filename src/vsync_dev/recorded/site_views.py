@@ -109,15 +109,3 @@ def commits_without_a_majority(trace: Draft) -> Line:
     commit = trace.first("SiteViews!Commit")
     trace.remove(trace.all("SiteViews!ReceiveAcknowledgement", before=commit)[-1])
     return commit
-
-
-@tampered(
-    "site_views/takes_over_with_an_old_ballot",
-    coordinator_crashes,
-    "the coordinator that takes over uses a ballot that is not its own",
-)
-def takes_over_with_an_old_ballot(trace: Draft) -> Line:
-    """The ballot is that of the coordinator before."""
-    step = trace.first("SiteViews!TakeOver")
-    step["variables"]["promised"] -= 1
-    return step

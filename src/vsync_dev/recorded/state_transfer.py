@@ -113,16 +113,6 @@ def donor_crashes() -> list[Line]:
 
 
 @tampered(
-    "state_transfer/delivers_while_it_waits", join_by_messages, "an update does not wait for the state", TRANSFERS
-)
-def delivers_while_it_waits(trace: Draft) -> Line:
-    """The joiner does not keep the update."""
-    step = trace.first("StateTransfer!HearUpdate", by=str(SECOND))
-    step["variables"]["buffered"].pop()
-    return step
-
-
-@tampered(
     "state_transfer/takes_a_block_out_of_order", join_by_messages, "the joiner takes the second block first", TRANSFERS
 )
 def takes_a_block_out_of_order(trace: Draft) -> Line:
@@ -168,20 +158,6 @@ def never_asks_the_second_donor(trace: Draft) -> Line:
 
 
 @tampered(
-    "state_transfer/keeps_the_blocks_of_another_donor",
-    donor_crashes,
-    "the joiner keeps the block of the first donor when it asks the second",
-    TRANSFERS,
-)
-def keeps_the_blocks_of_another_donor(trace: Draft) -> Line:
-    """The block is of another cut."""
-    step = trace.all("StateTransfer!Ask", by=str(THIRD))[-1]
-    had = trace.first("StateTransfer!ReceiveBlock", by=str(THIRD))["variables"]
-    step["variables"] |= {"blocks": had["blocks"], "total": had["total"]}
-    return step
-
-
-@tampered(
     "state_transfer/keeps_what_broke",
     bulk_channel_breaks,
     "nothing that came by the channel is kept, but the joiner resumes from there",
@@ -214,19 +190,6 @@ def breaks_when_nothing_is_in_flight(trace: Draft) -> Line:
 
 
 @tampered(
-    "state_transfer/takes_no_snapshot",
-    join_by_messages,
-    "the oldest member takes no snapshot at a view with a joiner",
-    TRANSFERS,
-)
-def takes_no_snapshot(trace: Draft) -> Line:
-    """The joiner is the first one."""
-    step = trace.first("StateTransfer!HearView", newcomers=[str(SECOND)])
-    step["variables"]["snapshots"] = {}
-    return step
-
-
-@tampered(
     "state_transfer/sends_more_than_the_window",
     join_by_messages,
     "the second block is in flight though the window is one",
@@ -236,17 +199,6 @@ def sends_more_than_the_window(trace: Draft) -> Line:
     """No acknowledgement has come yet."""
     _, step, *_ = trace.all("StateTransfer!SendBlock")
     step["arguments"]["window"] = 1
-    return step
-
-
-@tampered(
-    "state_transfer/keeps_what_is_done", join_by_messages, "a snapshot is kept for a joiner that is done", TRANSFERS
-)
-def keeps_what_is_done(trace: Draft) -> Line:
-    """The snapshot of the first joiner's view stays."""
-    step = trace.first("StateTransfer!ReceiveDone", by=str(FIRST))
-    taken = trace.first("StateTransfer!HearView", by=str(FIRST), newcomers=[step["arguments"]["q"]])
-    step["variables"]["snapshots"] |= taken["variables"]["snapshots"]
     return step
 
 

@@ -30,6 +30,7 @@ from attrs import evolve, frozen
 
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_file
+from vsync.modelcheck.tlc.shared_jvm import SharedJvm
 from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import Evaluated, reason_of_failure
 from vsync.modelcheck.validation.recorded.cbcast import TRACE_CBCAST
@@ -167,6 +168,12 @@ def _result(actions: frozenset[int], parts: Sequence[Recorded]) -> ProtocolResul
 # -- Running TLC ------------------------------------------------------------------------------------
 
 
+def accepted_parts(parts: list[Recorded], jvm: SharedJvm | None = None) -> list[bool]:
+    """Returns whether TLC accepts each of these parts, which are for one module. It does not find out why not."""
+    accepted = {index for what, index, _, _ in _run(parts, False, None, None, jvm=jvm) if what == "accepted"}
+    return [index in accepted for index in range(1, len(parts) + 1)]
+
+
 def _check_in_batches(
     pending: list[Recorded],
     timeout_seconds: float | None,
@@ -221,6 +228,7 @@ def _run(
     timeout_seconds: float | None,
     stop: threading.Event | None,
     on_evaluated: OnEvaluated | None = None,
+    jvm: SharedJvm | None = None,
 ) -> list[tuple[str, int, int, tuple[str, ...]]]:
     """Run TLC on the traces, and return its output as tuples (what, trace, line, names)."""
     module = batch[0].module
@@ -239,6 +247,7 @@ def _run(
             stop=stop,
             coverage=on_evaluated is not None,
             brief=sum(len(recorded.lines) for recorded in batch) <= BRIEF_LINES_MAX,
+            jvm=jvm,
         )
     if result.verdict is Verdict.EVALUATION_ERROR:
         raise InputError(

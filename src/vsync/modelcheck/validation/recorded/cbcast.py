@@ -5,8 +5,8 @@ Spec: TraceCbcast.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.modelcheck.validation.recorded.writing import (
@@ -18,6 +18,7 @@ from vsync.modelcheck.validation.recorded.writing import (
     counts,
     marks,
     message,
+    messages,
     record,
     variable,
     what_is_wrong,
@@ -76,7 +77,23 @@ def _process_step(line: Line, names: Names) -> str:
         "after": counts(variables.get("time", ())),
         "heard": f"{{{heard}}}",
     }
-    return record(fields)
+    return record(fields | _arrived(action, arguments, names))
+
+
+def _arrived(action: str, arguments: Mapping[str, Any], names: Names) -> dict[str, Any]:
+    """The arguments of a step that say what has arrived: a packet, or the news of a view."""
+    match action:
+        case "Flush!Receive":
+            return {"ids": messages((arguments["message"], *arguments.get("carried", ())), names)}
+        case "Flush!ReceiveFlush":
+            return {"k": int(arguments["k"]), "ids": messages(arguments["unstable"], names)}
+        case "Flush!ReceiveReady":
+            return {"k": int(arguments["k"])}
+        case "Cbcast!ReceiveAcknowledgement":
+            return {"k": int(arguments["k"]), "counts": counts(arguments["time"])}
+        case "Flush!Forward":
+            return {"continuing": names.set(arguments["continuing"])}
+    return {}
 
 
 TRACE_CBCAST: Final = Writer(module="TraceCbcast", steps=_process_steps)

@@ -40,7 +40,7 @@ _ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
     "Flush!Crash": (),
     "CbcastLists!Acknowledge": (),
     "CbcastLists!ReceiveAcknowledgement": ("q", "k", "time"),
-    "CbcastLists!TellStability": ("q",),
+    "CbcastLists!TellStability": ("q", "stable"),
     "CbcastLists!ReceiveStability": ("q", "k", "number", "stable"),
     "CbcastLists!Forget": (),
     "Abcast!MulticastAtOnce": ("n", "to"),

@@ -15,7 +15,7 @@ from vsync.types import Address
 _ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
     "Groups!AskToJoin": ("p", "g", "credentials"),
     "Groups!AskAgain": ("p", "g"),
-    "Groups!ReceiveRequest": ("request",),
+    "Groups!ReceiveRequest": ("p", "g", "request"),
     "Groups!Verify": ("p", "g"),
     "Groups!Create": ("p", "g"),
     "Groups!Enrol": ("p", "q", "g"),
@@ -157,8 +157,7 @@ def _argument(name: str, line: Line, known: GroupNames) -> dict[str, Any]:
             return {"credentials": known.shown(arguments["credentials"], arguments["g"])}
         case "request":
             request = arguments["request"]
-            found = {"p": known.process(request["process"]), "g": known.group(request["group"])}
-            return found | {"credentials": known.shown(request["credentials"], request["group"])}
+            return {"request": known.request(request["process"], request["group"], request["credentials"])}
         case "m" | "ids":
             found = arguments[name]
             return {"ids": known.ids([found] if isinstance(found, str) else found)}

@@ -87,6 +87,14 @@ def site_step(line: Line, names: Names) -> str:
         "found": _proposal(variables.get("found"), names),
         "replies": names.set(variables.get("replies", ())),
     }
+    if "previous" in arguments:
+        fields["previous"] = _site_view(arguments["previous"], names)
+    if "proposal" in arguments:
+        fields["proposal"] = _proposal(arguments["proposal"], names)
+    if "ballot" in arguments:
+        fields["ballot"] = int(arguments["ballot"])
+    if "wanted" in arguments:
+        fields["reported"] = set_of(_change(change, names) for change in arguments["wanted"])
     if line["action"] == "SiteViews!Testify":
         view, ballot = int(arguments["views"][-1]["id"]), int(arguments["ballot"])
         fields["asked"] = f"<<{view}, {ballot}, {_proposal(arguments['proposal'], names)}>>"

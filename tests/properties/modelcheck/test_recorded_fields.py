@@ -1,0 +1,63 @@
+"""Each field that a step records is compared with the specification by a Trace module, or listed with its reason."""
+
+import json
+import tomllib
+
+import pytest
+
+from properties.modelcheck import test_durability_steps as members
+from properties.modelcheck import test_lease_steps as nodes
+from vsync.actions import ARGUMENTS
+from vsync.locate import spec_file, traces_directory
+from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.scenario_runner import run_scenario
+from vsync_dev.machines.lifecycle_steps import MODULES, steps_in, without_site_steps
+from vsync_dev.recorded.falsified import Fields
+from vsync_dev.tools.campaign import run_workload
+
+SCENARIOS = (
+    "groups/a_member_adds_others",
+    "site_views/coordinator_crashes_before_it_tells_the_excluded",
+    "site_views/majority_lost_and_restored",
+    "state_transfer/donor_has_not_taken_its_state",
+)
+"""These take the actions that the recorded traces do not."""
+
+
+def reasons(table: str) -> dict[str, str]:
+    """The fields or actions in one table of fields.toml, each with its reason."""
+    entries = tomllib.loads(spec_file("fields.toml").read_text(encoding="utf-8"))[table]
+    return {name: entry["reason"] for entry in entries for name in entry["names"]}
+
+
+def steps_of_nodes(scenario, *, is_logged=True):
+    with without_site_steps(), members.Scripted(is_logged=is_logged) as state:
+        state.wait(2)
+        scenario(state)
+        return steps_in(state.trace(), MODULES)
+
+
+def runs():
+    """Correct runs, which other tests have TLC accept."""
+    for path in sorted((traces_directory() / "good").rglob("*.jsonl")):
+        yield [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()[1:]]
+    yield from (run_scenario(read_scenario(bundled_scenarios()[name])).lines for name in SCENARIOS)
+    yield from nodes.recorded(nodes.many_faults)[:2]
+    yield from map(steps_of_nodes, (members.the_list_changes, members.quorum_is_forced))
+    yield steps_of_nodes(members.logs_are_added, is_logged=False)
+    for name in ("cohorts", "semaphores", "bank", "migration"):
+        yield from ([json.loads(step)] for step in sorted(run_workload((name, 0), record_steps=True).steps))
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_tlc_rejects_each_field_when_it_is_falsified():
+    """A new argument of an action fails this test until its Trace module compares it, or fields.toml says why not."""
+    fields, listed, untaken = Fields(runs()), reasons("not_compared"), reasons("not_taken")
+    modules = spec_file("fields.toml").parent.glob("Trace*.tla")
+    assert fields.modules == {path.stem for path in modules if "Telling" in path.read_text()}  # these replay steps
+    arguments = {f"{action}({name})" for action, names in ARGUMENTS.items() if action not in untaken for name in names}
+    assert sorted(arguments - fields.places.keys()) == [], "add a run that takes these actions"
+    assert sorted(listed.keys() - fields.places.keys()) == [], "fields.toml lists fields that are not recorded"
+    accepted = fields.not_compared(besides=listed)
+    assert not accepted, f"compare these, or list them in spec/checks/traces/fields.toml: {accepted}"
