@@ -46,8 +46,8 @@ Load(n, version) == Set(data, n, version) /\ Set(inherited, n, Len(version))
 (****************************************************************************)
 
 (* Assumption. The clock is ahead of the number of every start and era so   *)
-(* far, even of one that nobody present knows of.                           *)
-\* It is ahead by two, because an operator's order uses up one number.
+(* far, even of one that nobody present knows of. It is ahead by two,       *)
+(* because an operator's order uses up one number.                          *)
 Clock ==
     2 + Greatest({known.starts, known.era, list.era, forcedFrom, backup.mark.starts}
                     \cup {log[n].starts : n \in Node} \cup {replica[n].starts : n \in Node} \cup {a.view[1] : a \in answers})

@@ -113,4 +113,19 @@ AfterGrowth  == {WithFour}
 AfterMissing == {Behind}
 
 EraScripts == Ended({Doubted, Vouched, AllIsLost, HiddenStart, Forced, Overruled, StillRunning, Restores})
+
+(****************************************************************************)
+(* Progress                                                                 *)
+(****************************************************************************)
+
+(* No rule refuses a step of these scripts.                                 *)
+FinishingScripts ==
+    Ended({Unlogged, LoggedOnce, Alone, BackAlone, Longer, Reordered, OlderCopy("put back", {1, 3}), NewHost, Vouched,
+           Overruled, SubSeq(Restores, 1, Len(Restores) - 2), SubSeq(Forced, 1, Len(Forced) - 2)})
+
+(* The script is over, each member serves, and has nothing that is          *)
+(* unconfirmed. A run that stops anywhere else is a deadlock.               *)
+HasFinished ==
+    /\ Head(script)[1] = "stop" /\ reads = {} /\ Elements(Latest) \subseteq DOMAIN replies
+    /\ group # {} /\ \A n \in group : phase[n] = "serving" /\ data[n] = Latest /\ covered[n] = known.view
 =============================================================================
