@@ -40,6 +40,26 @@ def test_each_guarantee_of_the_service_has_a_model_that_fails_without_it() -> No
     assert set(clauses) <= {name for bug in bugs for name in re.findall(r"(\w+) <- Anything", bug.config_text)}
 
 
+RUNS_MIN = 1000
+FEW_RUNS = {
+    # Each step of these has TLC evaluate a refinement, or restatements of the guards.
+    "Abcast": 40, "Cbcast": 40, "CbcastLists": 40, "CoordinatorCohort": 100, "Discovery": 300, "FailureDetector": 30,
+    "Flush": 40, "Gbcast": 100, "GroupService": 20, "Groups": 30, "Heartbeats": 100, "Lease": 30, "Link": 30,
+    "LoggedCluster": 300, "Ownership": 200, "PRMulticasts": 12, "PRSiteViews": 25, "Replicas": 50, "Semaphores": 30,
+    "SiteViews": 60, "StateStream": 50, "StateTransfer": 50, "System": 10, "Transactions": 30, "Watermarks": 100,
+}  # fmt: skip
+"""The modules that have no model with so many random runs yet, and the most that one makes."""
+
+
+def test_a_module_with_random_models_has_one_with_many_runs() -> None:
+    """A few runs show only that the common steps are right. With the guarantees alone, a thousand are often cheap."""
+    most: dict[str, int] = {}
+    for model in MODELS.values():
+        if model.random and model.verdict == "holds":
+            most[model.checks] = max(most.get(model.checks, 0), model.random.runs)
+    assert {module: runs for module, runs in most.items() if runs < FEW_RUNS.get(module, RUNS_MIN)} == {}
+
+
 def test_the_model_of_the_service_has_each_guarantee_of_the_checker() -> None:
     used = set(re.findall(r"!(\w+)", read_module(spec_file("MCGroupService.tla")).plain))
     assert set(GUARANTEES) <= used
