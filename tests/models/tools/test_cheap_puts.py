@@ -5,8 +5,10 @@ import contextlib
 
 import pytest
 
+import vsync
 from vsync import tools
 from vsync.node.values import calls
+from vsync.node.values.bodies import batch_of, encoded
 from vsync.site import Site
 from vsync.testing import simulate
 from vsync.tools.rpc.batches import BatchCall
@@ -136,6 +138,32 @@ def test_a_joiner_and_a_node_of_an_older_release_get_what_they_got_before(kinds_
             assert await kinds_of(members[3]["map"].put("key", value)) == ["uniform", "cbcast", "cbcast"]
 
     run(scenario, daemons=True)
+
+
+def test_a_site_sends_a_reply_to_an_older_node_as_a_cbcast_and_refuses_one_to_several(kinds_of):
+    """A program in another language may use the kind "reply" for any process. An older node would stop at it."""
+
+    async def scenario(cluster, members):
+        await cluster.stop(3)
+        cluster.wire_versions[3] = 6
+        cluster.start(3)
+        await asyncio.sleep(3)
+        one, two, three = [await cluster.nodes[number]._running() for number in (1, 2, 3)]
+
+        def reply(*to):
+            return calls.Multicast(tuple(each.address for each in to), "reply", batch_of([encoded("text")]), id=10**6)
+
+        async def received(at):
+            one.line.submit(reply(at))
+            assert (await anext(at.inbox)).body == "text"
+
+        assert await kinds_of(received(two)) == ["reply"]
+        assert await kinds_of(received(three)) == ["cbcast"]
+        one.line.submit(reply(two, three))
+        with pytest.raises(vsync.Refused, match="give it one process"):
+            await one.answer(10**6)
+
+    run(scenario)
 
 
 @pytest.mark.parametrize("keeps_the_answer", [False, True])
