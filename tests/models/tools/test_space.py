@@ -5,9 +5,11 @@ Spec: SpaceAlarm, MCRecoveryDrop.
 
 import asyncio
 import contextlib
+import gzip
 import itertools
 import shutil
 import sqlite3
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -17,6 +19,7 @@ from vsync import tools
 from vsync.cli.cluster.status import _rows
 from vsync.node.host.metrics import HISTOGRAMS, Histogram, open_metrics
 from vsync.node.storage.disk_space import disk_space
+from vsync.node.storage.headroom import reserve_of
 from vsync.testing import simulate
 from vsync.tools.data.hosted import Signals
 from vsync.tools.data.map_data import MapData, Put
@@ -236,7 +239,9 @@ def test_a_small_service_leaves_a_large_one_on_its_disk_the_room_to_compact() ->
             await large.put(str(number), VALUE)
             await asyncio.sleep(0.05)
         await fill(small)
-        assert (await world.cluster.run_at(1, _space(world.cluster.directory(1)))).free > 2 * MIB
+        directory = world.cluster.directory(1)
+        size, free = await world.cluster.run_at(1, _space(directory))
+        assert free > reserve_of(size) + sum(each.stat().st_size for each in directory.glob("*.log.sqlite"))
         await large.delete_prefix("1")
         await resumed(small)
 
@@ -391,6 +396,20 @@ def test_a_log_is_cut_and_extended_in_one_write(tmp_path) -> None:
     with contextlib.closing(LogFile(tmp_path / "log")) as file:
         items = {"a": [b"A"], "b": [b"B"], "c": [b"C"]}
         assert file.read() == Batch(Mark(2, 1, 14), items, [*changes[:3], ("c", b"6")])
+
+
+@pytest.mark.parametrize("release", ["a663a14", "dad1e19e"])
+def test_the_log_of_an_older_release_is_continued_whole(release: str, tmp_path) -> None:
+    """In the first version of the format, each record has one change."""
+    packed = Path(__file__).parent.parent / "node" / release / "shop.log.sqlite.gz"
+    (path := tmp_path / "log").write_bytes(gzip.decompress(packed.read_bytes()))
+    with contextlib.closing(LogFile(path)) as file:
+        before = file.read()
+        assert file.tail(0, 0).changes == before.changes != []
+        item, change = before.changes[-1]
+        file._extend(1, [(CHANGES, item, [change, change])], before.mark)
+    with contextlib.closing(LogFile(path)) as file:
+        assert file.read() == Batch(before.mark, before.checkpoint, [*before.changes, (item, change)])
 
 
 def tail(view: int, first: int, letters: str) -> Tail:
