@@ -3,7 +3,7 @@
 (* Bounds for model checking Sickness: the environment throttles disks and  *)
 (* crashes processes only up to a number of departures.                     *)
 (****************************************************************************)
-EXTENDS Sickness
+EXTENDS Sickness, TLC
 
 CONSTANT DeparturesMax
 
@@ -18,6 +18,8 @@ Next ==
         \/ Lag(p) \/ CatchUp(p) \/ Forget(p) \/ Ask(p) \/ Leave(p) \/ Stay(p) \/ Recover(p) \/ Return(p)
         \/ MayFail /\ Crash(p)
         \/ \E q \in Holder : Vouch(q, p)
+
+Symmetry == Permutations(Holder)
 
 Spec == SicknessInit /\ [][Next]_vars
 
