@@ -12,7 +12,8 @@ Begin with `state_machine`, whose class `Search` is the common base, and then wi
 - `site_model`: whole sites in the simulator. `recording` writes a failing run as a trace that can be replayed.
 
 `durability` stands apart: it searches whole nodes, with disks and an operator, on `vsync.testing.nodes_machine`.
-`durability_observers` has its watches, locks and sessions, and `durability_pace` its demands on the pace.
+`durability_observers` has its watches, locks and sessions, `durability_pace` its demands on the pace, and
+`durability_space` the step that fills the disks.
 `durability_runs` makes many such runs, also with the planted bugs of `durability_mutants`, and `lifecycle_steps`
 has TLC validate their steps.
 

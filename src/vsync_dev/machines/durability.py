@@ -41,6 +41,7 @@ from vsync.node import Excluded, Node, Refused
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.nodes_machine import NodesMachine
+from vsync_dev.machines import durability_space
 from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME, Observers
 from vsync_dev.machines.durability_pace import PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
 
@@ -62,6 +63,7 @@ class Store(NamedTuple):
     node: Node
     table: tools.Map[int]
     setting: tools.Configuration[bool]
+    ballast: tools.Map[bytes]
 
 
 class DurabilitySearch(NodesMachine):
@@ -101,7 +103,8 @@ class DurabilitySearch(NodesMachine):
     async def main(self, node: Node) -> None:
         """Keep the map and its log, and run the clients."""
         service, has_new_view = tools.Service(node, "store"), asyncio.Event()
-        store = Store(node, tools.Map(service, "table", int), tools.Configuration(service, "setting", bool, False))
+        table, ballast = tools.Map(service, "table", int), tools.Map(service, "ballast", bytes, history=1)
+        store = Store(node, table, tools.Configuration(service, "setting", bool, False), ballast)
         tools.Semaphores(service)
         tools.Recovery(service)
         service.on_view(lambda view: has_new_view.set())
@@ -168,6 +171,18 @@ class DurabilitySearch(NodesMachine):
         self._call_all(lambda store: self._observers.peek(store.table), seconds=0.02)
         self._inject(node_faults.Crash(everyone, power=False), *map(node_faults.RepairDisk, everyone), then=0.1)
         self.start(everyone)
+
+    @precondition(lambda self: self._is_calm() and {"fill_disk", "fail_all"} <= {*self.faults})
+    @rule()
+    def outgrow_disks(self) -> None:
+        """The disks get small, a client fills them, and all nodes restart. It must then be able to delete its data."""
+        self.wait(0)
+        if self._is_calm():
+            try:
+                self._step(partial(durability_space.outgrow_disks, ballasts=self._ballasts), 0)
+            except tools.StorageError as error:
+                raise AssertionError(f"a node has stopped, since no alarm has refused the data: {error}") from None
+            self._expect_service()
 
     def lead(self, node: int) -> None:
         """Leaders resign until it is the turn of this node, if it is a candidate."""
@@ -482,6 +497,9 @@ class DurabilitySearch(NodesMachine):
                 if task:
                     self._probes[node] = task
         return False
+
+    def _ballasts(self) -> dict[int, tools.Map[bytes]]:
+        return {node: store.ballast for node, store in self._stores.items()}
 
     def _is_calm(self) -> bool:
         """Whether all nodes serve, and have no fault."""

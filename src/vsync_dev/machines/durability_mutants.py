@@ -9,12 +9,14 @@ from unittest import mock
 from vsync.node.durability import restarts
 from vsync.node.durability.holders import Listing
 from vsync.node.lifecycle import discovery, majority_restart
+from vsync.node.lifecycle.giving_way import GivingWay
 from vsync.node.lifecycle.machine import LifecycleMachine
 from vsync.node.lifecycle.state import LifecycleState
 from vsync.node.site.quorum_recovery import QuorumRecovery
 from vsync.node.site.site_services import SiteServices
 from vsync.node.storage import integrity
 from vsync.node.storage.database import DamagedError
+from vsync.node.storage.headroom import Budget
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery, sickness
@@ -91,6 +93,18 @@ def slow_member_stays(plant: Planting) -> None:
 def flapping_member_returns_at_once(plant: Planting) -> None:
     """There is no probation."""
     plant.setattr(sickness, "probation_seconds", lambda strikes: 0)
+
+
+@_mutant("A majority runs, and waits", WAITS)
+def nobody_gives_way(plant: Planting) -> None:
+    """A node without a healthy member stays in the view, although its broken link keeps out one that has a member."""
+    plant.setattr(GivingWay, "is_due", False)
+
+
+@_mutant("A majority runs, and waits", "no alarm has refused")
+def data_outgrows_the_disks(plant: Planting) -> None:
+    """No alarm refuses growth."""
+    plant.setattr(Budget, "is_full", lambda self, was_full=False: False)
 
 
 @_mutant("What is shown is lost", LOST)
