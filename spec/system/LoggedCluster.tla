@@ -172,6 +172,6 @@ OneDirectoryLeft == known.starts > 0 => \E n \in Voters : Life!IsBound(n) /\ dis
 
 ClusterAssumptions == Assumptions /\ OneEra /\ OneDirectoryLeft
 
-THEOREM LoggedClusterSpec /\ Life!LifecycleAssumptions /\ []ClusterAssumptions =>
+THEOREM LoggedClusterSpec /\ Life!LifecycleAssumptions /\ []ClusterAssumptions /\ []NoUncountedHolder =>
             Store!Spec /\ [](SameWatermarksInv /\ OneGroupInv)
 =============================================================================

@@ -172,5 +172,5 @@ ReadsSpec == ReadsInit /\ [][ReadsNext]_readsVars
 (* the holders.                                                             *)
 StoreProp == Store!Init /\ [][UNCHANGED Store!vars \/ Store!Next]_readsVars
 
-THEOREM ReadsSpec /\ []Assumptions => Store!Spec
+THEOREM ReadsSpec /\ []Assumptions /\ []NoUncountedHolder => Store!Spec
 =============================================================================

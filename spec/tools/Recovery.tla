@@ -269,6 +269,14 @@ EvictedHaveEnded ==
 
 Assumptions == NoHiddenRollback /\ SomethingLeft /\ LogsCanVouch /\ EvictedHaveEnded
 
+(* A log that restarts the group without watermarks names no holder on      *)
+(* which the latest version does not rely. Else a majority of its holders   *)
+(* may miss the half that has that version. The models do not enforce this: *)
+(* MCProveRecovery_OtherHolders has a run without it.                       *)
+NoUncountedHolder ==
+    \A n \in Node : phase[n] = "restarting" /\ ~ IsTrusted(known) /\ ~ IsForced /\ Latest # <<>> =>
+        Counted(log[n], list) \subseteq holders
+
 (****************************************************************************)
 (* Guarantees                                                               *)
 (****************************************************************************)
@@ -332,5 +340,5 @@ RecoveryNext == ServiceStep \/ Order(Cardinality(sent) + 1)
 
 RecoverySpec == RecoveryInit /\ [][RecoveryNext]_vars
 
-THEOREM RecoverySpec /\ []Assumptions => [](DurableInv /\ OnHalfInv /\ NoOverwritingInv)
+THEOREM RecoverySpec /\ []Assumptions /\ []NoUncountedHolder => [](DurableInv /\ OnHalfInv /\ NoOverwritingInv)
 =============================================================================
