@@ -11,17 +11,22 @@
 (*   site_views -> flush -> causal_order -> virtual_synchrony               *)
 (*              -> numbering -> same_numbers -> total_order -> service      *)
 (*                                                                          *)
+(* A ninth link, durability, is about logged services, with any number of   *)
+(* nodes, restarts and updates. It takes a virtually synchronous group as   *)
+(* given.                                                                   *)
+(*                                                                          *)
 (* Each theorem is named after a guarantee of the link that its comment     *)
-(* names. The links are about two first-order transition systems,           *)
-(* PRSiteViews and PRMulticasts. That the specifications below refine these *)
-(* is not proved: TLC checks it on small instances (MCProveSiteViews,       *)
-(* MCProveMulticasts). There are no TLAPS proofs in this module.            *)
+(* names. The links are about three first-order transition systems:         *)
+(* PRSiteViews, PRMulticasts and PRRecovery. That the specifications below  *)
+(* refine these is not proved: TLC checks it on small instances (MCProve*). *)
+(* There are no TLAPS proofs in this module.                                *)
 (*                                                                          *)
-(* The theorems say nothing of progress, of a forced quorum, of sites       *)
-(* without a vote and changes of the list of nodes (SiteViewsNodes), of a   *)
-(* restart of the whole cluster, or of GBCAST and the layers above it.      *)
+(* The theorems say nothing of progress. Those on views and multicasts say  *)
+(* nothing of a forced quorum, of sites without a vote and changes of the   *)
+(* list of nodes (SiteViewsNodes), of a restart of the whole cluster, or of *)
+(* GBCAST and the layers above it.                                          *)
 (*                                                                          *)
-(* SiteViews and Flush use some names differently, so each has an inner     *)
+(* The specifications use some names differently, so each has an inner      *)
 (* module here.                                                             *)
 (*                                                                          *)
 (* Python: src/vsync/modelcheck/proofs/                                     *)
@@ -86,6 +91,37 @@ THEOREM UniformOrderHolds     == Addressed => []MappedUniformOrder     \* servic
 (* Multicast and Deliver. The whole of Mapping!Refines, which includes the  *)
 (* effects of these actions on sequences and identifiers, is only model-    *)
 (* checked.                                                                 *)
+===============================================================================
+
+-------------------------- MODULE TheoremsOfRecovery ---------------------------
+EXTENDS Recovery
+
+VARIABLE lastHolders  \* the holders with which a view was last covered: seen by no node
+
+KeepsHolders ==
+    LET finishing == {n \in Node : raising[n] # NoPosition /\ raising'[n] = NoPosition /\ covered'[n] = raising[n]}
+    IN  lastHolders' = IF finishing = {} THEN lastHolders ELSE Counted(replica[Least(finishing)], list)
+
+(* Assumption. A log that restarts the group without a watermark names the  *)
+(* holders that counted last. Else a majority of its holders may miss the   *)
+(* half that has an update.                                                 *)
+NamesTheHolders ==
+    \A n \in Node : phase[n] = "restarting" /\ ~ IsTrusted(known) => lastHolders \in {{}, Counted(log[n], list)}
+
+(* Assumption. No log is put back from an older copy.                       *)
+NothingPutBack == \A n \in Node, short \in BOOLEAN : ~ PutBack(n, short)
+
+Assumed ==
+    /\ RecoverySpec /\ [](Assumptions /\ NamesTheHolders) /\ [][NothingPutBack]_vars
+    /\ lastHolders = {} /\ [][KeepsHolders]_<<vars, lastHolders>>
+
+THEOREM Durability == Assumed => []DurableInv                       \* durability
+
+(* While fewer than half of those holders have lost their logs, one of the  *)
+(* others has all confirmed updates in its log.                             *)
+SurvivalInv == ~ IsForced /\ IsMajority(Node \ lost, lastHolders) => lastHolders \cap Copies # {}
+
+THEOREM Survival == Assumed => []SurvivalInv                        \* durability
 ===============================================================================
 
 ===============================================================================

@@ -20,6 +20,7 @@ def described(proofs: Sequence[Proof]) -> Iterator[Text]:
         for assumption in proof.assumes:
             by.setdefault(assumption.by.name, []).append(assumption.name)
         lines += [f"  assumes, as {earlier} proves: {', '.join(names)}" for earlier, names in by.items()]
+        lines += [f"  takes for granted: {'; '.join(proof.conditions)}"] if proof.conditions else []
         lines += [f"  axioms: {'; '.join(proof.axioms)}"] if proof.axioms else []
         yield Text("\n".join([*lines, f"  leaves out: {proof.abstracts}"]))
     for heading, sentences in (("Taken on trust:", TRUSTED), ("Not proved:", NOT_PROVED)):
@@ -39,6 +40,7 @@ def about(proof: Proof) -> dict[str, Any]:
         "title": proof.title,
         "proves": proof.proves,
         "abstracts": proof.abstracts,
+        "conditions": list(proof.conditions),
         "actions": [action.name for action in proof.actions],
         "invariants": [invariant.name for invariant in proof.invariants],
         "guarantees": [guarantee.name for guarantee in proof.guarantees],

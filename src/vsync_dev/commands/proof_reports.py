@@ -110,7 +110,8 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
 
 def _summary_lines(reports: list[Report], columns: int, *, show_all: bool) -> Iterator[Text]:
     """Yields the summary: the verdict on each proof, what is wrong in words, what to type next."""
-    lines = [*_summary(reports), *map(_verdict, reports), *_conditions(reports), *_confirmations(reports)]
+    lines = [*_summary(reports), *map(_verdict, reports), *_unestablished(reports), *_confirmations(reports)]
+    lines += [_conditions(each.proof) for each in reports if each.verdict is Verdict.HOLDS and each.proof.conditions]
     wrong = [(r.proof, a) for r in reports for a in r.answers if a.verdict is not Verdict.HOLDS]
     after = _next(reports, columns, show_all=show_all)
     free_rows = ROWS_MAX - sum(rows(text, columns) for text in (*lines, *after)) - (2 if len(wrong) > 1 else 0)
@@ -147,7 +148,12 @@ def _verdict(report: Report) -> Text:
     return Text.assemble(f"  {report.proof.name:{width}}  ", (f"{_WORDS[exit]:10}", _STYLES[exit]), f"  {far}")
 
 
-def _conditions(reports: list[Report]) -> list[Text]:
+def _conditions(proof: Proof) -> Text:
+    """Returns what a proof takes for granted, without which its verdict would promise too much."""
+    return Text("\n".join([f"{proof.name} assumes that:", *(f"  - {each}" for each in proof.conditions)]))
+
+
+def _unestablished(reports: list[Report]) -> list[Text]:
     """Returns a line about the earlier links that the holding ones rest on, unless all of these hold, too."""
     holding = {report.proof.name for report in reports if report.verdict is Verdict.HOLDS}
     needed = {name for report in reports if report.proof.name in holding for name in rests_on(report.proof)}

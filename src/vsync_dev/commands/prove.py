@@ -6,11 +6,11 @@ counterexample, and undecided if z3 reaches its bound first. `--planted` refutes
 proof instead, each by the smallest counterexample to induction; the command fails if one is not refuted. Ctrl-C ends
 the command with the answers so far and exit code 2.
 
-JSON: `proofs`, a list of objects: `proof`, `title`, `proves`, `abstracts`, `actions`, `invariants`, `guarantees`,
-`assumes` (`formula`, `by`); without `--list` and `--planted` also `verdict`, `seconds`, `pairs` and `answers` (`kind`,
-`action`, `about`, `verdict`, `seconds`, `steps`, `cvc5`, `picture`); with `--planted` also `planted`, a list of `bug`,
-`refuted`, `action`, `broken`, `seconds` and `picture`, lines of text. With `--list` there are also `trusted` and
-`not_proved`, lists of sentences.
+JSON: `proofs`, a list of objects: `proof`, `title`, `proves`, `abstracts`, `conditions`, `actions`, `invariants`,
+`guarantees`, `assumes` (`formula`, `by`); without `--list` and `--planted` also `verdict`, `seconds`, `pairs` and
+`answers` (`kind`, `action`, `about`, `verdict`, `seconds`, `steps`, `cvc5`, `picture`); with `--planted` also
+`planted`, a list of `bug`, `refuted`, `action`, `broken`, `seconds` and `picture`, lines of text. With `--list` there
+are also `trusted` and `not_proved`, lists of sentences.
 
 z3 is imported only when the command runs, by `vsync_dev.commands.proof_reports`.
 
@@ -26,8 +26,8 @@ from vsync.cli.terminal import Terminal
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 
 DESCRIPTION = (
-    "Prove agreement on views, virtual synchrony, causal order and total order with z3, for any number of processes, "
-    "messages and views. Each proof assumes only what earlier ones prove. If installed, cvc5 confirms the answers."
+    "Prove agreement on views, virtual synchrony, causal order, total order and durability with z3, for any number of "
+    "processes, messages and views. --list says what each proof assumes. If installed, cvc5 confirms the answers."
 )
 EXAMPLES = ("vsync dev prove total_order", "vsync dev prove --planted total_order")
 EXIT_CODES = {

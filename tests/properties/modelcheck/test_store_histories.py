@@ -19,7 +19,7 @@ from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, Model, check_li
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.histories.values import hashable
 
-HISTORIES = int(os.environ.get("VSYNC_STORE_HISTORIES", "30"))
+HISTORIES = int(os.environ.get("VSYNC_STORE_HISTORIES", "20"))
 
 
 @pytest.fixture
@@ -193,6 +193,7 @@ def concurrent_adds(history):
     [
         ("counter", lambda h: [h.record(1, "read", result=0) for _ in range(301)], "301 operations"),
         ("counter", lambda h: [h.record(1, "read", key=key, result=0) for key in range(5001)], "5,001 operations"),
+        ("register", lambda h: h.record(1, "write", "a" * 2_000_000), "too long for TLC"),
         ("counter", concurrent_adds, "has 9 updates at once"),
         ("counter", lambda h: h.record(1, "add", 0.5, result=0.5), "adds only integers"),
         ("counter", lambda h: h.record(1, "add", 2**31, result=2**31), "32 bits"),

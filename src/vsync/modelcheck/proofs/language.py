@@ -379,6 +379,8 @@ class Proof:
     title: str
     proves: str
     abstracts: str
+    conditions: Sequence[str] = ()
+    """What its actions take for granted of the layers below and of the environment. No proof establishes that."""
     module: str
     """The name of its TLA+ module, without the prefix PR."""
     sorts: Sequence[Sort]

@@ -3,7 +3,7 @@
 Spec: `spec/checks/proofs/Theorems.tla`, `spec/checks/proofs/PR*.tla`.
 """
 
-from vsync.modelcheck.proofs import site_views
+from vsync.modelcheck.proofs import durability, site_views
 from vsync.modelcheck.proofs.chain import without_ghosts
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.multicasts import (
@@ -19,11 +19,14 @@ from vsync.modelcheck.proofs.multicasts.system import SYSTEM
 
 PROOFS: dict[str, Proof] = {
     module.PROOF.name: module.PROOF
-    for module in (site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order, service)
+    for module in (
+        *(site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order, service),
+        durability,
+    )
 }
 
 MULTICASTS = without_ghosts(SYSTEM)
-"""The system of which all links from `flush` on are projections, as TLC compares it with the specification."""
+"""The system of which the links from `flush` to `service` are projections, as TLC compares it with `Abcast`."""
 
 
 def stored_system(proof: Proof) -> Proof:
@@ -36,9 +39,10 @@ def stored_system(proof: Proof) -> Proof:
 
 
 TRUSTED = (
-    "that the specification refines the two transition systems: TLC checks that on small instances (MCProve*)",
+    "that the specification refines the three transition systems: TLC checks that on small instances (MCProve*)",
     "that the flush runs between the sites, and is told of exactly the views that they install",
-    "that any two majorities of a view share a site, and that a finite partial order has a minimal element",
+    "that any two majorities share a member, as do a majority and a half",
+    "that a finite partial order has a minimal element",
     "that a site with a data directory stores its votes before it sends them, and never loses or reverts them",
     "that processes fail only by stopping, and that links neither forge, corrupt nor duplicate packets",
     "that a coordinator handles its own Commit before anything else: that is no packet, and cannot be lost",
@@ -48,11 +52,12 @@ TRUSTED = (
 """What the chain as a whole rests on, and no link proves."""
 
 NOT_PROVED = (
-    "liveness: that a view is ever installed, or a message ever delivered",
-    "anything after a forced quorum (`vsync force-quorum`), which can violate agreement on views",
-    "changes of the list of nodes and sites without a vote (SiteViewsNodes); a restart of the whole cluster",
+    "liveness: that a view is ever installed, a message delivered, or a service restarted",
+    "views and multicasts after a forced quorum (`vsync force-quorum`), which can violate agreement on views",
+    "views with changes of the list of nodes, sites without a vote (SiteViewsNodes), or a restart of the cluster",
     "the order of the members of a view, and that a view keeps a member of the one before it",
-    "GBCAST and epochs; groups, clients and state transfer; links, failure detection, discovery, leases and the tools",
+    "GBCAST and epochs; groups, clients and state transfer; links, failure detection, discovery and leases",
+    "the watermarks; that calls are linearizable (Store); and the tools, except for the durability of their logs",
     "that counters and acknowledgements tell correctly what is delivered and stable, which is only model-checked",
     "the Python code, which trace validation ties to the specification",
 )

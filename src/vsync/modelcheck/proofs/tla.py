@@ -3,7 +3,7 @@
 In the module, relations are variables with sets of tuples; rigid relations and functions are constant operators. The
 axioms are in `Axioms`, what earlier proofs establish is in `Assumed`, and the actions have their own names. The module
 is written from the formulas that z3 gets, so TLC checks the specification against exactly what was proved.
-`spec/checks/proofs/PR*.tla` are the modules of the two whole systems; a test compares them.
+`spec/checks/proofs/PR*.tla` are the modules of the whole systems; a test compares them.
 
 Spec: `spec/checks/proofs/`, where `MCProve*.tla` define each relation in terms of the specification.
 """

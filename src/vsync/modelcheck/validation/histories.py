@@ -34,6 +34,8 @@ KEY_OPERATIONS_MAX: Final = 300
 CONCURRENT_MAX: Final = 8
 """The most updates of a key that may run at once and return. Each of them multiplies the states."""
 STATES_MAX: Final = 10_000
+TEXT_MAX: Final = 2_000_000
+"""The most characters of TLA+ for one history."""
 BRIEF_EVENTS_MAX: Final = 5000
 INTEGER_MAX: Final = 2**31 - 1
 """TLC's integers have 32 bits."""
@@ -108,7 +110,10 @@ def traces_of(history: Iterable[Operation], initial: Any, identity: Callable[[An
     for key, operations in keys.items():
         _check_size(key, operations)
         _check_values(key, operations, initial)
-    return [_trace(key, operations, initial, _Values(identity)) for key, operations in keys.items()]
+    traces = [_trace(key, operations, initial, _Values(identity)) for key, operations in keys.items()]
+    if sum(len(trace.text) for trace in traces) > TEXT_MAX:
+        raise InputError("the values of the history are too long for TLC: record digests of them, or leave out --spec")
+    return traces
 
 
 def check_with_store(histories: Sequence[Sequence[KeyTrace]], *, states_max: int = STATES_MAX) -> list[StoreVerdict]:

@@ -14,7 +14,7 @@ from vsync.modelcheck.proofs.proofs import MULTICASTS, PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
-SYSTEMS = {**PROOFS, MULTICASTS.name: MULTICASTS}
+WHOLE = [PROOFS["site_views"], MULTICASTS, PROOFS["durability"]]
 
 
 @pytest.mark.slow
@@ -64,7 +64,7 @@ def test_the_released_names_are_links() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("proof", [PROOFS["site_views"], MULTICASTS], ids=["site_views", "multicasts"])
+@pytest.mark.parametrize("proof", WHOLE, ids=lambda proof: proof.name)
 def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
     """What TLC compares with the specification is what z3 is asked about; `vsync dev prove --write` makes it so."""
     assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof)

@@ -176,6 +176,9 @@ def test_the_command_says_what_a_single_link_rests_on_and_who_checked_it(
 
     assert "has not established: first. cvc5 confirms 4 of the 4 obligations" in said("second")
     assert "has not established" not in said("first", "second")
+    monkeypatch.setitem(PROOFS, "first", attrs.evolve(FIRST, conditions=["no job is cancelled"]))
+    assert "first assumes that: - no job is cancelled" in said("first")
+    assert "takes for granted: no job is cancelled" in said("--list", "first")
     monkeypatch.setattr("vsync.modelcheck.proofs.second_solver.ATTEMPTS", ())
     assert "confirms 0 of the 4 obligations that z3 has proved. It did not decide second: initiation" in said("second")
     monkeypatch.setattr("vsync_dev.commands.proof_reports.is_installed", lambda: False)

@@ -8,6 +8,7 @@ import pytest
 from vsync.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.proofs.proofs import PROOFS
+from vsync.modelcheck.tlc.reached import reached_in
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
 
 TEXT = spec_file("Theorems.tla").read_text(encoding="utf-8")
@@ -15,10 +16,11 @@ THEOREM = re.compile(r"^THEOREM (\w+?)(?:Holds)? +== \w+ => \[\](\w+) +\\\* (\w+
 
 
 def test_each_theorem_is_a_guarantee_of_the_link_that_it_names() -> None:
-    """And all guarantees of the last link about each of the two systems are theorems."""
+    """And all guarantees of the last link about each system are theorems."""
     stated = {(link, name) for name, _, link in THEOREM.findall(TEXT)}
     assert len(stated) == len(re.findall("^THEOREM", TEXT, re.MULTILINE))
-    assert stated == {(link, each.name) for link in ("site_views", "service") for each in PROOFS[link].guarantees}
+    last_links = ("site_views", "service", "durability")
+    assert stated == {(link, each.name) for link in last_links for each in PROOFS[link].guarantees}
 
 
 def test_a_theorem_about_multicasts_states_the_clause_of_the_service_with_its_name() -> None:
@@ -67,3 +69,32 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
     )
     assert result.verdict is (Verdict.INVARIANT if bug else Verdict.HOLDS), result
     assert not bug or result.violated == "MappedCausalOrder"
+
+
+@pytest.mark.slow
+@pytest.mark.java
+def test_the_formulas_of_durability_hold_in_the_runs_of_the_tie(tmp_path: Path) -> None:
+    """Those runs satisfy the assumptions, so they show that these can be met."""
+    [text] = re.findall(r"^-+ MODULE TheoremsOfRecovery -+$.*?^=+$", TEXT, re.MULTILINE | re.DOTALL)
+    (tmp_path / "TheoremsOfRecovery.tla").write_text(text)
+    (tmp_path / "Stated.tla").write_text(
+        "---- MODULE Stated ----\nEXTENDS MCProveRecovery, TheoremsOfRecovery\n"
+        "StatedSpec == TiedInit /\\ lastHolders = Founders /\\ [][TiedNext /\\ KeepsHolders]_<<tied, lastHolders>>\n"
+        "SometimesSurvivesInv == IsForced \\/ Latest = <<>> \\/ lost = {} \\/ ~ IsMajority(Node \\ lost, lastHolders)\n"
+        "====\n"
+    )
+    model = select(load_models(spec_directory()), ["MCProveRecoveryScripted"])[0]
+    invariants = " ".join(formula for _, formula, _ in THEOREM.findall(text))
+    (tmp_path / "Stated.cfg").write_text(
+        f"{model.config_text.partition('SPECIFICATION')[0]}SPECIFICATION StatedSpec\n"
+        f"INVARIANTS {invariants} NamesTheHolders\n"
+    )
+    result = run_tlc(
+        tmp_path / "Stated.tla",
+        tmp_path / "Stated.cfg",
+        library=module_folders(),
+        reaches=["SometimesSurvivesInv"],
+        brief=True,
+    )
+    assert result.verdict is Verdict.HOLDS, result
+    assert set(reached_in(result.printed)) == {"SometimesSurvivesInv"}
