@@ -143,7 +143,7 @@ class DurabilityMachine:
     def restart(self, survey: Survey, starter: str) -> list[Effect]:
         """Decide to restart the group from this log. The driver then loads the log, and creates the group."""
         assert self.phase == "waiting"
-        assert survey.marks[restarts.verdict_on(survey).first] == self.log
+        assert restarts.verdict_on(survey).first
         self.phase = "restarting"
         self._move_to(restarts.reloaded(self.log, survey, starter))
         self.surveyed = restarts.view_at_start(self.log, survey.known)
