@@ -54,6 +54,13 @@ NextLists(list, eligible) ==
                   learners \in SUBSET (Node \ voters)} :
            voters \in SUBSET eligible}
 
+(* n disregards the logged service. It has the setting prefer_availability  *)
+(* although others do not, or it votes without a data directory. This step  *)
+(* is outside the assumptions of the theorem.                               *)
+LifecycleOutside(n) ==
+    /\ disk' = [disk EXCEPT ![n].marks = @ \ {"logged"}]
+    /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
+
 Next ==
     \/ \E n \in Node :
         \/ \E Q \in SUBSET Seekers : Invite(n, Records(Q), NewName)
@@ -62,7 +69,7 @@ Next ==
         \/ \E ballot \in ballots : Accept(n, ballot) \/ Commit(n, ballot)
         \/ \E each \in decided : Install(n, each.view, each.marks) \/ Testify(n, each.view)
         \/ \E m \in Node : Learn(n, Announced(m)) \/ Confirm(n, disk[m]) \/ Forget(n, disk[m])
-        \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Unbind(n) \/ Guard(n)
+        \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Guard(n) \/ LifecycleOutside(n)
         \/ Restart(n) \/ Cease(n) \/ LoseDisk(n)
         \/ \E Q \in SUBSET Node : Force(n, Q)
         \/ \E view \in {disk[n].view} :

@@ -27,13 +27,6 @@ Bind(n) ==
     /\ disk' = [disk EXCEPT ![n].marks = @ \cup {"logged"}]
     /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
 
-(* n disregards the logged service. It has the setting prefer_availability  *)
-(* although others do not, or it votes without a data directory. The        *)
-(* theorem assumes that neither happens.                                    *)
-Unbind(n) ==
-    /\ disk' = [disk EXCEPT ![n].marks = @ \ {"logged"}]
-    /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
-
 (* All sites announce in this view that they are bound. So are those of all *)
 (* later views, then.                                                       *)
 AreBound(view) == \A m \in NodesOf(view.sites) : IsIn(m, view) /\ IsBound(m)
