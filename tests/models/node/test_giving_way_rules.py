@@ -11,6 +11,7 @@ from support.lifecycle import (
     ALL,
     FIRST,
     PATIENT_MS,
+    address,
     disk,
     hello,
     invitation,
@@ -69,6 +70,13 @@ def test_fit_voters_with_their_disks_come_first_and_then_those_in_the_view(first
     assert choice_of(member(2), by_number(first, member(2), third), listing(0, roles)) == expected
 
 
+def test_a_node_that_is_in_no_majority_chooses_none():
+    hellos = by_number(member(1), member(2), member(3))
+    assert choice_of(member(3), hellos, listing(0, "vvl")) == ()
+    see(unlisted := started(join=(address(2),))).health_checked(Health(lacks_member=True, unreached=(2,)))
+    assert unlisted.way.links is None
+
+
 def test_only_an_agreed_majority_that_can_proceed_has_a_node_in_its_way():
     def obstacles(second, third=(2, 3), **of_both):
         """Node 4 is down."""
@@ -109,7 +117,7 @@ def test_a_node_rests_twice_as_long_each_time_that_it_gives_way_until_it_has_ser
             ticks(way, seconds, serves=True)
             ticks(way, 1)
         way.give_way()
-        return next(second for second in range(1, 99) if ticks(way, 1) is None)
+        return next((second for second in range(1, 99) if ticks(way, 1) is None), None)
 
     way = GivingWay(4, 18)
     assert [rest_after(), rest_after(), rest_after(17, 17), rest_after(18)] == [16, 32, 64, 16]
@@ -137,6 +145,8 @@ def test_a_site_without_a_data_directory_stays_if_the_others_need_its_vote():
     cases = [(ALL, ""), (view(2, 1, 2), ""), (view(2, 1, 2), "data"), (without_vote, "")]
     ended = [phases(running(1, now, directory=path), BLOCKED, BLOCKED) is Phase.SEEKING for now, path in cases]
     assert ended == [True, False, True, True]
+    see(joining := started(directory=""), member(2, grants={1: ("try1", 3)})).reconsider()
+    assert phases(joining, BLOCKED, BLOCKED) is Phase.SEEKING
     alone = running(1, view(2, 1, 4, nodes=listing(1, "nvvv")), directory="")
     assert phases(alone, BLOCKED, BLOCKED) is Phase.SEEKING
 

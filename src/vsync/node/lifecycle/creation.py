@@ -56,8 +56,6 @@ def may_create(founders: Collection[Hello]) -> bool:
 def could_split(roster: Roster) -> bool:
     """Whether a node's settings would let it create a cluster beside a running one, if it had lost its disk."""
     settings = roster.settings
-    if settings.join:
-        return False
     needs_only_some = settings.new and len(settings.cluster) > 2
     return roster.is_outgrown or needs_only_some or settings.names_nodes
 
