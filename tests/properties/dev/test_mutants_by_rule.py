@@ -134,6 +134,8 @@ With(action) == action /\ Note(fills')
 Step1 == First!LevelInv /\ With(First!Fill /\ open)
 Keeps(n) == n > 0 /\ full' > 0
 Step2 == With(First!Open) /\ level' < 3
+Set(variable, n) == variable' = n
+Step3 == Set(level, 1) /\ Set(fills, 2)
 ====
 """
     )
@@ -145,6 +147,9 @@ Step2 == With(First!Open) /\ level' < 3
         ("Step1: always First!LevelInv", "TRUE"),
         ("Step1: always open", "TRUE"),
         ("Step2: always level' < 3", "TRUE"),
+        ("Set: drop variable' = n", "variable"),
+        ("Step3: drop Set(level, 1)", "UNCHANGED <<level>>"),
+        ("Step3: drop Set(fills, 2)", "UNCHANGED <<fills>>"),
     }
 
 

@@ -322,7 +322,7 @@ class _Scope:
     def _call_that_updates(self, call: Node) -> Iterator[_Change]:
         if call.type in ("bound_op", "identifier_ref") and not any(map(self._calls_action, self._roots(call))):
             inside = self._expanded(call)
-            primed = sorted(set(filter(None, map(_updated, inside))))
+            primed = sorted({name for each in inside if _updated(each) for name in _variables_of(each, inside)})
             if primed and not any(each.type == "unchanged" for each in inside):
                 yield "drop", call, call, f"UNCHANGED <<{', '.join(primed)}>>"
 
@@ -404,6 +404,20 @@ def _updated(node: Node) -> str:
     if _symbol(node) in ("eq", "in") and _symbol(primed := _field(node, "lhs")) == "prime" and not _is_tested(node):
         return _text(_field(primed, "lhs"))
     return ""
+
+
+def _variables_of(update: Node, calls: Iterable[Node]) -> list[str]:
+    """The variables that an update sets. If it primes a parameter of its operator, they are those that calls pass."""
+    name, definition = _updated(update), update
+    while definition.parent and definition.type != "operator_definition":
+        definition = definition.parent
+    parameters = [_text(each) for each in definition.children_by_field_name("parameter") if each.is_named]
+    if name not in parameters:
+        return [name]
+    operator = _text(_field(definition, "name"))
+    own = (call for call in calls if call.type == "bound_op" and _text(_field(call, "name")) == operator)
+    arguments = ([each for each in call.children_by_field_name("parameter") if each.is_named] for call in own)
+    return [_text(each[parameters.index(name)]) for each in arguments]
 
 
 def _is_universal(node: Node) -> bool:
