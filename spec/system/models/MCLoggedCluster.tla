@@ -2,8 +2,8 @@
 (****************************************************************************)
 (* Bounds for model checking LoggedCluster: those of MCReads, with the      *)
 (* faults applied to nodes. The sites take the steps of a bootstrap, a join *)
-(* or a change of the view as soon as they can. In random runs, dice        *)
-(* sometimes let a fault or a member come between them.                     *)
+(* or a change of the view as soon as they can. The models of Lifecycle     *)
+(* have the faults between those steps.                                     *)
 (****************************************************************************)
 EXTENDS LoggedCluster, MCReadsRandom
 
@@ -137,17 +137,13 @@ UpdateFirst == {<< <<"update", {}>> >>}
 
 ClusterSpec == ClusterInit /\ dice = 0 /\ [][ClusterNext /\ UNCHANGED dice]_<<clusterAll, dice>>
 
-ByClusterDice(name) ==
-    <<"crash", "blackout", "lose", "add", "promote", "remove", "force", "quorum", "add", "promote", "">>[(dice % 11) + 1] = name
+\* A quorum is forced in Lifecycle, and the service only follows.
+OnlySitesAreForced(name, n) == name # "quorum" /\ SiteAllows(name, n)
 
-MostlyFirst == dice % 5 # 0
-
-RandomClusterSpec == ClusterInit /\ dice \in 1..500 /\ [][Throw /\ ClusterNext]_<<clusterAll, dice>>
+\* The steps by which an operator replaces a host.
+InTurn(name) == left.fault > 0 /\ name = <<"remove", "promote", "add">>[left.fault]
 
 ClusterEssence == <<ReadingEssence, attempt, disk, offers, granted, ballots, decided, raises, era>>
 
-(* A later system confirms updates, while a site of an earlier one still    *)
-(* runs.                                                                    *)
-SometimesBesideOldSystemInv == ~ (HasRestarted /\ \E n, m \in Node : Acts(n) /\ Life!Runs(m) /\ Life!SystemOf(m) # Life!SystemOf(n))
-SometimesNewEraInv          == ~ (era > 0 /\ ~ IsForced /\ Latest # <<>>)
+SometimesNewEraInv == ~ (era > 0 /\ ~ IsForced /\ Latest # <<>>)
 =============================================================================
