@@ -37,6 +37,7 @@ entering == <<phase, surveyed, fate>>
 covering == <<raising, covered>>
 members  == <<entering, log, replica, writing, covering, replied>>
 
+(* Member n changes one of its variables.                                   *)
 Set(variable, n, value) == variable' = [variable EXCEPT ![n] = value]
 
 DurabilityInit ==

@@ -154,8 +154,8 @@ EarlierWatermarks ==
 InDoubt(marks) ==
     IF marks.starts = 0 THEN NothingKnown ELSE [marks EXCEPT !.doubted = Later(marks.view, <<0, 1>>)]
 
-(* All nodes restart, but too few have their data directories. They find    *)
-(* the watermarks w, and know that these may be stale.                      *)
+(* All nodes restart with the watermarks w. Too few have their data         *)
+(* directories, so they know that these may be stale.                       *)
 ForgetWatermarks(w) ==
     /\ \A n \in Node : phase[n] = "waiting"
     /\ known' = InDoubt(w)

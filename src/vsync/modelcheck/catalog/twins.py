@@ -72,7 +72,7 @@ class StoredTwins:
         for model, settings in self._settings.items():
             added = own.items() - settings.items()
             if (
-                model.checks == bug.checks
+                (model.checks == bug.checks or bug.name.startswith(f"{model.name}_"))
                 and bug.by in _checked_by(model)
                 and settings.items() < own.items()
                 # what a holding model has too is no bug, but another environment
