@@ -77,7 +77,7 @@ def spec_mutants(directory: Path) -> list[RuleMutant]:
             _mutant(modules[name].path, protocol, definition, change, signs)
             for name, protocol in protocols.items()
             for definition in modules[name].definitions.values()
-            if definition.id in used
+            if definition.id in used and definition is not modules[name].definitions.get(f"{name}Outside")
             for change in scopes[name].with_local(definition).changes(_field(definition, "definition"))
         )
     )
