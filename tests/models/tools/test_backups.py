@@ -16,7 +16,7 @@ from vsync.errors import InputError
 from vsync.node.durability.marks import Mark
 from vsync.node.values.watermark_names import STARTS, TOKENS, VIEW
 from vsync.testing.virtual_network import Plug
-from vsync.tools.durability import backup_source
+from vsync.tools.durability import backup_source, backups
 from vsync.tools.durability.backups import backup_through
 from vsync.tools.logs import backup_format
 from vsync.tools.logs.backup_format import Begin, Chunk, Complete, End, RecordWriter
@@ -270,6 +270,40 @@ async def test_a_backup_loses_no_service_in_silence(live: Live) -> None:
     with pytest.raises(Refused, match="was not replaced, because it has the service 's'"):
         await operator(live, 1, path)
     assert path.read_bytes() == earlier
+
+
+@cluster_test(1, remember=True, worlds=VIRTUAL, trace="")
+async def test_a_backup_has_a_service_that_starts_for_the_first_time_meanwhile(live: Live) -> None:
+    """With only its watermark, the restored cluster would wait for its log for ever."""
+
+    async def start_t() -> None:
+        total = tools.Replicated(service := tools.Service(live.nodes[1], "t"), "sum", Sum)
+        tools.Recovery(service)
+        async with service:
+            await total.update(1)
+            started.set()
+            await service.serve()
+
+    async def copy_after_a_start(*arguments) -> int:
+        if not tasks:
+            tasks.append(asyncio.create_task(start_t()))
+        await started.wait()
+        return await copy(*arguments)
+
+    await members(live)
+    copy, started, tasks = backups._copy_service, asyncio.Event(), []
+    live.patch.setattr(backups, "_copy_service", copy_after_a_start)
+    contents = await tools.backup(live.nodes[1], live.folder / "backup")
+    tasks.pop().cancel()
+    await asyncio.sleep(1)
+    live.crash(1)
+    await tools.restore(live.folder / "backup", live.folder / "new")
+    await live.start(1, directory=live.folder / "new")
+    started.clear()
+    tasks.append(asyncio.create_task(start_t()))
+    await asyncio.wait_for(started.wait(), 10)
+    assert contents.services == {"s": 0, "t": 1}
+    tasks.pop().cancel()
 
 
 def written(path, clock=0, watermarks=None):

@@ -173,14 +173,22 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
     if unknown := sorted(without.difference(logged_services(known))):
         raise Refused(f"there is no logged service {unknown[0]!r} to leave out: check the name")
     file.write(HEADER)
-    caller, wanted = Caller.of(process), [name for name in logged_services(known) if name not in without]
-    services = {name: await _copy_service(node, caller, name, credentials, file) for name in wanted}
-    await process.confirm()
-    answers = {name: await process.raise_watermark(name, 0) for name in sorted({*names, *node.status()["watermarks"]})}
-    watermarks = {name: answer.value for name, answer in answers.items() if answer.value}
+    caller, services = Caller.of(process), dict[str, int]()
+    wanted = [name for name in logged_services(known) if name not in without]
+    while True:
+        for name in wanted:
+            services[name] = await _copy_service(node, caller, name, credentials, file)
+        await process.confirm()
+        names.update(node.status()["watermarks"])
+        answers = {name: await process.raise_watermark(name, 0) for name in sorted(names)}
+        watermarks = {name: answer.value for name, answer in answers.items() if answer.value}
+        # A service may have had its first start meanwhile. With only its watermark, it would not start after a restore.
+        wanted = [name for name in logged_services(watermarks) if name not in services and name not in without]
+        if not wanted:
+            break
     for name in without:  # otherwise a restored cluster would wait for its log
         del watermarks[VIEW + name]
-    RecordWriter(file).write(End(wanted, watermarks, answers[TOKENS].clock))
+    RecordWriter(file).write(End(list(services), watermarks, answers[TOKENS].clock))
     groups = {name for name in status["groups"] if not name.startswith(NO_SPACE_FOR)}
     return Contents(services, watermarks, sorted(groups.difference(services, without)))
 
