@@ -23,7 +23,9 @@ from hypothesis import HealthCheck, settings
 from support.programs import skip_unless_in_ci
 from vsync.conform.isolation import without_local_constants
 from vsync.errors import EngineError
+from vsync.jobs import progress
 from vsync.sim.generated_traces import update_generated_traces
+from vsync.testing import failed_runs
 
 COMMON = settings(
     deadline=None,
@@ -51,8 +53,8 @@ def _choices_do_not_depend_on_earlier_tests():
 def _expected_failures_leave_no_files_and_no_lines(tmp_path_factory: pytest.TempPathFactory):
     """Many tests expect a simulation to fail. It would be saved in the checkout, and announced past the capture."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("vsync.testing.failed_runs.TRACES", tmp_path_factory.mktemp("failed-runs"))
-        patch.setattr("vsync.jobs.progress._pytest_config", lambda: None)
+        patch.setattr(failed_runs, "TRACES", tmp_path_factory.mktemp("failed-runs"))
+        patch.setattr(progress, "_pytest_config", lambda: None)
         yield
 
 

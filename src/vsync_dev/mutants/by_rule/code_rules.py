@@ -68,7 +68,7 @@ def probed(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
             before, after = f"probes_.condition({number}, {mutant.rule == 'always'}, (", "))"
         elif mutant.rule == "one":
             before, after = f"probes_.several({number}, (", "))"
-        elif mutant.rule == "swap" or ":=" in mutant.replacement or "await " in mutant.replacement:
+        elif mutant.rule == "swap" or any(part in mutant.replacement for part in (":=", "await ", "next(")):
             # To evaluate it twice might change something.
             before, after = f"(probes_.reached({number}) or (", "))"
         else:

@@ -40,6 +40,8 @@ SECONDS: Final = 0.5
 """The CPU time for one mutant, for each unit of effort."""
 CHECK_SECONDS_MAX: Final = 1.0
 """A check that takes more CPU time than this on probed code takes no part."""
+IDLE_SECONDS: Final = 5
+"""A check that uses no CPU time for so long is stuck, as when it waits for a thread that was not started."""
 MEMORY_MAX: Final = 2**31
 MACHINES: Final = (str(PROTOCOLS), str(PROTOCOLS.with_name("site")))
 ENDLESS: Final = 3
@@ -161,6 +163,7 @@ class CodeSearch:
             yield check.name
             usual = self.reach[check.name].seconds if check.name in self.reach else CHECK_SECONDS_MAX
             _limit_time(SECONDS / 2 + 5 * usual)
+            _limit_waiting()
             yield (finding := check.run())
             errors += finding.outcome is Outcome.ERROR
             if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > 20:
@@ -193,6 +196,19 @@ def _limit_time(seconds: float) -> None:
 
     signal.signal(signal.SIGPROF, sample)
     signal.setitimer(signal.ITIMER_PROF, seconds / 2, seconds / 2)
+
+
+def _limit_waiting() -> None:
+    """End this process if it does nothing for ``IDLE_SECONDS``. A limit on its CPU time would never be reached."""
+    used = [time.process_time()]
+
+    def sample(*_: object) -> None:
+        used.append(time.process_time())
+        if used[-1] - used[-2] < 0.002:
+            os._exit(0)
+
+    signal.signal(signal.SIGALRM, sample)
+    signal.setitimer(signal.ITIMER_REAL, IDLE_SECONDS, IDLE_SECONDS)
 
 
 def _forked(work: Callable[[], Iterable[object]]) -> tuple[list[Any], int]:
