@@ -10,6 +10,7 @@ from vsync.tools.durability.sickness import (
     SicknessMachine,
     Situation,
     Standing,
+    is_dispensable,
     probation_seconds,
 )
 
@@ -125,3 +126,90 @@ def test_a_slow_write_begins_the_probation_again():
 def test_a_node_joins_at_once_if_it_is_needed_or_no_worse_than_the_others(probe_seconds, answers, may_join):
     """It is needed if the members are no majority; or if those that keep pace are none, and it would."""
     assert Probation(None).examined(0, probe_seconds, answers) == may_join
+
+
+def running(member, seconds, situation=ALL):
+    """One write runs for so long."""
+    ticks = range(1, round(seconds / TICK_SECONDS) + 1)
+    return [effect for tick in ticks for effect in member.ticked(tick * TICK_SECONDS, None, 0, situation)]
+
+
+def test_a_write_counts_while_it_runs_but_for_no_more_than_the_time_that_has_passed():
+    """One that has just begun does not hide the slower one before it. A member that is alone asks nobody."""
+    member = machine()
+    assert write(member, 3) + running(member, 0.5) == []
+    assert running(member, 0.25) == [AskToVouch(write_seconds=3, wanted=2)]
+    assert running(machine(), 5, Situation(holders=ALL.holders, needs_half=True, nodes=("a",))) == []
+    assert write(machine(), 0.1, 11) == [AskToVouch(write_seconds=0.1, wanted=2)]
+    assert machine().may_vouch(0.1)
+    assert write(member := machine(), 0.09) + write(member, 0.23, 4) == []
+
+
+def test_the_standing_has_the_slowest_recent_write_and_the_last_however_old_it_is():
+    member = machine()
+    write(member, 0.5)
+    write(member, 0.01)
+    assert member.standing_of("c", ALL).write_seconds == 0.5
+    idle(member, 20)
+    assert member.standing_of("c", ALL).write_seconds == 0.01
+
+
+def test_disk_seconds_max_alone_decides_when_a_member_leaves_and_returns():
+    assert running(SicknessMachine("a", 1, 3), 2.75) == []
+    assert running(SicknessMachine("a", 1, 3), 3) == running(SicknessMachine("a", 1, 3), 9) == [Leave(write_seconds=3)]
+    assert [Probation(3).examined(0, seconds, standings(strikes=0)) for seconds in (2.9, 3)] == [True, False]
+
+
+@pytest.mark.guarantee("MajorityRemainsInv")
+@pytest.mark.parametrize(("holders", "vouching", "older"), [("abc", "b", "c"), ("abcd", "bc", ""), ("ab", "b", "")])
+def test_a_slow_member_stays_unless_more_than_half_of_the_holders_have_vouched(holders, vouching, older):
+    member, situation = machine(), Situation(holders=(*holders,), needs_half=True, nodes=(*holders,))
+    running(member, 9.75, situation)
+    assert member.answers_received(vouching, older, situation) == []
+
+
+@pytest.mark.parametrize(
+    ("holders", "needs_half", "older", "leaves"),
+    [("ab", True, "b", True), ("abc", True, "b", False), ("abc", True, "bc", True), ("abc", False, "b", True)],
+)
+def test_a_hung_member_leaves_if_the_others_can_go_on_even_if_they_run_an_older_release(
+    holders, needs_half, older, leaves
+):
+    member, situation = machine(), Situation(holders=(*holders,), needs_half=needs_half, nodes=(*holders,))
+    running(member, 10, situation)
+    assert bool(member.answers_received([], older, situation)) == leaves
+
+
+def test_only_a_change_of_its_own_membership_counts_for_a_node():
+    """Other views and questions neither add a strike nor begin its stable minute again. Only flapping is forgotten."""
+    member = machine()
+    for view in ("ab", "a", "ab", "abc"):
+        member.view_changed(view)
+        assert member.sick_nodes() == {}
+    assert member.standing_of("c", ALL).strikes == 1
+    idle(member, 30)
+    member.view_changed("abc")
+    member.standing_of("c", ALL)
+    idle(member, 30)
+    member.sickness_announced("b", "slow_disk")
+    member.view_changed("a")
+    assert member.standing_of("c", ALL).strikes == 1
+    idle(member, 61)
+    assert member.sick_nodes() == {"b": "slow_disk"}
+
+
+def test_the_worst_that_any_member_knows_counts_and_a_full_disk_begins_the_probation_again():
+    """Member a has joined lately, so it knows nothing of this node. The disk of b is as slow as that of this node."""
+    answers = {"a": Standing(ALL.holders, ("a", "b"), 0.001, False, 0, "")} | {"b": standings(seconds=1)["b"]}
+    probation, seen = Probation(None), []
+    for now, seconds in ((0, 1), (1, None), (2, 1), (4, 1)):
+        seen.append((probation.examined(now, seconds, answers), probation.cause))
+    assert seen == [(False, "flapping"), (False, "full_disk"), (False, "flapping"), (True, "flapping")]
+
+
+def test_a_node_with_a_full_disk_is_dispensable_only_beside_more_than_half_of_the_holders():
+    def standing(nodes, cause):
+        return Standing((*"abcd",), (*nodes,), 0, False, 3, cause)
+
+    assert is_dispensable({"a": standing("abd", ""), "b": standing("abd", "full_disk")})
+    assert not is_dispensable({"a": standing("ab", "full_disk"), "b": standing("abd", "flapping")})

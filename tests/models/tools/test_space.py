@@ -24,7 +24,7 @@ from vsync.testing import simulate
 from vsync.tools.data.hosted import Signals
 from vsync.tools.data.map_data import MapData, Put
 from vsync.tools.durability import log_space
-from vsync.tools.durability.log_reuse import Continuation, Tail, continuation, is_superseded, source_for
+from vsync.tools.durability.log_reuse import Tail
 from vsync.tools.durability.retained import load_item
 from vsync.tools.logs.log import CHANGES, CHUNKS, Batch, LogFile, Mark
 from vsync.tools.members.replica import Replica
@@ -410,38 +410,3 @@ def test_the_log_of_an_older_release_is_continued_whole(release: str, tmp_path) 
         file._extend(1, [(CHANGES, item, [change, change])], before.mark)
     with contextlib.closing(LogFile(path)) as file:
         assert file.read() == Batch(before.mark, before.checkpoint, [*before.changes, (item, change)])
-
-
-def tail(view: int, first: int, letters: str) -> Tail:
-    return Tail(Mark(1, view, first + len(letters)), first, [("item", each.encode()) for each in letters])
-
-
-@pytest.mark.parametrize(
-    ("own", "theirs", "source", "expected"),
-    [
-        (tail(1, 0, "ab"), tail(2, 1, "bcd"), Mark(1, 2, 4), (0, "cd")),
-        (tail(1, 0, "abx"), tail(2, 0, "abcd"), Mark(1, 1, 2), (1, "cd")),  # a restart has given up x
-        (tail(1, 0, "abx"), tail(2, 0, "abcd"), Mark(1, 2, 4), None),  # the others never got x
-        (tail(1, 0, "ab"), tail(2, 2, "cd"), Mark(1, 1, 3), (0, "cd")),
-        (tail(1, 0, "ax"), tail(2, 2, "cd"), Mark(1, 2, 4), None),  # nothing shows that they got x
-        (tail(1, 0, "a"), tail(2, 2, "cd"), Mark(1, 1, 4), None),  # a checkpoint has swallowed b
-        (tail(1, 3, ""), tail(2, 0, "abcd"), Mark(1, 1, 2), None),  # x is part of its own checkpoint
-        (tail(1, 0, "ab"), tail(2, 0, "abc"), Mark(1, 1, 4), None),
-    ],
-)
-def test_a_log_is_continued_only_if_it_is_a_beginning_of_the_history(own, theirs, source, expected) -> None:
-    wanted = expected and Continuation(expected[0], tail(0, 0, expected[1]).changes)
-    assert continuation(own, theirs, source, 4, is_of_source=True) == wanted
-    has_compared = theirs.first < own.end
-    assert continuation(own, theirs, source, 4, is_of_source=False) == (wanted if has_compared else None)
-
-
-def test_a_log_of_another_start_or_era_is_not_continued_and_only_a_covered_view_supersedes_one() -> None:
-    source = Mark(1, 3, 9, starter="a")
-    group = Mark(3, 4, 9, starter="b", restarts=(source,))
-    assert source_for(Mark(1, 3, 8, starter="a"), group) == source
-    for log in (Mark(), Mark(1, 3, 8, starter="c"), Mark(2, 3, 8, starter="a"), Mark(1, 3, 8, starter="a", era=1)):
-        assert source_for(log, group) is None
-    assert is_superseded(Mark(1, 2), group, 3 << 32 | 4)
-    assert not is_superseded(Mark(1, 2), group, 1 << 32 | 3)  # a restart may have raised it to the log of its starter
-    assert not is_superseded(Mark(3, 4), group, 3 << 32 | 4)

@@ -52,6 +52,36 @@ TARGETS: Final = {
         files=("node/durability/*.py",),
         tests=("models/node/test_durability_model.py", "models/node/test_durability_rules.py"),
     ),
+    "LogFile": Target(files=("tools/logs/log.py", "tools/logs/log_*.py"), tests=("models/tools/test_log_files.py",)),
+    "FileThread": Target(
+        files=("tools/logs/file_thread.py", "tools/logs/streams.py"), tests=("models/tools/test_file_threads.py",)
+    ),
+    "Entering": Target(
+        files=("tools/durability/recovery.py", "tools/durability/lobby.py"),
+        tests=("models/tools/test_entering.py", "models/tools/test_acknowledging.py", "models/tools/test_health.py"),
+    ),
+    "Acknowledging": Target(
+        files=("tools/durability/log_writer.py", "tools/durability/coverage.py", "tools/durability/driver.py"),
+        tests=("models/tools/test_acknowledging.py", "models/tools/test_entering.py"),
+    ),
+    "Checkpoints": Target(
+        files=("tools/durability/checkpoints.py", "tools/durability/log_reuse.py"),
+        tests=("models/tools/test_checkpoints.py",),
+    ),
+    "LogSpace": Target(files=("tools/durability/log_space.py",), tests=("models/tools/test_log_space.py",)),
+    "RetainedItems": Target(files=("tools/durability/retained.py",), tests=("models/tools/test_retained_items.py",)),
+    "SickMembers": Target(files=("tools/durability/sickness.py",), tests=("models/tools/test_sickness.py",)),
+    "Health": Target(files=("tools/durability/health.py",), tests=("models/tools/test_health.py",)),
+    "Backups": Target(
+        files=("tools/durability/backups.py", "tools/durability/backup_source.py"),
+        tests=("models/tools/test_backup_steps.py",),
+    ),
+    "Restoring": Target(
+        files=("tools/durability/restoring.py", "tools/logs/backup_format.py"),
+        tests=("models/tools/test_restoring.py",),
+    ),
+    "ReadGate": Target(files=("tools/members/read_gate.py",), tests=("models/tools/test_read_gate.py",)),
+    "DataGuard": Target(files=("node/supervision/data_guard.py",), tests=("models/node/test_data_guard.py",)),
     "Ownership": Target(
         files=("tools/members/sessions.py", "tools/members/session_expiry.py", "tools/members/presence.py"),
         tests=(

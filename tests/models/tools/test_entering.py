@@ -1,0 +1,321 @@
+"""How one member enters a logged service, by a restart or a join, while the test plays the others.
+
+Spec: Durability (Open, Restart, Claim, Join, Compare, Admit, Retry, BeginLogging).
+"""
+
+import os
+from types import SimpleNamespace
+
+import pytest
+from msgspec.structs import replace
+
+from support.scripted_member import GROUP, NODES, A, B, C, failing, scripted
+from vsync import Refused
+from vsync.node.durability.marks import Mark, position, restarted
+from vsync.node.storage.database import DamagedError
+from vsync.node.values.events import LOBBY, StateLost
+from vsync.node.values.watermark_names import ERA, STARTS, VIEW, forced_start
+from vsync.tools.durability import recovery
+from vsync.tools.logs.log import Batch
+from vsync.tools.logs.log_copies import write_log
+from vsync.tools.members.rollout import RECOVERY
+from vsync.tools.rpc.replies import Unanswered
+from vsync.types import Address
+
+durable = pytest.mark.guarantee("DurableInv")
+LATEST = replace(GROUP, nodes=NODES)
+BEHIND = replace(LATEST, view=3, updates=1)
+
+
+def actions(world) -> list[str]:
+    return [step.name.removeprefix("Durability!") for (step,) in world.calls["step"]]
+
+
+def after_a_total_failure(world, mark=LATEST) -> None:
+    world.is_running, world.waiting = False, {B: BEHIND, C: BEHIND}
+    world.has_log(mark, *[b"1", b"2"][: mark.updates])
+
+
+# -- Restarts -----------------------------------------------------------------------------------
+
+
+@durable
+@scripted
+async def test_a_restart_has_all_updates_of_all_items(world):
+    after_a_total_failure(world)
+    write_log(world.path, Batch(LATEST, {"x": [b"head", b"0"], "y": [b"head"]}, [("x", b"1"), ("y", b"2")]))
+    await world.start()
+    assert not world.is_serving or [item.data for item in world.items.values()] == [[b"0", b"1"], [b"2"]]
+
+
+@scripted
+async def test_a_restart_begins_with_fresh_states_and_claims_its_number(world):
+    after_a_total_failure(world)
+    world.answers["states"] = lambda: ["mine"]
+    await world.start()
+    assert (world.is_serving, world.recovery.has_restarted, world.watermarks[STARTS + "s"]) == (True, True, 2)
+    assert (len(world.calls["reset"]), world.calls["call"], world.calls["begin era"]) == (1, [], [])
+    assert actions(world)[:5] == ["Open", "Restart", "Install", "Claim", "Admit"]
+    assert world.warnings("not logged") == [{"group": "s", "states": ["mine"]}]
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+@scripted
+async def test_no_state_is_reported_as_lost_at_the_first_start_or_if_all_is_logged(world, is_new):
+    world.is_running = False
+    if is_new:
+        world.watermarks.clear()
+        world.answers["states"] = lambda: ["mine"]
+    else:
+        after_a_total_failure(world)
+    await world.start()
+    assert (world.is_serving, world.warnings()) == (True, [])
+
+
+@scripted
+async def test_a_restart_after_a_forced_quorum_begins_the_era(world):
+    after_a_total_failure(world)
+    world.status["era"] = 90
+    await world.start()
+    assert world.calls["begin era"] == [(world.recovery._machine.replica.era,)] != [(0,)]
+
+
+@durable
+@pytest.mark.parametrize("watermark", [VIEW, STARTS])
+@scripted
+async def test_a_member_does_not_restart_from_its_log_after_another_has_restarted(world, watermark):
+    after_a_total_failure(world)
+    world.hold("load")
+    await world.start()
+    world.watermarks[watermark + "s"] += 1
+    await world.release("load")
+    assert not world.is_serving
+
+
+@scripted
+async def test_items_without_a_tool_are_kept_or_discarded_and_one_that_cannot_be_loaded_is_an_error(world):
+    after_a_total_failure(world)
+    write_log(world.path, Batch(LATEST, {name: [b"head"] for name in ("kept", "gone", "x")}))
+    world.answers["load"] = failing(KeyError())
+    await world.start(discard="gone")
+    assert "cannot load the item 'x'" in str(world.error())
+    assert [each.name for each in world.member.logged.values()] == ["kept"]
+    assert [[each["item"] for each in world.warnings(event)] for event in ("keeping", "discarding")] == [
+        ["kept"],
+        ["gone"],
+    ]
+
+
+# -- The lobby ----------------------------------------------------------------------------------
+
+
+@durable
+@pytest.mark.parametrize("other", [BEHIND, LATEST])
+@scripted
+async def test_a_log_that_is_behind_restarts_nothing(world, other):
+    after_a_total_failure(world, BEHIND)
+    world.waiting[C] = other
+    await world.start()
+    assert not world.calls["join"]
+
+
+@scripted
+async def test_a_member_says_once_why_it_waits_and_joins_when_the_group_runs(world):
+    """It says nothing about a member that has come since it asked, nor while another restarts the group."""
+    after_a_total_failure(world, BEHIND)
+    world.waiting = {}
+    await world.start()
+    world.waiting = {B: BEHIND}
+    await world.settle(1)
+    world.waiting[C] = BEHIND
+    await world.settle(1)
+    world.waiting[C] = LATEST
+    await world.settle(1)
+    assert [each.get("nodes") or each.get("updates") for each in world.warnings()] == [["c"], dict.fromkeys(NODES, 1)]
+    world.is_running = True
+    await world.settle(0.3)
+    assert (world.calls["join"], world.is_serving, world.recovery.has_restarted) == ([(False,)], True, False)
+
+
+@scripted
+async def test_a_majority_waits_two_seconds_for_a_member_at_a_node_that_runs(world):
+    after_a_total_failure(world)
+    del world.waiting[C]
+    await world.start()
+    await world.settle(1.9)
+    assert not world.is_serving
+    await world.settle(0.2)
+    assert world.is_serving
+
+
+@scripted
+async def test_an_order_of_the_operator_forces_one_restart(world):
+    async def lookup(name):
+        return [A, B, C] * (name == LOBBY + "s")
+
+    after_a_total_failure(world, BEHIND)
+    world.waiting = {B: Mark(), C: Mark()}
+    world.watermarks[forced_start("s", "system", [A, B, C])] = 1  # the last start has used this one up
+    await world.start()
+    for is_running in (True, False):
+        world.is_running = is_running
+        with pytest.raises(Refused, match="no member waits"):
+            await recovery.force_recovery(world.node, "s")
+    assert not world.calls["join"]
+    await recovery.force_recovery(SimpleNamespace(**vars(world.node) | {"lookup": lookup}), "s")
+    world.hold("load")
+    await world.settle(0.3)
+    assert world.watermarks[STARTS + "s"] == 2
+    await world.release("load")
+    assert world.is_serving
+
+
+# -- Joins --------------------------------------------------------------------------------------
+
+
+@durable
+@scripted
+async def test_a_joiner_keeps_its_log_until_an_older_member_has_logged_the_join(world):
+    world.has_log(BEHIND, b"1")
+    world.hold("call")
+    await world.start()
+    assert world.log().mark == BEHIND
+
+
+@pytest.mark.parametrize(("step", "error"), [("join", StateLost("")), ("call", Unanswered(""))])
+@scripted
+async def test_a_join_that_fails_is_given_up_and_tried_again_after_a_pause(world, step, error):
+    """The replies of the first attempt are never sent."""
+    world.answers[step] = failing(error)
+    await world.start()
+    world.unanswered.append("stale")
+    assert (len(world.calls["leave"]), len(world.calls["join"]), actions(world)[-1]) == (step == "call", 1, "Retry")
+    await world.settle(0.2)
+    assert (world.is_serving, world.replied, world.calls["lobby"]) == (True, [], [])
+    assert world.logged() == [b"1", b"2"]
+
+
+@scripted
+async def test_a_node_has_only_one_member(world):
+    world.first_view = (B, Address(1, 9), A)
+    await world.start()
+    assert "already has a member" in str(world.error())
+
+
+AHEAD = Mark(1, 4, 3, nodes=NODES, starter="b", holders=NODES)
+
+
+@durable
+@pytest.mark.parametrize("why", ["forced", "rolled back", "unlogged", "restored"])
+@scripted
+async def test_a_log_is_not_replaced_if_it_may_have_acknowledged_updates_that_the_group_lacks(world, why):
+    world.has_log(log := replace(AHEAD, covered=position(AHEAD)), b"1", b"2", b"3")
+    world.group_mark = restarted(BEHIND, 2, "c", sufficed=why == "rolled back")
+    if why == "restored":
+        world.group_mark, world.watermarks[ERA + "s"] = restarted(LATEST, 2, "c", sufficed=True), 2
+    world.member.is_logged = why != "unlogged"
+    await world.start()
+    world.error()
+    assert world.log().mark == log
+
+
+@pytest.mark.parametrize(
+    ("era", "has_room", "suffix"), [(0, True, ".discarded"), (0, False, None), (90, False, ".before-era-90")]
+)
+@scripted
+async def test_a_copy_is_kept_of_a_log_whose_last_updates_were_given_up(world, monkeypatch, era, has_room, suffix):
+    """Only one whose updates nobody was told of may be lost for lack of room."""
+    monkeypatch.setattr(recovery, "has_room_for_copy", lambda path: has_room)
+    world.has_log(AHEAD, b"1", b"2", b"3")
+    world.group_mark = replace(restarted(LATEST, era or 2, "c", sufficed=True), era=era)
+    await world.start()
+    warnings = world.warnings("given up" if era else "unacknowledged")
+    assert (world.logged(), len(warnings), len(world.warnings())) == ([b"1", b"2"], 1, 1)
+    copy = warnings[0]["copy"]
+    if suffix:
+        assert str(copy) == f"{world.path}{suffix}"
+        assert world.log(copy).mark == AHEAD
+    else:
+        assert "no room" in str(copy)
+        assert not list(world.path.parent.glob("*discarded*"))
+
+
+@scripted
+async def test_a_log_that_the_group_contains_is_replaced_in_silence(world):
+    world.has_log(BEHIND, b"1")
+    await world.start()
+    assert (world.logged(), world.warnings(), world.calls["reset"]) == ([b"1", b"2"], [], [])
+    assert actions(world)[:5] == ["Open", "Join", "Install", "Compare", "Admit"]
+    assert world.recovery._machine.replica.nodes == ("b", "c", "a")
+
+
+@scripted
+async def test_a_log_is_not_replaced_by_the_state_of_a_group_without_logs(world):
+    world.has_log(Mark(1, 1, nodes=NODES))
+    world.member.is_logged = False
+    await world.start()
+    assert "runs without logs" in str(world.error())
+
+
+@scripted
+async def test_a_second_attempt_does_not_rely_on_having_seen_the_logs_added_in_the_first(world):
+    def lose_the_state(create):
+        del world.answers["join"]
+        world.member.rollout.starts[RECOVERY].apply(1)
+        raise StateLost("")
+
+    world.answers["join"] = lose_the_state
+    await world.start()
+    await world.settle(0.2)
+    assert len(world.calls["call"]) == 1
+
+
+@pytest.mark.parametrize("has_log", [False, True])
+@scripted
+async def test_logs_may_be_added_to_the_group_while_a_member_joins_it(world, has_log):
+    """That group has nothing of an earlier log."""
+
+    def add_logs(view):
+        world.member.is_logged = True
+        world.member.rollout.starts[RECOVERY].apply(7)
+
+    if has_log:
+        world.has_log(BEHIND, b"1")
+    world.member.is_logged = False
+    world.service.on_view(add_logs)
+    await world.start()
+    if has_log:
+        assert "runs without logs" in str(world.error())
+        return
+    assert (world.log().mark.starts, world.logged(), world.calls["call"]) == (7, [b"1", b"2"], [])
+    assert await world.recovery._number_the_start() == world.watermarks[STARTS + "s"] > 7
+
+
+# -- Opening the log ----------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("is_alone", [False, True])
+@pytest.mark.parametrize("where", ["file", "record"])
+@scripted
+async def test_a_damaged_log_is_set_aside_unless_no_other_node_has_one(world, where, is_alone):
+    world.has_log(BEHIND, b"some change")
+    data = world.path.read_bytes()
+    world.path.write_bytes(data.replace(b"some change", b"some chance") if where == "record" else b"?" * 5000)
+    world.hold("join")
+    await world.start(nodes=["a"] * is_alone)
+    if is_alone:
+        assert isinstance(world.error(), DamagedError)
+    else:
+        assert [os.path.exists(each["kept_as"]) for each in world.warnings("damaged")] == [True]
+        assert (world.recovery._machine.log, len(world.warnings())) == (Mark(replaces_damaged=True), 1)
+
+
+@pytest.mark.parametrize("mark", [BEHIND, Mark()])
+@scripted
+async def test_a_log_without_its_progress_file_may_be_short_unless_it_is_empty(world, mark):
+    write_log(world.path, Batch(mark))
+    os.remove(f"{world.path}-progress")
+    world.hold("join")
+    await world.start()
+    assert world.recovery._machine.log == replace(mark, may_be_short=mark is BEHIND)
+    assert len(world.warnings("may lack its end")) == (mark is BEHIND)

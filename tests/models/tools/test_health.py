@@ -1,0 +1,217 @@
+"""How one member measures its disk, leaves and returns, while the test plays the disk and the others.
+
+Spec: Sickness.
+"""
+
+import asyncio
+import errno
+
+import pytest
+
+from support.scripted_member import NODES, A, B, C, Request, failing, replies, scripted
+from vsync import Excluded, Refused
+from vsync.node.storage.database import DiskFullError
+from vsync.node.values.events import LAGGING
+from vsync.node.values.sick_members import SickMember
+from vsync.tools.durability import health
+from vsync.tools.durability.health import SICK, STANDING, VOUCH
+from vsync.tools.durability.log_space import NoRoomError
+from vsync.tools.durability.sickness import Standing
+from vsync.tools.rpc.replies import CallFailed
+from vsync.types import Address
+
+FULL = OSError(errno.ENOSPC, "full")
+
+
+def shown(node: str, cause: str) -> str:
+    return SickMember("s", node, cause).group
+
+
+async def write_slowly(world, seconds: float, times: int) -> None:
+    world.disk.seconds = seconds
+    for _ in range(times):
+        world.update(b"")
+        await world.settle(seconds)
+
+
+# -- Leaving ------------------------------------------------------------------------------------
+
+
+@scripted
+async def test_a_slow_member_asks_the_other_holders_and_says_why_it_leaves(world):
+    """It asks again if they do not answer in time."""
+    await world.start()
+    world.hold(VOUCH)
+    await write_slowly(world, 0.2, 8)
+    assert (world.calls[VOUCH], world.among, world.calls["exclude"]) == ([(0.2,)], [B, C], [])
+    del world._held[VOUCH]
+    world.answers[VOUCH] = lambda seconds: replies({B: True, C: True})
+    await write_slowly(world, 0.2, 12)
+    reasons = [(warning["reason"],) for warning in world.warnings("leaves")]
+    assert (world.calls[SICK], world.calls["exclude"]) == ([("slow_disk",)], reasons)
+    assert "far longer than at the other members" in str(reasons)
+
+
+@pytest.mark.parametrize("vouching", [{}, {B: True}, {B: True, C: True}], ids=["0", "1", "2"])
+@scripted
+async def test_a_slow_member_that_stays_only_because_it_is_needed_shows_that_until_it_recovers(world, vouching):
+    await world.start()
+    world.answers[VOUCH] = lambda seconds: replies(vouching)
+    await write_slowly(world, 0.2, 8)
+    assert world.shown == [LAGGING + "s"] * (len(vouching) == 1)
+    world.calls.clear()
+    await write_slowly(world, 0.01, 1)
+    await world.settle(1)
+    assert (world.shown, world.calls["show"]) == ([], [])
+
+
+@scripted
+async def test_a_member_whose_disk_hangs_leaves_beside_members_of_an_older_release(world):
+    await world.start()
+    world.answers[VOUCH] = failing(CallFailed("", replies({}, errors={B: "unknown", C: "unknown"})), 100)
+    world.hold("disk")
+    world.update(b"")
+    await world.settle(9)
+    assert not world.calls["exclude"]
+    await world.settle(2)
+    assert world.calls["exclude"]
+
+
+@scripted
+async def test_disk_seconds_max_counts_one_write_and_allows_for_a_copy(world):
+    world.node.settings.disk_seconds_max = 0.5
+    await world.start()
+    await world.settle(1)
+    await write_slowly(world, 0.3, 5)
+    with world.recovery._health.copying(health.COPIED_BYTES_PER_SECOND):
+        await write_slowly(world, 1.2, 1)
+    assert not world.calls["exclude"]
+    await write_slowly(world, 1.2, 1)
+    assert "disk_seconds_max is 0.5" in str(world.calls["exclude"])
+
+
+@pytest.mark.parametrize("case", ["beside others", "alone", "another disk", "no room"])
+@scripted
+async def test_a_member_whose_disk_is_full_leaves_if_others_go_on(world, case):
+    """If no write has failed, it pauses first, since nothing would keep it from joining again at once."""
+    await world.start()
+    errors = {"another disk": DiskFullError("elsewhere"), "no room": NoRoomError(str(world.path))}
+    world.answers["doubts"] = failing(errors.get(case, DiskFullError(str(world.path))))
+    world.is_running = case != "alone"
+    world.install(*((A,) if case == "alone" else (A, B)))
+    await world.settle(1.9)
+    assert world.shown == [shown("a", "full_disk")] * (case == "no room")
+    await world.settle(0.2)
+    assert isinstance(world.error(), Excluded) == (case in ("beside others", "no room"))
+    assert world.calls[SICK] == [("full_disk",)] * (case in ("beside others", "no room"))
+
+
+# -- Vouching -----------------------------------------------------------------------------------
+
+
+@pytest.mark.guarantee("AlikeStayInv")
+@pytest.mark.parametrize("case", ["slow now", "hung", "full", "slow lately", "slow meanwhile"])
+@scripted
+async def test_a_member_does_not_vouch_unless_its_own_disk_is_far_faster(world, case):
+    await world.start()
+    if case == "slow lately":
+        await write_slowly(world, 0.5, 1)
+        await world.settle(0.5)
+    world.disk.seconds = 0.3 * (case == "slow now")
+    if case == "full":
+        world.answers["transaction"] = failing(FULL)
+    if case in ("hung", "slow meanwhile"):
+        world.hold("disk")
+    vouching = asyncio.create_task(world.entries[VOUCH](Request(5 if case == "slow meanwhile" else 1)))
+    await world.settle(0.5)
+    if case == "slow meanwhile":
+        world.recovery._health._machine.is_asking = True
+        await world.release("disk")
+    assert not await vouching
+
+
+@scripted
+async def test_a_member_vouches_for_members_only_and_only_while_it_is_one(world):
+    """Nobody has waited for the slow work before its join. It makes no write in vain, and answers in good time."""
+    world.disk.seconds = 0.3
+    world.hold("join")
+    await world.start()
+    await world.settle(3)
+    world.disk.seconds = 0
+    await world.release("join")
+    await world.settle(1)
+    world.calls.clear()
+    questions = Request(1), Request(1, Address(2, 9)), Request(0.01)
+    assert [await world.entries[VOUCH](each) for each in questions] == [True, None, None]
+    assert len(world.calls["transaction"]) == 1
+    world.hold("disk")
+    await asyncio.wait_for(world.entries[VOUCH](Request(1)), 0.3)
+    await world.release("disk")
+    await world.stop()
+    assert await world.entries[VOUCH](Request(1)) is None
+
+
+# -- Probation ----------------------------------------------------------------------------------
+
+
+def standings(world, *causes: str, strikes: int = 3) -> None:
+    """The first member's answer comes with a failed call, since another has not answered."""
+    answers = {
+        each: Standing(NODES, ("b", "c"), 0.001, False, strikes, cause)
+        for each, cause in zip((B, C), causes, strict=True)
+    }
+    world.answers[STANDING] = failing(CallFailed("", replies(answers)), then=lambda body: replies(answers))
+
+
+@pytest.mark.parametrize(("causes", "is_shown"), [(("", ""), True), (("", "slow_disk"), False)])
+@scripted
+async def test_a_node_on_probation_says_why_once_and_shows_it_unless_the_members_do(world, causes, is_shown):
+    standings(world, *causes)
+    world.disk.seconds = 0.2
+    await world.start()
+    await world.settle(3)
+    assert (world.calls["join"], world.shown) == ([], [shown("a", "slow_disk")] * is_shown)
+    world.disk.seconds = 0
+    await world.settle(1.5)
+    assert (world.calls["join"], world.shown) == ([], [])
+    await world.settle(1.5)
+    assert (world.is_serving, [each["cause"] for each in world.warnings()]) == (True, ["slow_disk"])
+
+
+@pytest.mark.parametrize(
+    ("cause", "has_room", "joins"), [("full_disk", False, 0), ("full_disk", True, 1), ("", False, 1)]
+)
+@scripted
+async def test_a_node_that_has_left_for_a_full_disk_returns_only_with_room(world, monkeypatch, cause, has_room, joins):
+    monkeypatch.setattr(health, "has_room_for_a_log", lambda path: has_room)
+    standings(world, cause, cause, strikes=0)
+    await world.start()
+    assert len(world.calls["join"]) == joins
+
+
+@scripted
+async def test_a_probation_ends_with_its_process(world):
+    world.answers["check process"] = failing(Excluded("paused"))
+    await world.start()
+    assert isinstance(world.error(), Excluded)
+
+
+@scripted
+async def test_each_sick_node_of_the_cluster_is_reported_once_and_shown_until_it_returns(world):
+    await world.start()
+    for sender in (B, C):
+        world.entries[SICK](Request("slow_disk", sender))
+    for members, sick in (((A, C), "b"), ((A,), "bc"), ((A, C), "b")):
+        world.install(*members)
+        await world.settle()
+        assert [each for each in world.shown if "slow_disk" in each] == [shown(node, "slow_disk") for node in sick]
+    assert [each["peer"] for each in world.warnings("without a sick member")] == ["b", "c"]
+    world.calls.clear()
+    await world.settle(1)
+    assert not world.calls["show"]
+    assert world.entries[STANDING](Request(sender=B)).cause == "slow_disk"
+    with pytest.raises(Refused):
+        world.entries[SICK](Request("slow_disk", B))
+    world.node.cluster.remove("b")
+    await world.settle(0.3)
+    assert not world.shown

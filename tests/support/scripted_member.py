@@ -1,0 +1,426 @@
+"""A real ``Recovery`` with a real log, whose node, group and disk are played by the test.
+
+A cluster reaches a race, such as a new view while the watermark is raised, only by luck. Here the test holds one call,
+lets the event happen, and releases the call. The member is at node "a"; the cluster also has "b" and "c".
+"""
+
+import asyncio
+import contextlib
+import inspect
+from collections import defaultdict
+from types import SimpleNamespace
+
+from support.virtual_time import virtual_within
+from vsync.node.client.state import paced
+from vsync.node.durability.marks import Mark, position
+from vsync.node.storage.disk_space import DiskSpace
+from vsync.node.storage.headroom import Budget
+from vsync.node.values.watermark_names import STARTS, VIEW
+from vsync.tools.durability import health, lobby, log_space, recovery
+from vsync.tools.durability.log_writer import WRITTEN
+from vsync.tools.logs import log
+from vsync.tools.logs.log import Batch, LogFile
+from vsync.tools.logs.log_copies import log_path, write_log
+from vsync.tools.members.rollout import RECOVERY
+from vsync.tools.rpc.envelopes import LOGGED
+from vsync.tools.rpc.replies import Replies, Reply
+from vsync.types import Address
+
+A, B, C = map(Address.of_site, (1, 2, 3))
+NODES = ("a", "b", "c")
+GROUP = Mark(1, 4, 2, nodes=("b", "c"), starter="b", holders=NODES)
+"""The mark of the running group. Its item "x" has had the updates 1 and 2, and its item "y" none."""
+AMPLE = Budget(size=1 << 30, free=1 << 30)
+
+
+def replies(bodies: dict, **others) -> Replies:
+    """The answers of these members. ``others`` are further attributes, such as ``failed``."""
+    made = Replies()
+    made += [Reply(body, sender) for sender, body in bodies.items()]
+    made.members = (*bodies, *others.get("failed", ()), *others.get("skipped", ()))
+    vars(made).update(others)
+    return made
+
+
+def failing(error: Exception, times: int = 1, then=None):
+    """An answer that raises an error so many times, and then is the one that is given."""
+    errors = [error] * times
+
+    def answer(*arguments):
+        if errors:
+            raise errors.pop()
+        return then(*arguments) if then else None
+
+    return answer
+
+
+class Request(SimpleNamespace):
+    """A request to an entry. ``answers`` has what a deferred one was finished with."""
+
+    def __init__(self, body=None, sender: Address = B) -> None:
+        super().__init__(body=body, sender=sender, rank=None, is_answered=False, is_deferred=False, answers=[])
+
+    def defer(self) -> None:
+        self.is_deferred = True
+
+    def _finish(self, answer) -> None:
+        self.answers.append(answer)
+
+
+class Item:
+    """A replica whose data is the list of its changes."""
+
+    def __init__(self, world, name: str, is_snapshot: bool) -> None:
+        self.world, self.name, self.is_snapshot = world, name, is_snapshot
+        self.data, self.checks, self.copy, self.on_update = [], [], None, None
+
+    async def checkpoint(self):
+        async def chunks(taken):
+            await self.world.call(f"chunks of {self.name}", self.world.is_paused)
+            async for chunk in paced(taken):
+                yield chunk
+
+        return chunks([b"head", *self.data]), self.is_snapshot
+
+    async def load_chunks(self, chunks, changes) -> None:
+        await self.world.call("load")
+        self.data = [chunk async for chunk in chunks][1:] + list(changes)
+
+
+class Disk:
+    """Does each piece of work after ``seconds``, and none while the test holds "disk"."""
+
+    def __init__(self, world) -> None:
+        self.world, self.seconds, self._turns, self._tasks = world, 0, defaultdict(asyncio.Lock), []
+
+    def submit(self, owner, work, done) -> None:
+        async def do() -> None:
+            async with self._turns[owner]:
+                await self.world.call("disk")
+                await asyncio.sleep(seconds := self.seconds)
+                work(seconds)
+
+        self._tasks.append(asyncio.create_task(do()))
+
+    def space(self) -> DiskSpace:
+        return DiskSpace(AMPLE.size, AMPLE.free)
+
+    def check_room(self, database, size: int) -> None:
+        self.world.note("append")
+
+    def committing(self, database, sql):
+        self.world.note("transaction")
+        return contextlib.nullcontext()
+
+
+class World:
+    """All that surrounds the member.
+
+    Each call to the outside has a name. ``calls[name]`` lists its arguments so far, ``answers[name]`` is the function
+    that answers it, and it does not return while the test holds it.
+    """
+
+    def __init__(self, directory, patch) -> None:
+        self.calls, self.answers, self._held = defaultdict(list), {}, {}
+        self.path, self.disk, self.task = log_path(directory, "s"), Disk(self), None
+        self.group_mark, self.is_running, self.waiting = GROUP, True, {B: Mark(), C: Mark()}
+        self.first_view, self.recovery = (B, C, A), None
+        self.watermarks = {VIEW + "s": position(GROUP), STARTS + "s": 1}
+        self.budget, self.fits, self.is_paused, self.is_serving = AMPLE, True, False, False
+        self.status, self.entries, self.shown, self.unanswered, self.replied = {}, {}, [], [], []
+        self.items = {"x": Item(self, "x", is_snapshot=True), "y": Item(self, "y", is_snapshot=False)}
+        self._woken, self._stopped, self._on_view = asyncio.Event(), asyncio.Event(), []
+        self.answers[LOGGED] = lambda body: replies(dict.fromkeys(self.group.view.members, WRITTEN))
+        self._make_node(directory)
+        self._make_member()
+        patch.setattr(asyncio.get_running_loop(), "disk", lambda: self.disk)
+        patch.setattr(recovery, "checked_client", lambda service: None)
+        patch.setattr(lobby, "Service", lambda node, name: _Lobby(self))
+        patch.setattr(health, "Caller", SimpleNamespace(of=lambda process: self.member.caller))
+        patch.setattr(log, "has_room_to_stage", lambda size, free, staged: self.note("stage") or self.fits)
+        patch.setattr(log_space, "measure", lambda directory, own: self.note("measure", own[1]) or self.budget)
+
+    # -- For tests --------------------------------------------------------------------------------
+
+    def hold(self, name: str) -> None:
+        self._held[name] = asyncio.Event()
+
+    async def release(self, name: str) -> None:
+        self._held.pop(name).set()
+        await self.settle()
+
+    async def settle(self, seconds: float = 0.01) -> None:
+        await asyncio.sleep(seconds)
+
+    def has_log(self, mark: Mark, *changes: bytes) -> None:
+        """Let the member come with a log that has these changes of "x"."""
+        write_log(self.path, Batch(mark, {"x": [b"head"], "y": [b"head"]}, [("x", change) for change in changes]))
+
+    async def start(self, **options) -> None:
+        """Enter the service, as far as that goes at once. The first call makes the ``recovery``."""
+
+        async def serve() -> None:
+            async with self.member.enter():
+                self.is_serving = True
+                await self._stopped.wait()
+
+        self.recovery = self.recovery or recovery.Recovery(self.service, **options)
+        self.is_serving = False
+        self._stopped.clear()
+        self.task = asyncio.create_task(serve())
+        await self.settle()
+
+    async def stop(self) -> None:
+        self._stopped.set()
+        await self.settle()
+
+    def error(self) -> BaseException | None:
+        """The error with which the block of the service has ended, if it has."""
+        if not self.task.done():
+            return None
+        task, self.task = self.task, None
+        return task.exception()
+
+    def install(self, *members: Address) -> None:
+        self.group.view = view = SimpleNamespace(number=self.group.view.number + 1, members=members)
+        for callback in (*self.member.on_views, *self._on_view):
+            callback(view)
+
+    def relist(self, **status) -> None:
+        self.status.update(status)
+        for callback in self.member.process.on_list:
+            callback()
+
+    def update(self, change: bytes, item: str = "x", kind: str = "abcast", sender: Address = B) -> None:
+        """Apply an update. It is in ``replied`` once its reply has gone."""
+        assert self.items[item].on_update
+        self.items[item].data.append(change)
+        self.unanswered.append(change)
+        self.items[item].on_update(item, [change], SimpleNamespace(kind=kind), sender)
+
+    def log(self, path=None) -> Batch:
+        if self.task and not self.task.done() and not path:
+            return self.recovery._writer.checkpoints._file.read()
+        with contextlib.closing(LogFile(path or self.path)) as file:
+            return file.read()
+
+    def logged(self, item: str = "x") -> list[bytes]:
+        """The data that a restart from the log would give an item."""
+        batch = self.log()
+        return (batch.checkpoint or {}).get(item, [])[1:] + [change for name, change in batch.changes if name == item]
+
+    def warnings(self, part: str = "") -> list[dict]:
+        """The fields of the warnings whose events have this text."""
+        return [fields for event, fields in self.calls["warning"] if part in event]
+
+    def note(self, name: str, *arguments):
+        self.calls[name].append(arguments)
+        return self.answers[name](*arguments) if name in self.answers else None
+
+    async def call(self, name: str, *arguments):
+        self.calls[name].append(arguments)
+        answer = self.answers[name](*arguments) if name in self.answers else None
+        if name in self._held:
+            await self._held[name].wait()
+        return await answer if inspect.isawaitable(answer) else answer
+
+    # -- For the member ---------------------------------------------------------------------------
+
+    def _make_node(self, directory) -> None:
+        async def lookup(name: str) -> list:
+            return [B] if self.is_running else []
+
+        async def process():
+            return self.member.process
+
+        @contextlib.asynccontextmanager
+        async def join(name: str):
+            self.note("show", name)
+            self.shown.append(name)
+            try:
+                yield
+            finally:
+                self.shown.remove(name)
+
+        self.node = SimpleNamespace(
+            number=1,
+            address="a",
+            cluster=list(NODES),
+            settings=SimpleNamespace(directory=directory, failure_seconds=1, disk_seconds_max=None),
+            address_of=lambda member: NODES[member.site - 1],
+            status=lambda: {"sites": dict(enumerate(NODES))},
+            lookup=lookup,
+            join=join,
+            _running=process,
+            _sending_process=process,
+            _about=SimpleNamespace(status=self.status),
+            _step_recorder=SimpleNamespace(record_step=lambda step: self.note("step", step)),
+        )
+
+    def _make_member(self) -> None:
+        def noting(name: str):
+            return lambda *arguments, **named: self.note(name, *arguments)
+
+        def calling(name: str):
+            return lambda *arguments, **named: self.call(name, *arguments)
+
+        def add_member_entry(name: str, handler, kind: str):
+            self.entries[name] = handler
+            return noting(name)
+
+        def take() -> list:
+            taken, self.unanswered = self.unanswered, []
+            return taken
+
+        async def ask(watch, entry: str, body, kind: str, wants, returns=None, among=None):
+            self.among = among
+            answer = await self.call(entry, body)
+            return Replies() if answer is None else answer
+
+        view = SimpleNamespace(number=GROUP.view, members=(B, C))
+        self.group = SimpleNamespace(me=A, view=view, brought_state=False, flush=calling("flush"))
+        self.service = SimpleNamespace(
+            name="s",
+            node=self.node,
+            me=A,
+            group=self.group,
+            states={},
+            credentials="",
+            until=self._until,
+            call=calling("call"),
+            on_view=self._on_view.append,
+            entry=lambda handler, name, **options: self.entries.update({name: handler}),
+        )
+        self.member = self.service._member = SimpleNamespace(
+            name="s",
+            service=self.service,
+            group=self.group,
+            replicas=self.items,
+            is_logged=True,
+            watch=None,
+            logged={},
+            transient={},
+            on_views=[],
+            on_era=[],
+            on_close=[],
+            until=self._until,
+            serving=self._serving,
+            share=lambda kind: kind(self.member),
+            add_member_entry=add_member_entry,
+            add_entry=lambda name, entry, kind: self.entries.update({name: entry.handler}),
+            begin_era=noting("begin era"),
+            exclude=noting("exclude"),
+            drained=calling("drained"),
+            caught_up=calling("caught up"),
+            log=SimpleNamespace(
+                warning=lambda event, **fields: self.note("warning", event, fields), info=noting("info")
+            ),
+            waiters=SimpleNamespace(wake=self._wake),
+            entries=SimpleNamespace(required={}, filters=[]),
+            prefetch=SimpleNamespace(on_begin=None, on_record=None, fetched=set()),
+            doubts=SimpleNamespace(
+                settled=calling("doubts"), settlement=lambda: calling("doubts"), post=noting("post")
+            ),
+            replies=SimpleNamespace(
+                take=take, add=lambda each, _: self.unanswered.append(each), send=self.replied.extend
+            ),
+            transferable=SimpleNamespace(save_whole=calling("save"), load_whole=calling("reset")),
+            rollout=SimpleNamespace(
+                guard=noting("guard"), pending=set(), starts={}, states_of_application=noting("states")
+            ),
+            caller=SimpleNamespace(
+                ask=ask,
+                post=lambda watch, entry, body, *more, **named: self.note(entry, body),
+                watches=SimpleNamespace(of=calling("watch")),
+            ),
+            process=SimpleNamespace(
+                system="system",
+                address=A,
+                on_list=[],
+                raise_watermark=self._raise_watermark,
+                between_events=self._between_events,
+                raise_if_ended=noting("check process"),
+                outbox=SimpleNamespace(send=noting("send")),
+            ),
+        )
+
+    async def _until(self, is_so) -> None:
+        while not is_so():
+            await self._woken.wait()
+
+    def _wake(self) -> None:
+        self.note("wake")
+        self._woken.set()
+        self._woken = asyncio.Event()
+
+    async def _raise_watermark(self, name: str, value: int):
+        if value:
+            await self.call("raise", name, value)
+            self.watermarks[name] = max(value, self.watermarks.get(name, 0))
+        return SimpleNamespace(value=self.watermarks.get(name, 0), clock=1000)
+
+    async def _between_events(self, name: str, take) -> None:
+        await self.call("between events")
+        self.is_paused = True
+        try:
+            await take(lambda: self.note("progress"))
+        finally:
+            self.is_paused = False
+
+    @contextlib.asynccontextmanager
+    async def _serving(self, create: bool):
+        await self.call("join", create)
+        self.group.brought_state = create
+        self.recovery._writer.mark = Mark()  # as the service does when it resets its states
+        if create:
+            self.install(A)
+        else:
+            self.items["x"].data = [b"1", b"2"]
+            if self.member.is_logged:
+                assert RECOVERY in self.service.states
+                self.recovery._writer.mark = self.group_mark
+            self.install(*self.first_view)
+        try:
+            yield
+        finally:
+            self.note("leave")
+
+
+class _Lobby(contextlib.AbstractAsyncContextManager):
+    """The group in which the member waits with those in ``World.waiting``."""
+
+    def __init__(self, world: World) -> None:
+        self._world, self._member = world, world.member
+        world.note("lobby")
+
+    async def __aexit__(self, *error) -> None:
+        pass
+
+    @property
+    def members(self) -> list[Address]:
+        return [A, *self._world.waiting]
+
+    def entry(self, handler, name: str) -> None:
+        self._own_mark = handler
+
+    async def ask(self, name: str, returns) -> Replies:
+        return replies({A: self._own_mark(None), **self._world.waiting})
+
+
+@contextlib.asynccontextmanager
+async def _world(directory, patch):
+    world = World(directory, patch)
+    try:
+        yield world
+        if world.task and (error := world.error()):
+            raise error
+    finally:
+        for event in world._held.values():
+            event.set()
+        if world.task:
+            world.task.cancel()
+            await asyncio.wait([world.task], timeout=20)
+
+
+scripted = virtual_within(_world)
+"""Gives an async test a ``World``."""
