@@ -148,6 +148,7 @@ def test_a_page_of_a_tail_has_what_fits_and_at_least_one_change():
 def test_changes_share_a_record_if_they_are_of_one_item_and_it_has_room():
     records, first = [], [b"1"]
     log.extend(records, "b", [])
+    assert records == [(CHANGES, "b", [])]
     records[0] = (CHUNKS, "a", [])
     for item, changes in (("a", first), ("a", [b"2"]), ("b", [b""] * log.CHANGES_MAX), ("b", [b"3"])):
         log.extend(records, item, changes)
