@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from vsync.node.durability.holders import Listing, is_majority
 from vsync.node.durability.marks import Known, Mark, position, reaches, restarted
-from vsync.node.values.eras import next_era
+from vsync.node.values.eras import clock_of, next_era
 
 BEHIND: Final = "the group has gone farther than any of these logs"
 SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sqlite-progress is missing or damaged"
@@ -48,7 +48,7 @@ class Survey:
             "running": sorted(self.running),
             "waited": self.waited,
             "forced": self.forced,
-            "clock": self.clock,
+            "clock": clock_of(self.clock),
         }
 
 

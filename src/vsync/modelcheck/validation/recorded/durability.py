@@ -24,7 +24,6 @@ from vsync.modelcheck.validation.recorded.writing import (
     truth,
     what_is_wrong,
 )
-from vsync.node.values.eras import clock_of
 
 _Numbered = tuple[int, Line]
 _Convert = Callable[[Any], object]
@@ -140,7 +139,7 @@ class _Service:
             running=self.nodes.set,
             waited=truth,
             forced=truth,
-            clock=lambda microseconds: clock_of(int(microseconds)),
+            clock=_clock,
         )
 
     def _marks_by_node(self, marks: Line) -> str:
@@ -164,6 +163,10 @@ def _number(value: int) -> int:
     if type(value) is not int or not 0 <= value < 1 << 31:  # the range of TLC's integers
         raise ValueError(value)
     return value
+
+
+def _clock(seconds: int) -> int:
+    return -_number(-seconds) if seconds < 0 else _number(seconds)
 
 
 def _text(value: str) -> str:
