@@ -410,3 +410,26 @@ def test_the_log_of_an_older_release_is_continued_whole(release: str, tmp_path) 
         file._extend(1, [(CHANGES, item, [change, change])], before.mark)
     with contextlib.closing(LogFile(path)) as file:
         assert file.read() == Batch(before.mark, before.checkpoint, [*before.changes, (item, change)])
+
+
+@pytest.mark.slow
+def test_a_member_whose_checkpoint_does_not_fit_starts_over_and_ends_its_alarm() -> None:
+    """It has joined with a large log. After deletions the data would fit, but not beside that log."""
+
+    async def scenario(world) -> None:
+        world.cluster.limit_disk(1, 64 * MIB)
+        world.cluster.limit_disk(2, 64 * MIB)
+        await world.crash(3)
+        table = world.members[1].table
+        for number in range(85):
+            await table.put(f"{number:02}", VALUE)
+        await world.start(3)
+        with pytest.raises(tools.NoSpace):
+            await table.put("more", VALUE)
+        for number in range(20, 85):
+            await table.delete(f"{number:02}")
+        await resumed(table)
+        await until(lambda: 3 in world.members, seconds=30)
+        await resumed(table)
+
+    run(scenario)

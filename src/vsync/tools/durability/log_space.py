@@ -5,7 +5,8 @@ usual and gives free pages back. Then it warns. When none is left, it raises the
 the alarm it compacts soon after each deletion, and it ends the alarm when there is room again.
 
 If something else has filled this disk, and more than half of the holders have room, the member leaves as sick instead
-(``health``). Otherwise a runaway process on one host would stop the updates of a healthy majority.
+(``health``). Otherwise a runaway process on one host would stop the updates of a healthy majority. So does a member
+whose disk is too small for a checkpoint beside its log.
 
 Spec: SpaceAlarm (Report, Compact).
 """
@@ -229,7 +230,9 @@ class LogSpace:
 
     async def _leave_if_crowded(self) -> None:
         member, budget = self._member, self._budget
-        if not (budget.is_full() and budget.is_crowded()):
+        # A log whose checkpoint does not fit cannot shrink, whatever is deleted. Only a joiner may delete it first.
+        is_stuck = self._failed_bytes > 0
+        if not (budget.is_full() and (budget.is_crowded() or is_stuck)):
             return
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
@@ -238,6 +241,8 @@ class LogSpace:
             return
         with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
         if is_majority(with_room, self._driver.listing().counted(self._driver.machine.replica)):
+            if is_stuck and not budget.is_crowded():
+                raise NoRoomError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
             raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
 
     async def _asked_for_room(self, request: Request[None]) -> bool:
