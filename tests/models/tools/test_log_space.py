@@ -345,6 +345,17 @@ async def test_a_member_leaves_if_something_else_has_filled_its_disk_and_most_ot
     assert isinstance(world.error(), NoRoomError) == leaves
 
 
+@pytest.mark.parametrize(("disk", "reason"), [(FULL, "no room for a checkpoint"), (CROWDED, "something else")])
+@watched
+async def test_a_member_leaves_if_its_checkpoint_has_not_fitted_and_most_others_have_room(world, disk, reason):
+    world.answers[HAS_ROOM] = lambda body: replies({A: False, B: True, C: True})
+    await begin(world)
+    world.budget = disk
+    world.space.compaction_ends(is_compacted=False, failed_bytes=MIB)
+    await world.settle()
+    assert reason in str(world.error())
+
+
 @watched
 async def test_a_member_measures_again_before_it_tells_another_that_it_has_room(world):
     await begin(world)

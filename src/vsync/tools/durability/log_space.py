@@ -241,9 +241,9 @@ class LogSpace:
             return
         with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
         if is_majority(with_room, self._driver.listing().counted(self._driver.machine.replica)):
-            if is_stuck and not budget.is_crowded():
-                raise NoRoomError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
-            raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
+            if budget.is_crowded():
+                raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
+            raise NoRoomError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
 
     async def _asked_for_room(self, request: Request[None]) -> bool:
         """Measure again, because the same thing may have just filled the disks of all members."""
