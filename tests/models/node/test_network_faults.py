@@ -84,7 +84,9 @@ async def test_a_hundred_flushes_in_a_row(live: Live) -> None:
     for number in range(100):
         await members[0].group.cbcast(number)
         await members[0].group.flush()
-        assert all(len(each.log) + each.group.behind == number + 1 for each in members)
+        assert [live.supervisor(node).counts["deliveries"] for node in (1, 2, 3)] == [number + 1] * 3
+        if not live.sockets:  # from a daemon, it may still be on its way to the process
+            assert all(len(each.log) + each.group.behind == number + 1 for each in members)
 
 
 @cluster_test()

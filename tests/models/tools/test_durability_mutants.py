@@ -48,6 +48,7 @@ PROGRAMS = {
     "full_restart_ignores_leases": ["state.add_node(voting=False)"],
     "any_restart_ignores_leases": ["state.add_node(voting=False)"],
     "proposed_list_survives": [
+        "state.reseed(seed=3)",
         "state.add_node(then=0.3, voting=True)",
         "state.replace_node(node=1, then=1)",
         "state.stop(nodes=[2, 3, 1], then=0)",

@@ -175,7 +175,7 @@ def test_no_revision_repeats_after_two_restores_of_one_backup() -> None:
         stepped.step(lambda cluster: cluster.back_up_cluster(1))
         for _ in range(2):
             stepped.step(lambda cluster: cluster.restore_cluster())
-            stepped.wait(5)
+            stepped.wait(10)  # a node without votes listens for seven seconds before it creates a cluster
             revisions.append(stepped.step(lambda cluster: cluster.run_at(1, maps[1].put("key", 1))))
     assert revisions[0] < revisions[1]
 
