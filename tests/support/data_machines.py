@@ -17,6 +17,7 @@ import vsync
 from vsync import tools
 from vsync.node.running import served
 from vsync.testing.nodes_machine import NodesMachine
+from vsync.tools.durability.sickness import PROBATION_SECONDS_MAX
 from vsync.tools.rpc.background import in_background
 
 NODES = st.sampled_from([1, 2, 3])
@@ -88,7 +89,8 @@ class Hosts(NodesMachine):
         return task.result()
 
     def settle(self) -> None:
-        for _ in range(40):
+        """A member that has failed again and again returns only after its probation."""
+        for _ in range(2 * (20 + PROBATION_SECONDS_MAX)):
             self.wait(0.5)
             if sum(each.is_open and len(each.members) == 3 for each in self.services.values()) == 3:
                 self.joins_after_fault = self.joins.copy()

@@ -45,8 +45,9 @@ FEW_RUNS = {
     # Each step of these has TLC evaluate a refinement, or restatements of the guards.
     "Abcast": 40, "Cbcast": 40, "CbcastLists": 40, "CoordinatorCohort": 100, "Discovery": 300, "FailureDetector": 30,
     "Flush": 40, "Gbcast": 100, "GroupService": 20, "Groups": 30, "Heartbeats": 100, "Lease": 30, "Link": 30,
-    "LoggedCluster": 300, "Ownership": 200, "PRMulticasts": 12, "PRSiteViews": 25, "Replicas": 50, "Semaphores": 30,
-    "SiteViews": 60, "StateStream": 50, "StateTransfer": 50, "System": 10, "Transactions": 30, "Watermarks": 100,
+    "Ownership": 200, "PRMulticasts": 12, "PRRecovery": 30, "PRSiteViews": 25, "Reads": 200, "Replicas": 50,
+    "Semaphores": 30, "SiteViews": 60, "StateStream": 50, "StateTransfer": 50, "System": 10, "Transactions": 30,
+    "Watermarks": 100,
 }  # fmt: skip
 """The modules that have no model with so many random runs yet, and the most that one makes."""
 
