@@ -65,7 +65,8 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str], tmp_path: Path) 
     assert scraped.endswith("# EOF\n")
     families = {family.name: family for family in text_string_to_metric_families(scraped.partition("\r\n\r\n")[2])}
     assert list(families) == [f"vsync_{name}" for name in (*GAUGES, *LABELLED_GAUGES, *COUNTERS, *HISTOGRAMS)]
-    assert all(family.documentation and family.samples for family in families.values())
+    assert all(family.documentation for family in families.values())
+    assert [name for name, family in families.items() if not family.samples] == ["vsync_sick_member"]  # nobody is sick
     counts = {each.name: each.value for family in families.values() for each in family.samples}
     assert counts["vsync_multicast_seconds_count"] == 1
     assert min(counts["vsync_lease_seconds_count"], counts["vsync_disk_seconds_count"]) > 0
