@@ -76,6 +76,7 @@ class NodeProcesses(Hosts):
             warnings.warn(f"the setting {name!r} has no effect, because a simulation chooses its own", stacklevel=2)
         self._running: dict[tuple[int, Part], _Running] = {}
         self._killed: dict[tuple[int, Part], VirtualProcess] = {}
+        self._were_paused: set[int] = set()  # the nodes that were paused since their applications last tried to start
         self._disks: dict[int, VirtualDisk] = {}  # by host
         self._errors: list[BaseException] = []
         self._damaged: set[int] = set()  # the hosts at which a node may refuse to run
@@ -125,6 +126,7 @@ class NodeProcesses(Hosts):
             InputError: ``only`` is given without daemons.
         """
         self._note(numbers, only, "is", "paused")
+        self._were_paused.update(numbers)
         for key in self._parts(numbers, only):
             self._running[key].process.pause()
 
@@ -285,10 +287,12 @@ class NodeProcesses(Hosts):
 
         async def serve() -> None:
             while True:
+                self._were_paused.discard(number)
                 try:
                     await served(main, node)
                 except InputError:
-                    if has_started or not self.has_daemons or (number in self.sites and not self.is_suspended(number)):
+                    was_silent = number not in self.sites or self.is_suspended(number) or number in self._were_paused
+                    if has_started or not self.has_daemons or not was_silent:
                         raise  # else it has given up waiting for its daemon, and a supervisor starts it again
 
         settings = self._settings_of(number)

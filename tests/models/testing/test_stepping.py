@@ -135,3 +135,17 @@ def test_a_survivor_continues_when_quorum_is_forced() -> None:
         assert stepped.step(lambda cluster: cluster.force_quorum(1))
         stepped.wait(1)
         assert views.sizes[1] == 1
+
+
+def test_an_application_that_was_paused_while_it_waited_for_its_daemon_is_started_again() -> None:
+    """Its wait ends as soon as it resumes, when the daemon is no longer paused."""
+    views = Views()
+    with SteppedCluster(views.main, nodes=1, daemons=True) as stepped:
+        stepped.wait(1)
+        stepped.step(lambda cluster: (cluster.crash(1), views.sizes.clear(), cluster.start(1)))
+        stepped.wait(0)
+        stepped.step(lambda cluster: cluster.pause(1))
+        stepped.wait(6)
+        stepped.step(lambda cluster: cluster.resume(1))
+        stepped.wait(10)
+        assert views.sizes == {1: 1}
