@@ -177,12 +177,13 @@ def test_the_group_waits_when_the_nodes_that_continued_have_lost_everything():
                 await cluster.lose_files(number)
 
         await tills.restart(cluster, {1, 2, 3}, replace_two_disks)
+        await asyncio.sleep(7)  # empty nodes first listen for their old cluster
         assert tills.values() == {}
         assert cluster.nodes[3].status()["lacks_states"] == ["till"]
         assert "if it is lost or outdated, run `vsync force-recovery" in cluster.nodes[3].status()["waits_for"]
 
     tills = Tills()
-    simulate(tills.main, faults=faults, directories=True, seconds=8)
+    simulate(tills.main, faults=faults, directories=True, seconds=15)
 
 
 @pytest.mark.slow

@@ -75,7 +75,8 @@ def test_no_action_of_the_implementation_is_taken_for_a_choice() -> None:
         actions = Actions(modules, module, {})
         for name in (name.partition("!")[2] for name in ACTIONS if name.startswith(f"{module}!")):
             action = resolve(modules, module, name)
-            assert actions.changes(action), name
+            only_permits = f"{module}!{name}" in ("Durability!Remove", "Durability!Promote")  # they change nothing
+            assert actions.changes(action) != only_permits, name
             assert not any(
                 actions.dispatches(action, each) for each in actions.used_by(action) if actions.changes(each)
             )
