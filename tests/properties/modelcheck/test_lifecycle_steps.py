@@ -25,7 +25,7 @@ from vsync.node.lifecycle.state import LifecycleState
 from vsync.node.lifecycle.stored import StoredState
 from vsync.testing.local import LocalCluster
 from vsync.traces.format import PROTOCOLS
-from vsync_dev.machines.lifecycle_steps import RecordedSearch, lifecycle_steps, without_site_steps
+from vsync_dev.machines.lifecycle_steps import RecordedSearch, lifecycle_steps, steps_in, without_site_steps
 
 pytestmark = pytest.mark.java
 
@@ -207,6 +207,9 @@ def test_tlc_accepts_real_processes(tmp_path: Path, capsys: pytest.CaptureFixtur
     logs = sorted(tmp_path.glob("*.steps"))
     steps = [line for log in logs for line in lifecycle_steps(log)]
     assert sum(line["action"] == "Lifecycle!Found" for line in steps) >= 5
+    of_members = [line for log in logs for line in steps_in(log, ["Durability"])]
+    assert sum(line["action"] == "Durability!Claim" for line in of_members) >= 2
+    steps += of_members
     exit_code = main(["check", "--merge", "--spec", "--json", *map(str, logs)])
     report = json.loads(capsys.readouterr().out)
     assert exit_code == 0, report
