@@ -23,11 +23,11 @@ from typing import IO, Final
 from msgspec.structs import replace
 
 from vsync.node.client.inputs import awaited
+from vsync.node.durability.holders import is_majority
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import Budget, bytes_text, measure, publish_claim
 from vsync.node.values.events import NO_SPACE_FOR
 from vsync.tools.durability.driver import MachineDriver
-from vsync.tools.durability.sickness import is_majority
 from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member

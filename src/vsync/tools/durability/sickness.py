@@ -26,6 +26,7 @@ from typing import Final, Literal
 from attrs import define, frozen
 from msgspec import Struct
 
+from vsync.node.durability.holders import is_majority
 from vsync.node.values.sick_members import HUNG_SECONDS
 
 TICK_SECONDS: Final = 0.25
@@ -88,11 +89,6 @@ class _Record:
     cause: Cause | None = None
     is_member: bool = False
     seconds: float = 0  # since its member has joined; without one, since that has left or the node has asked to join
-
-
-def is_majority(nodes: Collection[str], holders: Collection[str]) -> bool:
-    """Whether more than half of the holders are among these nodes.  Spec: Sickness!IsMajority."""
-    return 2 * len(set(nodes).intersection(holders)) > len(holders)
 
 
 def is_dispensable(standings: dict[str, Standing]) -> bool:
