@@ -23,7 +23,11 @@ ATTEMPTS: Sequence[tuple[Mapping[str, str], int]] = (
     ({"mbqi": "true"}, 300_000),
     ({"full-saturate-quant": "true", "multi-trigger-when-single": "true"}, 1_000_000),
 )
-"""The options and the bound of each attempt. The first is enough for nearly all questions."""
+"""The options and the bound of each attempt. The first is enough for nearly all questions.
+
+Unlike z3, cvc5 does not take the same steps each time, so a question that is hard for it is sometimes left undecided.
+Name all the reasons of such an invariant in `because` and `also`: cvc5 then gets only those, and not all invariants.
+"""
 
 
 class Opinion(enum.StrEnum):

@@ -132,6 +132,7 @@ INVARIANTS = (
             )
         ),
         because=("OneProposal", "AcceptedWasProposed", "AnswerIsTrue", "AnswerVoids", "FreeWasProposed"),
+        also=("CommittedWasProposed",),
     ),
     Invariant(
         "FreeWasProposed",

@@ -30,7 +30,9 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
         assert {answer["verdict"] for answer in answers} == {"holds"}
         assert [a["about"] for a in answers if a["kind"] == "assumption"] == [a["formula"] for a in proof["assumes"]]
         assert [a["about"] for a in answers if a["kind"] == "vacuity"] == ["a run takes every action"]
-        assert {answer["cvc5"] for answer in answers if answer["steps"]} == {"confirmed"}
+        solved = [answer for answer in answers if answer["steps"]]
+        assert solved
+        assert [(a["action"], a["about"], a["cvc5"]) for a in solved if a["cvc5"] != "confirmed"] == [], proof["proof"]
 
 
 @pytest.mark.slow
