@@ -10,9 +10,10 @@ import pytest
 
 from support.scripted_member import NODES, A, B, C, Request, failing, replies, scripted
 from vsync import Excluded, Refused
+from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
-from vsync.node.values.events import LAGGING
-from vsync.node.values.sick_members import SickMember
+from vsync.node.values.sick_members import Hang, SickMember, Vouch
+from vsync.testing import block
 from vsync.tools.durability import health
 from vsync.tools.durability.health import SICK, STANDING, VOUCH
 from vsync.tools.durability.log_space import NoRoomError
@@ -58,11 +59,25 @@ async def test_a_slow_member_that_stays_only_because_it_is_needed_shows_that_unt
     await world.start()
     world.answers[VOUCH] = lambda seconds: replies(vouching)
     await write_slowly(world, 0.2, 8)
-    assert world.shown == [LAGGING + "s"] * (len(vouching) == 1)
+    assert world.shown == [SickMember("s", "a", "slow_disk").lagging_group] * (len(vouching) == 1)
     world.calls.clear()
     await write_slowly(world, 0.01, 1)
     await world.settle(1)
     assert (world.shown, world.calls["show"]) == ([], [])
+
+
+@scripted
+async def test_a_slow_member_that_has_nothing_to_write_finds_out_when_its_disk_is_repaired(world):
+    """It tries rarely, since an update would have to wait behind the try. A healthy member never does."""
+    await world.start()
+    world.answers[VOUCH] = lambda seconds: replies({B: True})
+    await write_slowly(world, 0.3, 6)
+    world.calls.clear()
+    await world.settle(10)
+    assert (len(world.shown), len(world.calls["transaction"])) == (1, 1)
+    world.disk.seconds = 0
+    await world.settle(12)
+    assert (len(world.shown), len(world.calls["transaction"])) == (0, 2)
 
 
 @scripted
@@ -151,6 +166,36 @@ async def test_a_member_vouches_for_members_only_and_only_while_it_is_one(world)
     assert await world.entries[VOUCH](Request(1)) is None
 
 
+@pytest.mark.parametrize(
+    "case", ["well", "slow disk", "paused", "just woken", "long checkpoint", "other daemon", "itself", "no member"]
+)
+@scripted
+async def test_a_member_vouches_against_a_hung_process_only_if_it_is_far_ahead_and_that_ones_daemon_asks(world, case):
+    world.first_view = (B, A) if case == "no member" else (B, C, A)
+    await world.start()
+    await world.settle(1)
+    world.disk.seconds = 0.5 * (case == "slow disk")
+    world.recovery._writer.checkpoints.pause_seconds = 0.5 * (case == "long checkpoint")
+    block(0.8 * (case in ("paused", "just woken")))
+    if case == "paused":
+        await world.settle(1)
+    hung = A if case == "itself" else C
+    sender = B if case == "other daemon" else hung
+    world.member.on_hangs[0](Hang(hung, 2), sender)
+    await world.settle(1)
+    assert world.calls["post to"] == [(((C,), "cbcast"), Vouch("s", NODES))] * (case == "well")
+
+
+@scripted
+async def test_a_process_that_its_daemon_has_excluded_is_shown_as_hung(world):
+    await world.start()
+    world.member.on_hangs[0](Hang(B, 2), B)
+    world.member.on_hangs[0](Hang(C, 2, is_excluded=True), C)
+    world.install(A)
+    await world.settle()
+    assert [each for each in world.shown if "hung" in each] == [shown("c", "hung")]
+
+
 # -- Probation ----------------------------------------------------------------------------------
 
 
@@ -187,6 +232,26 @@ async def test_a_node_that_has_left_for_a_full_disk_returns_only_with_room(world
     standings(world, cause, cause, strikes=0)
     await world.start()
     assert len(world.calls["join"]) == joins
+
+
+@pytest.mark.parametrize("step", ["opening", "probing"])
+@scripted
+async def test_a_node_whose_disk_hangs_before_it_joins_is_shown_after_the_time_to_read_its_log(
+    world, monkeypatch, step
+):
+    if step == "probing":
+        world.answers["check process"] = lambda: world.hold("disk")
+        world.has_log(Mark(1, 1, 1))
+        monkeypatch.setattr(health, "COPIED_BYTES_PER_SECOND", world.path.stat().st_size / 2)
+    else:
+        world.hold("disk")
+    await world.start()
+    await world.settle(11.5 if step == "probing" else 9.5)
+    assert world.shown == []
+    await world.settle(2)
+    assert world.shown == [shown("a", "slow_disk")]
+    await world.release("disk")
+    assert (world.shown, world.is_serving) == ([], True)
 
 
 @scripted

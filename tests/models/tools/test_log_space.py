@@ -14,6 +14,7 @@ from support.virtual_time import virtual_within
 from vsync.node.durability.holders import Listing
 from vsync.node.storage.headroom import Budget
 from vsync.node.values.events import NO_SPACE_FOR
+from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability import log_space
 from vsync.tools.durability.log_space import HAS_ROOM, KNOWS_ALARMS, REPORT, LogSpace, NoRoomError
 from vsync.tools.rpc.replies import Unanswered
@@ -343,6 +344,18 @@ async def test_a_member_leaves_if_something_else_has_filled_its_disk_and_most_ot
     world.budget, world.answers[HAS_ROOM] = disk, lambda body: replies(room)
     await begin(world)
     assert isinstance(world.error(), NoRoomError) == leaves
+
+
+@pytest.mark.parametrize("has_room", [False, True])
+@watched
+async def test_a_crowded_member_that_stays_is_shown_as_sick_while_some_other_has_room(world, has_room):
+    lagging = SickMember("s", "a", "full_disk").lagging_group
+    world.budget, world.answers[HAS_ROOM] = CROWDED, lambda body: replies({A: False, B: has_room})
+    await begin(world)
+    await world.settle(2)
+    assert world.calls["show"].count((lagging,)) == world.shown.count(lagging) == has_room
+    await look(world, AMPLE)
+    assert lagging not in world.shown
 
 
 @pytest.mark.parametrize(("disk", "reason"), [(FULL, "no room for a checkpoint"), (CROWDED, "something else")])

@@ -3,13 +3,15 @@
 import asyncio
 import contextlib
 import statistics
+from types import SimpleNamespace
 
 import pytest
 
 from vsync import Excluded, tools
 from vsync.cli.cluster.status import _rows
 from vsync.node.host.metrics import open_metrics
-from vsync.testing import simulate
+from vsync.node.values.sick_members import MEMORY_SECONDS
+from vsync.testing import block, simulate
 from vsync.tools.durability import health
 
 pytestmark = pytest.mark.slow
@@ -17,10 +19,29 @@ pytestmark = pytest.mark.slow
 SICK = "127.0.0.1:7003"
 
 
+class SlowToSave:
+    def __init__(self, seconds):
+        self.seconds = seconds
+
+    def update(self, change):
+        pass
+
+    def read(self, query):
+        pass
+
+    def checkpoint(self):
+        block(self.seconds)
+        return [b""]
+
+    def restore(self, chunks):
+        pass
+
+
 class Scene:
     """A logged map at each node, and a client at node 2 that puts four times a second."""
 
-    def __init__(self):
+    def __init__(self, checkpoint_seconds):
+        self.checkpoint_seconds = checkpoint_seconds
         self.services, self.tables = {}, {}
         self.puts = []  # when each began, and how long it took
         self.joins = []  # when, and at which node
@@ -28,6 +49,8 @@ class Scene:
     async def main(self, node):
         service = tools.Service(node, "kv")
         table = tools.Map(service, "table", int)
+        if self.checkpoint_seconds:
+            tools.Replicated(service, "slow", lambda: SlowToSave(self.checkpoint_seconds))
         tools.Recovery(service)
         async with service:
             self.services[node.number], self.tables[node.number] = service, table
@@ -57,8 +80,8 @@ def now():
     return asyncio.get_running_loop().time()
 
 
-def play(faults, *, is_idle=False, **settings):
-    scene = Scene()
+def play(faults, *, is_idle=False, checkpoint_seconds=0, **settings):
+    scene = Scene(checkpoint_seconds)
 
     async def run(cluster):
         while len(scene.tables) < len(cluster.numbers):
@@ -253,12 +276,133 @@ def test_the_log_the_status_readiness_and_a_metric_name_the_member_and_the_cause
     play(faults)
 
 
-def test_a_node_that_cannot_keep_a_lease_blames_its_disk():
-    """Its disk is why it has no majority, and no remedy at the other nodes would help."""
+def named(cluster, number):
+    """The causes that the status of a node names, by the last digit of the sick node's address."""
+    return {int(each["node"][-1]): each["cause"] for each in cluster.sites[number].status()["sick_members"]}
+
+
+def logged(caplog):
+    """The same for the warnings of all nodes."""
+    told = [each.fields for each in caplog.records if "sick" in each.event]
+    return {int(each.get("peer", each["node"])[-1]): each["cause"] for each in told}
+
+
+@pytest.mark.parametrize("fault", ["slow", "hung"])
+def test_a_node_that_starts_on_a_bad_disk_is_named(fault, caplog):
+    """On the slow one it cannot keep a lease, and on the hung one it cannot open its log. So it never has a member."""
 
     async def faults(cluster, scene):
-        cluster.slow_disk(3, 2)
-        await asyncio.sleep(6)
-        assert cluster.sites[3].status()["waits_for"].startswith("a faster disk")
+        cluster.crash(3)
+        cluster.slow_disk(3, 2 if fault == "slow" else 0.001)
+        cluster.start(3)
+        if fault == "hung":
+            cluster.hang_disk(3)
+        await asyncio.sleep(12)
+        assert named(cluster, 1) == named(cluster, 3) == logged(caplog) == {3: "slow_disk"}
+        waits_for = cluster.sites[3].status()["waits_for"]
+        assert waits_for.startswith("a faster disk" if fault == "slow" else "the recovery of its member")
+        cluster.repair_disk(3)
+        await asyncio.sleep(8)
+        assert (scene.members, named(cluster, 1), named(cluster, 3)) == ([1, 2, 3], {}, {})
 
-    play(faults)
+    play(faults, is_idle=True)
+
+
+BESIDE_A_BROKEN_LINK = {
+    "slow_disk": lambda cluster: cluster.slow_disk(1, 0.3),
+    "full_disk": lambda cluster: cluster.fill_disk(1, free=3_000_000),
+    "hung": lambda cluster: cluster.pause(1, only="application"),
+}
+
+
+@pytest.mark.parametrize("cause", BESIDE_A_BROKEN_LINK)
+def test_a_node_with_a_sick_member_gives_way_to_the_one_that_it_does_not_reach_and_is_named(cause, caplog):
+    """Nodes 2 and 3 are a healthy majority, but the view has 1 and 2, so the member at node 1 cannot just leave."""
+
+    async def faults(cluster, scene):
+        cluster.cut_link(1, 3)
+        await asyncio.sleep(4)
+        assert scene.members == [1, 2]
+        BESIDE_A_BROKEN_LINK[cause](cluster)
+        client = cluster.run_at(2, scene.put_all_the_time())
+        while scene.members != [2, 3]:
+            await asyncio.sleep(1)
+        client.cancel()
+        assert now() < scene.puts[0][0] + 15
+        await cluster.run_at(2, scene.tables[2].put("key", 2))
+        assert named(cluster, 1) == named(cluster, 2) == logged(caplog) == {1: cause}
+        assert "the recovery of its member of 'kv'" in cluster.sites[1].status()["waits_for"]
+
+    play(faults, is_idle=True, daemons=cause == "hung")
+
+
+# -- A process that hangs at a daemon -------------------------------------------------------------
+
+
+async def block_loop(seconds):
+    block(seconds)
+
+
+@pytest.mark.guarantee("SickLeavesInv")
+def test_a_stopped_process_holds_up_updates_for_4_s_at_most_is_named_and_returns(caplog):
+    """Its daemon runs, so no node is suspected."""
+
+    async def faults(cluster, scene):
+        cluster.pause(1, only="application")
+        await asyncio.sleep(5)
+        assert 2 < max(scene.latencies(0)) < 4.1
+        assert named(cluster, 1) == named(cluster, 3) == logged(caplog) == {1: "hung"}
+        assert "its process is stopped" in cluster.sites[1].status()["waits_for"]
+        assert cluster.sites[1].status()["processes"] == [], "the deputy of the daemon has not ended"
+        cluster.resume(1, only="application")
+        await asyncio.sleep(4)
+        assert (scene.members, named(cluster, 1)) == ([1, 2, 3], {})
+
+    play(faults, daemons=True)
+
+
+@pytest.mark.guarantee("MajorityRemainsInv")
+def test_stopped_processes_stay_if_no_majority_would_remain():
+    """They are named meanwhile. Their nodes stay ready, and the third member still answers reads."""
+
+    async def faults(cluster, scene):
+        await cluster.run_at(2, scene.tables[2].put("key", 1))
+        await cluster.run_at(2, scene.tables[2].get("key", linearizable=False))
+        cluster.pause(1, 3, only="application")
+        await asyncio.sleep(7)
+        assert (scene.members, named(cluster, 2)) == ([1, 2, 3], {1: "hung", 3: "hung"})
+        assert cluster.sites[1].status()["ready"]
+        assert await asyncio.wait_for(cluster.run_at(2, scene.tables[2].get("key", linearizable=False)), 1) == 1
+        cluster.resume(1, 3, only="application")
+        await asyncio.sleep(3)
+        assert (len(scene.joins), named(cluster, 2)) == (3, {})
+
+    play(faults, is_idle=True, daemons=True)
+
+
+@pytest.mark.guarantee("AlikeStayInv")
+@pytest.mark.parametrize("case", ["all block", "overloaded host", "long checkpoints", "setting", "only holder"])
+def test_a_process_that_blocks_for_6_s_stays_if_it_has_an_excuse(case):
+    """Without one, it would be excluded after 4 s."""
+
+    async def hold_a_state(node):
+        async with node.join("own", state=SimpleNamespace(save=bytes, load=bytes)):
+            await block_loop(6)
+            await asyncio.sleep(1)
+
+    async def faults(cluster, scene):
+        if case == "all block":
+            cluster.run_at(2, block_loop(1.5))
+            cluster.run_at(3, block_loop(1.5))
+        if case == "overloaded host":
+            cluster.pause(1, only="daemon")
+            await asyncio.sleep(2.5)
+            cluster.resume(1, only="daemon")
+        if case == "long checkpoints":
+            await asyncio.sleep(MEMORY_SECONDS)
+        cluster.run_at(1, hold_a_state(cluster.nodes[1]) if case == "only holder" else block_loop(6))
+        await asyncio.sleep(7)
+        assert (scene.members, len(scene.joins)) == ([1, 2, 3], 3)
+
+    settings = {"setting": {"unread_seconds_max": 70}, "overloaded host": {"failure_seconds": 3}}.get(case, {})
+    play(faults, is_idle=True, daemons=True, checkpoint_seconds=1.5 * (case == "long checkpoints"), **settings)

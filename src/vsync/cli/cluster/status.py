@@ -23,7 +23,7 @@ from vsync.node.net.requests import status_of
 from vsync.node.storage.headroom import bytes_text
 from vsync.node.values.events import LOBBY, NO_SPACE_FOR
 from vsync.node.values.settings import PREFIX, split_list
-from vsync.node.values.sick_members import SICK, SickMember
+from vsync.node.values.sick_members import LAGGING, SICK, SickMember
 
 DESCRIPTION = "Show the state of a running node: its view, groups, suspected nodes, queues and message rates."
 EXIT_CODES = {0: "the node is ready", 1: "the node is running, but not ready", 2: "the node does not answer"}
@@ -81,7 +81,7 @@ def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
         members = " ".join(view["members"])
         if name.startswith(LOBBY):
             yield "service", f"{name.removeprefix(LOBBY)} waits to restart from its logs: {members}"
-        elif not name.startswith((SICK, NO_SPACE_FOR)):
+        elif not name.startswith((SICK, LAGGING, NO_SPACE_FOR)):
             yield "group", f"{name}, view {view['id']}: {members}"
     yield from _space_rows(status)
     queues = ", ".join(f"{number:,} {name}" for name, number in status["queues"].items())

@@ -30,7 +30,7 @@ GAUGES: Final = {
     "groups": "Groups in the cluster.",
     "processes": "Processes at this node.",
     "lacks_states": "Groups whose state a process at this node is waiting for.",
-    "sick_members": "Members of logged services, at any node, that have left because they are sick.",
+    "sick_members": "Members of logged services, at any node, that are sick.",
     "disk_headroom_bytes": (
         "Free space at the data directory, less a reserve and the room that its logs need for checkpoints. Data takes "
         "twice its size of it, and at 0 updates are refused. +Inf without a data directory."

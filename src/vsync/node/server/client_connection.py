@@ -15,6 +15,7 @@ from msgspec.structs import astuple
 
 from vsync.errors import RemoteProtocolError, VsyncError
 from vsync.node.net.unix import UnixConnection
+from vsync.node.server.hangs import HangWatch
 from vsync.node.server.process_proxy import ProcessProxy
 from vsync.node.site.transfers import PIECE_BYTES, WINDOW
 from vsync.node.values import calls
@@ -69,6 +70,7 @@ class ClientConnection:
         self._reading = calls.Reading(0, behind=False)
         self._waiting_bytes = self._written = self._idle_seconds = self._full_seconds = 0
         self._is_paused = self._sends_reports = False
+        self._hang = HangWatch(site)
 
     def notify(self, notice: calls.Notice) -> None:
         """Forward a notice. A refused call without an id ends the process, so that no gap goes unnoticed."""
@@ -102,7 +104,9 @@ class ClientConnection:
         before, self._written = self._written, self.connection.written()
         has_read = before != self._written
         self._full_seconds = 0 if has_read or self.connection.writable.is_set() else self._full_seconds + 1
-        is_due = self._reading.behind or proxy.memberships.owes_a_state() or self._may_hang(proxy)
+        may_hang = self._may_hang(proxy)
+        self._hang.tick(proxy, is_report_due=may_hang)
+        is_due = self._reading.behind or proxy.memberships.owes_a_state() or may_hang
         self._idle_seconds = self._idle_seconds + 1 if is_due else 0
         if (seconds := max(self._full_seconds, self._idle_seconds - 1)) >= unread_ticks_max(self.site.settings):
             proxy.fail_unless_needed(f"it has not read or answered for {seconds} s, and others had to wait")
@@ -115,6 +119,7 @@ class ClientConnection:
         return bool(proxy.memberships.addresses()) and (is_report_due or self.connection.is_peer_stopped())
 
     def _received(self, connection: object, call: calls.Call) -> None:
+        self._hang.silent_ticks = 0
         if self._starting is None:
             if not isinstance(call, calls.Open) or not 1 <= call.version <= calls.VERSION:
                 raise RemoteProtocolError(f"the first call must be open, with a version up to {calls.VERSION}: {call}")

@@ -1,4 +1,4 @@
-"""Whether a logged service waits for more members, and whether this node has one for it.
+"""Whether a logged service waits for more members, whether this node has one for it, and which members are sick.
 
 A node without one may have to give its place in the view to another: see ``vsync.node.lifecycle.giving_way``.
 """
@@ -8,7 +8,8 @@ from __future__ import annotations
 from vsync.node.lifecycle.giving_way import Health
 from vsync.node.net.peers import Peers
 from vsync.node.site.driver import Driver
-from vsync.node.values.events import LAGGING, LOBBY, TOO_FEW
+from vsync.node.values.events import LOBBY, TOO_FEW
+from vsync.node.values.sick_members import LAGGING, SICK, SickMember, sick_members
 from vsync.node.values.watermark_names import logged_services
 
 
@@ -19,16 +20,61 @@ def health_of(peers: Peers, driver: Driver | None, *, has_waiting_process: bool)
     if not (driver and driver.was_active):
         return Health(unreached=unreached, lacks_member=bool(names) and not has_waiting_process)
     is_of_use = []  # for each service that waits
+    all_lagging = shown_sick(driver, LAGGING) if names else []
     for name in names:
         members = _nodes_in(driver, name)
-        if lagging := _nodes_in(driver, LAGGING + name):
-            is_of_use.append(hello.number in members - lagging)
+        if lagging := [each.node for each in all_lagging if each.service == name]:
+            is_of_use.append(hello.number in members and peers.roster.address_of(hello.number) not in lagging)
         elif members and _nodes_in(driver, TOO_FEW + name):
             is_of_use.append(hello.number in members)
         elif not members and (waiting := _nodes_in(driver, LOBBY + name)):
             # The members wait for a log, so one without a log does not help them.
             is_of_use.append(hello.number in waiting and bool(hello.logs.get(name)))
     return Health(unreached=unreached, is_short=bool(is_of_use), lacks_member=not all(is_of_use))
+
+
+def shown_sick(driver: Driver | None, prefix: str) -> list[SickMember]:
+    """Return the sick members that the groups with this prefix show."""
+    return sick_members((group.name for group in driver.site.all_groups()), prefix) if driver else []
+
+
+def announced_sick(peers: Peers, driver: Driver | None) -> list[SickMember]:
+    """Return the sick members that this node and the others have last announced."""
+    roster = peers.roster
+    hellos = {**peers.last, roster.number: peers.hello}
+    return [
+        SickMember(service, address, cause)
+        for number, address in roster.addresses.items()
+        if number in hellos
+        for service, cause in hellos[number].sick
+        if not (driver and number in _nodes_in(driver, service))
+    ]
+
+
+class OwnSickness:
+    """Why this node has no members while it is outside the view. No group can show that, so it is ``announced``.
+
+    A node whose disk is too slow to keep a lease never gets to start a member. And one that has given way for the sake
+    of a sick member would otherwise seem to have only a broken link.
+    """
+
+    def __init__(self) -> None:
+        self.announced: tuple[tuple[str, str], ...] = ()  # services, each with the cause
+        self._shown: dict[str, str] = {}  # what the groups said when the node last had a lease
+
+    def tick(self, peers: Peers, driver: Driver | None, *, has_slow_disk: bool) -> None:
+        """Renew ``announced``. Called once a second."""
+        if driver and driver.is_active:
+            address = peers.roster.address_of(peers.roster.number)
+            sick = shown_sick(driver, SICK) + shown_sick(driver, LAGGING)
+            # The others find out when a node has stopped flapping, and it does not.
+            self._shown = {
+                each.service: each.cause for each in sick if each.node == address and each.cause != "flapping"
+            }
+            self.announced = ()
+            return
+        slow = dict.fromkeys(peers.hello.logs, "slow_disk") if has_slow_disk else {}
+        self.announced = tuple(sorted((self._shown | slow).items()))
 
 
 def _nodes_in(driver: Driver, name: str) -> set[int]:

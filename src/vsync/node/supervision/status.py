@@ -12,9 +12,10 @@ from vsync.node.host.metrics import COUNTERS
 from vsync.node.lifecycle.creation import announces_risk
 from vsync.node.lifecycle.roster import Roster
 from vsync.node.supervision.disk_gauge import DiskGauge
+from vsync.node.supervision.service_health import announced_sick, shown_sick
 from vsync.node.supervision.supervisor import SiteSupervisor
 from vsync.node.values.events import LOBBY, NO_SPACE_FOR, TOO_FEW
-from vsync.node.values.sick_members import SickMember, sick_members
+from vsync.node.values.sick_members import LAGGING, SICK, SickMember
 from vsync.node.values.watermark_names import starts_in
 from vsync.types import Address
 
@@ -30,10 +31,11 @@ class StatusReporter:
         self._before: Counter[str] = Counter()
         self._before_at: float | None = None
         self._logged: list[str] = []  # the missing services, as last logged
+        self._logged_sick: list[SickMember] = []
         self._disk = DiskGauge(supervisor.settings.directory)
 
     def tick(self) -> None:
-        """Compute the rates, and log which services are missing. Called once a second."""
+        """Compute the rates, and log which services are missing, and which members are sick. Called once a second."""
         counts, now = self.supervisor.counts.copy(), asyncio.get_running_loop().time()
         seconds = 1 if self._before_at is None else now - self._before_at
         self._rates = {name: round((counts[name] - self._before[name]) / seconds) for name in COUNTERS}
@@ -43,19 +45,22 @@ class StatusReporter:
         before, self._logged = self._logged, missing if missing and not self.supervisor.waits_for() else []
         if self._logged and self._logged != before:
             self.supervisor.log.warning("not ready", waits_for=self.waits_for())
+        self._log_sick()
 
     def waits_for(self) -> str:
         """Return why the node is not ready, with the remedy; empty if it is ready."""
         supervisor = self.supervisor
+        address = supervisor.roster.address_of(supervisor.roster.number)
         if cause := supervisor.waits_for():
-            return cause
+            sick = [each for each in announced_sick(supervisor.peers, supervisor.driver) if each.node == address]
+            return "; and for ".join([cause, *map(_recovery_of, sick)])
         causes, lacking = [], self._lacking_states()
         if lacking and supervisor.driver:
             members = {group.name: group.view.members for group in supervisor.driver.site.all_groups()}
             causes += _awaited_states(lacking, members, supervisor.roster)
-        address = supervisor.roster.address_of(supervisor.roster.number)
-        sick = [each for each in self._sick_members() if each.node == address]
-        causes += [f"the recovery of its member of {each.service!r}: {each.explanation}" for each in sick]
+        # A sick member that stays is needed, so its node has to go on getting requests.
+        sick = [each for each in shown_sick(supervisor.driver, SICK) if each.node == address]
+        causes += map(_recovery_of, sick)
         explained = {*lacking, *(each.service for each in sick)}
         if absent := [repr(name) for name in self._missing_services() if name not in explained]:
             remedy = "start the application, without waiting for the node to be ready, or correct the setting services"
@@ -118,8 +123,21 @@ class StatusReporter:
         }
 
     def _sick_members(self) -> list[SickMember]:
-        driver = self.supervisor.driver
-        return sick_members(group.name for group in driver.site.all_groups()) if driver else []
+        peers, driver = self.supervisor.peers, self.supervisor.driver
+        # Each is named once, and the later source wins: a node may know why it comes and goes, and the members not.
+        found = [*shown_sick(driver, SICK), *shown_sick(driver, LAGGING), *announced_sick(peers, driver)]
+        return sorted({(each.service, each.node): each for each in found}.values())
+
+    def _log_sick(self) -> None:
+        """The members log the departure of a sick one. They do not learn of the other cases."""
+        peers, driver = self.supervisor.peers, self.supervisor.driver
+        events = dict.fromkeys(announced_sick(peers, driver), "a member is sick, and its node is out of the view")
+        events |= dict.fromkeys(shown_sick(driver, LAGGING), "a member is sick, but too few would remain without it")
+        for sick, event in events.items():
+            if sick not in self._logged_sick:
+                fields = {"group": sick.service, "peer": sick.node, "cause": sick.cause, "reason": sick.explanation}
+                self.supervisor.log.warning(event, **fields)
+        self._logged_sick = list(events)
 
     def _could_split(self) -> list[str]:
         """The nodes whose settings would let them create a second cluster after a lost disk, as last announced."""
@@ -134,6 +152,10 @@ class StatusReporter:
     def _missing_services(self) -> list[str]:
         names, clients = self.supervisor.settings.services, self.supervisor.clients
         return sorted({name for name in names if not any(client.is_serving(name) for client in clients())})
+
+
+def _recovery_of(sick: SickMember) -> str:
+    return f"the recovery of its member of {sick.service!r}: {sick.explanation}"
 
 
 def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address]], roster: Roster) -> list[str]:

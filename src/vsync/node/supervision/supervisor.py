@@ -43,7 +43,7 @@ from vsync.node.supervision import readiness
 from vsync.node.supervision.dispatch import dispatch
 from vsync.node.supervision.enrolment import Enrolment
 from vsync.node.supervision.node_changes import NodeChanges
-from vsync.node.supervision.service_health import health_of
+from vsync.node.supervision.service_health import OwnSickness, health_of
 from vsync.node.values.events import NOT_OPEN, Refused
 from vsync.node.values.frames import (
     NODES_VERSION,
@@ -99,6 +99,7 @@ class SiteSupervisor:
         self._waits_for = self._stays_for = ""
         self._is_done = False
         self._waiting_processes = 0
+        self._sickness = OwnSickness()
         self._removed: dict[int, Hello] = {}  # what removed nodes have announced, before they were turned away
 
     def load_state(self) -> None:
@@ -221,6 +222,8 @@ class SiteSupervisor:
             self.services.tick()
         self.handle(self.machine.tick)
         health = health_of(self.peers, self.driver, has_waiting_process=self._waiting_processes > 0)
+        has_slow_disk = bool(readiness.slow_disk(self.storage.recent_write_seconds, self.machine))
+        self._sickness.tick(self.peers, self.driver, has_slow_disk=has_slow_disk)
         self.handle(lambda: self.machine.health_checked(health))
         self.reconsider()
         if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
@@ -387,6 +390,7 @@ class SiteSupervisor:
             checks_views=self.version_max >= NODES_VERSION,
             watermarks=self.watermarks.values,
             logs=self.watermarks.logs,
+            sick=self._sickness.announced,
         )
         return self.services.extend_hello(hello) if self.services else hello
 

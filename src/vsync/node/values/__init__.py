@@ -15,7 +15,8 @@ A node has three boundaries, and one module says what crosses each::
 - ``bodies``: the MessagePack encoding of an application's messages, and of batches of them.
 - ``settings``: ``Settings``, and how they and addresses are validated. ``vsync.node.host.environment`` reads them.
 - ``watermark_names``: the watermarks that vsync itself uses.
-- ``sick_members``: the groups whose names show which members of logged services are sick, and why.
+- ``sick_members``: the groups whose names show which members of logged services are sick, and why; and
+  the messages about a process that hangs.
 - ``eras``: the numbers from which a history continues after a forced quorum, a forced recovery or a restore.
 
 Nodes are upgraded one at a time, and a daemon apart from its applications, so both sides of a boundary may run

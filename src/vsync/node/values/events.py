@@ -156,8 +156,6 @@ LOBBY = OWN + "lobby "
 """The prefix of the name of a group in which members wait to restart another group from their logs."""
 TOO_FEW = OWN + "too few for "
 """The prefix of the name of a group by which the members of a logged service show that they cannot acknowledge."""
-LAGGING = OWN + "lagging in "
-"""The prefix of the name of a group of those members of a logged service that are sick, but too few to leave."""
 NO_SPACE_FOR = OWN + "no space for "
 """The prefix of the name of a group by which members of a logged service show that their disks are nearly full."""
 

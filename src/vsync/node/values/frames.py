@@ -120,8 +120,9 @@ class Hello(_Frame, frozen=True, kw_only=True):
     ``checks_views`` may be sent a ``ViewCheck``.
 
     Its ``permission`` to create a cluster is lasting if it has the setting ``cluster``, and it ``could_split`` the
-    cluster if that has become dangerous (``vsync.node.lifecycle.creation``). Older releases announce neither of these,
-    nor their ``links``.
+    cluster if that has become dangerous (``vsync.node.lifecycle.creation``). While it has no lease, ``sick`` has the
+    logged services whose members are sick there, each with the cause. Older releases announce none of these, nor their
+    ``links``.
     """
 
     versions: tuple[int, int]
@@ -159,6 +160,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     permission: Literal["lasting", "once", "none"] = "lasting"
     could_split: bool | None = None
     links: Links | None = None
+    sick: tuple[tuple[str, str], ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         """Return whose announcement this is, for a recorded step."""

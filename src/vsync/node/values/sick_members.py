@@ -1,6 +1,8 @@
 """How a node learns which members of logged services are sick: from the name of a group that exists meanwhile.
 
 Every node knows all groups, so each can report a sick member, also if that member's own node is down.
+
+This module also has what a daemon and the members say to each other about a process that hangs.
 """
 
 from __future__ import annotations
@@ -8,23 +10,33 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from msgspec import Struct
+
 from vsync.node.values.events import OWN
+from vsync.types import Address
 
 SICK: Final = OWN + "sick "
-"""The prefix of the names of these groups."""
+"""The prefix of the name of a group that shows a member which has left."""
+LAGGING: Final = OWN + "lagging "
+"""The same for a member that is sick, and stays only because too few others would remain."""
 HUNG_SECONDS: Final = 10
 """After so long, a write counts as hung. Its member then leaves unless too few remain to acknowledge an update."""
+FACTOR: Final = 5
+"""A member lags *far* behind another if its writes, or its pauses, take so many times as long."""
+MEMORY_SECONDS: Final = 10
+"""How long a slow write, or a pause, keeps a member from vouching."""
 
 EXPLANATIONS: Final = {
     "slow_disk": "its disk hangs, or is much slower than those of the other members; repair or replace the disk",
     "full_disk": "its disk is full; free some space",
+    "hung": "its process is stopped, or blocks its event loop for seconds; continue or restart it",
     "flapping": "it has failed or left several times in quick succession; its log says why",
 }
 """What each cause means, and the remedy."""
 
 
 class SickMember(NamedTuple):
-    """A service, the address of a node that has no member of it because that is sick, and the cause."""
+    """A service, the address of a node whose member of it is sick, and the cause."""
 
     service: str
     node: str
@@ -32,8 +44,13 @@ class SickMember(NamedTuple):
 
     @property
     def group(self) -> str:
-        """The name of the group that shows this."""
+        """The name of the group that shows that it has left."""
         return f"{SICK}{self.cause} {self.node} {self.service}"
+
+    @property
+    def lagging_group(self) -> str:
+        """The name of the group that shows that it stays because it is needed."""
+        return LAGGING + self.group.removeprefix(SICK)
 
     @property
     def explanation(self) -> str:
@@ -41,7 +58,25 @@ class SickMember(NamedTuple):
         return EXPLANATIONS.get(self.cause, self.cause)
 
 
-def sick_members(groups: Iterable[str]) -> list[SickMember]:
-    """Return those that the names of the groups show."""
-    found = [name.removeprefix(SICK).split(" ", 2) for name in groups if name.startswith(SICK)]
+def sick_members(groups: Iterable[str], prefix: str = SICK) -> list[SickMember]:
+    """Return those that the names of the groups with this prefix show."""
+    found = [name.removeprefix(prefix).split(" ", 2) for name in groups if name.startswith(prefix)]
     return sorted(SickMember(service=words[2], node=words[1], cause=words[0]) for words in found if len(words) == 3)
+
+
+class Hang(Struct, frozen=True, array_like=True, tag=OWN + "hang"):
+    """A daemon tells a service that a member's ``process`` has hung for at least so many ``seconds``.
+
+    That asks the other members to vouch. When enough have, it sends another, which says that it ``is_excluded``.
+    """
+
+    process: Address
+    seconds: float
+    is_excluded: bool = False
+
+
+class Vouch(Struct, frozen=True):
+    """The answer of a member that is far ahead of a process that hangs. ``holders`` are the nodes that hold the log."""
+
+    service: str
+    holders: tuple[str, ...]

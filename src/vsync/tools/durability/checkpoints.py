@@ -50,6 +50,7 @@ class Checkpoints:
         self._log_bytes = log_bytes
         self._machine, self._on_staged = driver.machine, on_staged
         self.space = LogSpace(self._member, driver, lambda: self._is_long.set())
+        self.pause_seconds = 0.0  # how long the service got no events while the last checkpoint was taken
         self._reuse = LogReuse(self._member, lambda: driver.machine.replica)
         self._clear()
 
@@ -208,12 +209,14 @@ class Checkpoints:
             if kept and (others or not isinstance(staging, Extension)):
                 # The changes so far are not the group's in their order, so the tail of the log begins after them.
                 self._tail.append((CHUNKS, next(iter(kept)), []))
+            began = asyncio.get_running_loop().time()
             for name, item in others.items():
                 chunks, is_snapshot = await item.checkpoint()
                 if is_snapshot:
                     snapshots[name] = chunks
                 else:
                     await staging.add_item(name, chunks, note_progress)
+            self.pause_seconds = asyncio.get_running_loop().time() - began
 
         before, self._failed_bytes = staging.size, 0
         try:

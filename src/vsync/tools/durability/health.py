@@ -10,22 +10,20 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from functools import partial
 from pathlib import Path
 from typing import Final, assert_never
 
 from vsync.node import Excluded, View
 from vsync.node.client.inputs import sampled
-from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import has_room_for_a_log
-from vsync.node.values.events import LAGGING
-from vsync.node.values.sick_members import SickMember
+from vsync.node.values.sick_members import FACTOR, HUNG_SECONDS, Hang, SickMember, Vouch
+from vsync.tools.durability.checkpoints import Checkpoints
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.durability.log_space import NoRoomError
 from vsync.tools.durability.sickness import (
-    FACTOR,
     PROBATION_SECONDS_MIN,
     TICK_SECONDS,
     AskToVouch,
@@ -47,6 +45,7 @@ from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed, Replies
 from vsync.tools.rpc.request import Request
+from vsync.types import Address
 
 VOUCH, SICK, STANDING = OWN + "vouch", OWN + "sick", OWN + "standing"
 """The entries by which a member asks the others to vouch, says why it leaves, and asks whether it may join."""
@@ -54,17 +53,19 @@ ANSWER_SECONDS: Final = 2
 """How long these calls wait. A member that loads or saves a state answers nothing meanwhile."""
 EXAMINATION_SECONDS: Final = 0.5
 """How often a node on probation tries its disk, and asks whether it is needed."""
+IDLE_SECONDS: Final = 5
+"""A member that is shown as sick, and has had nothing to write for so long, tries whether its disk is repaired."""
 COPIED_BYTES_PER_SECOND: Final = 1 << 22
 """A disk that copies a whole log at least so fast does not count as slow."""
 IDLE: Final[Sample] = 0, None
 
 
 class Health:
-    """The health of one member, whose log is at ``path``. ``mark`` returns the position of its replicas."""
+    """The health of one member, whose log is at ``path``."""
 
-    def __init__(self, service: Service, driver: MachineDriver, path: Path, mark: Callable[[], Mark]) -> None:
+    def __init__(self, service: Service, driver: MachineDriver, path: Path, checkpoints: Checkpoints) -> None:
         self._node, self._member = service.node, service._member
-        self._driver, self._path, self._mark = driver, path, mark
+        self._driver, self._path, self._checkpoints = driver, path, checkpoints
         settings = service.node.settings
         self._machine = SicknessMachine(
             service.node.address, max(1, settings.failure_seconds), settings.disk_seconds_max
@@ -72,10 +73,16 @@ class Health:
         self._file: LogFile | None = None  # while it is a member
         self._copy_seconds = 0.0  # what the disk may take in addition, while it copies a log
         self._questions: asyncio.Queue[AskToVouch] = asyncio.Queue()
+        self._hangs: asyncio.Queue[tuple[Hang, Address]] = (
+            asyncio.Queue()
+        )  # the questions of daemons, and their senders
+        self._is_probe_due = asyncio.Event()
+        self._tick_due = 0.0  # on the clock of the event loop
         self._sick: list[SickMember] = []
         self._sick_changed = asyncio.Event()
         self._lags = False  # it is far slower than another member, and stays only because it is needed
         self._member.on_views.append(self._view_changed)
+        self._member.on_hangs.append(self._hang_reported)
         self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
         self._member.add_entry(SICK, Entry(handler=self._sickness_announced, body=Cause), None)
         self._member.add_entry(STANDING, Entry(handler=self._asked_for_standing, body=None), None)
@@ -95,6 +102,25 @@ class Health:
                 await asyncio.sleep(PROBATION_SECONDS_MIN)
             raise Excluded(str(error)) from None
 
+    @contextlib.asynccontextmanager
+    async def naming_a_hung_disk(self) -> AsyncIterator[None]:
+        """Report this node as sick while the disk does not finish the work of the block, which may read the log."""
+
+        def log_bytes() -> int:
+            with contextlib.suppress(OSError):
+                return self._path.stat().st_size
+            return 0
+
+        async def report() -> None:
+            await asyncio.sleep(HUNG_SECONDS)
+            await asyncio.sleep(sampled("log size", log_bytes, 0) / COPIED_BYTES_PER_SECOND)
+            async with contextlib.AsyncExitStack() as shown:
+                await self._report_probation("slow_disk", {}, shown)
+                await asyncio.Event().wait()
+
+        async with in_background(report):
+            yield
+
     async def pass_probation(self, file: LogFile) -> None:
         """Wait until this node may join the service, or that is not running. Usually that is at once."""
         probation, reported = Probation(self._node.settings.disk_seconds_max), ""
@@ -102,7 +128,9 @@ class Health:
         async with contextlib.AsyncExitStack() as shown:
             while await self._node.lookup(self._member.name):
                 process.raise_if_ended()  # else a node that is paused again and again would count as well all along
-                seconds, standings = await self._probe(file), await self._standings(Caller.of(process))
+                async with self.naming_a_hung_disk():
+                    seconds = await self._probe(file)
+                standings = await self._standings(Caller.of(process))
                 if is_dispensable(standings) and not await file.run("room for log", self._has_room, True):
                     seconds = None  # as a member, it would leave again at once
                 if probation.examined(asyncio.get_running_loop().time(), seconds, standings):
@@ -154,8 +182,9 @@ class Health:
     async def watching(self, file: LogFile) -> AsyncIterator[None]:
         """Apply the rule during a block that begins just after the join, and ends before the member leaves."""
         self._file = file
+        ticking, probing = partial(self._keep_ticking, file), partial(self._keep_probing, file)
         try:
-            async with in_background(partial(self._keep_ticking, file), self._keep_asking, self._keep_showing):
+            async with in_background(ticking, probing, self._keep_asking, self._keep_answering, self._keep_showing):
                 yield
         except DiskFullError as error:
             if str(self._path) not in str(error) or len(self._member.group.view.members) == 1:
@@ -179,13 +208,18 @@ class Health:
     def _situation(self) -> Situation:
         nodes = tuple(map(self._node.address_of, self._member.group.view.members))
         listing = self._driver.listing()
-        return Situation(holders=tuple(sorted(listing.counted(self._mark()))), needs_half=listing.strict, nodes=nodes)
+        holders = tuple(sorted(listing.counted(self._driver.machine.replica)))
+        return Situation(holders=holders, needs_half=listing.strict, nodes=nodes)
 
     async def _keep_ticking(self, file: LogFile) -> None:
-        work, running_seconds = 0, 0.0
+        work, running_seconds, idle_seconds = 0, 0.0, 0.0
         sampled("log work", file.thread.take_sample, IDLE)  # nobody has waited for the work before the join
+        self._tick_due = asyncio.get_running_loop().time() + TICK_SECONDS
         while True:
             await asyncio.sleep(TICK_SECONDS)
+            now = asyncio.get_running_loop().time()
+            self._machine.paused(now - self._tick_due)
+            self._tick_due = now + TICK_SECONDS
             before, (work, ended) = work, sampled("log work", file.thread.take_sample, IDLE)
             running_seconds = running_seconds + TICK_SECONDS if work and work == before else 0
             last_seconds, slowest_seconds = ended or (None, 0)
@@ -194,6 +228,15 @@ class Health:
                 self._carry_out(effect)
             self._show_lag(self._lags and self._machine.is_lagging)
             self._review_sick()
+            idle_seconds = 0 if work or ended else idle_seconds + TICK_SECONDS
+            if self._lags and idle_seconds >= IDLE_SECONDS:
+                self._is_probe_due.set()
+
+    async def _keep_probing(self, file: LogFile) -> None:
+        while True:
+            await self._is_probe_due.wait()
+            await self._probe(file)
+            self._is_probe_due.clear()
 
     def _carry_out(self, effect: AskToVouch | Leave) -> None:
         match effect:
@@ -243,17 +286,44 @@ class Health:
             self._sick_changed.set()
 
     async def _asked_to_vouch(self, request: Request[float]) -> bool | None:
-        """Reply True, or not at all. An idle member has to make a write: its disk may have become slow, too."""
-        if not self._file or request.sender not in self._member.group.view.members:
-            return None
-        if not self._machine.may_vouch(request.body):
-            return None
+        """Reply True, or not at all."""
+        if request.sender in self._member.group.view.members and await self._has_faster_disk(request.body):
+            return True
+        return None
+
+    async def _has_faster_disk(self, other_seconds: float) -> bool:
+        """Whether it may vouch. An idle member has to make a write: its disk may have become slow, too."""
+        if not self._file or not self._machine.may_vouch(other_seconds):
+            return False
         try:
-            async with asyncio.timeout(min(request.body / FACTOR, ANSWER_SECONDS)):
+            async with asyncio.timeout(min(other_seconds / FACTOR, ANSWER_SECONDS)):
                 seconds = await self._probe(self._file)
         except TimeoutError:
-            return None
-        return True if seconds is not None and self._machine.may_vouch(request.body, seconds) else None
+            return False
+        return seconds is not None and self._machine.may_vouch(other_seconds, seconds)
+
+    # -- Another member, whose process hangs ----------------------------------------------------
+
+    def _hang_reported(self, hang: Hang, sender: Address) -> None:
+        group = self._member.group
+        # Only its own daemon can know that a process hangs. One that wakes up finds the questions about itself.
+        if sender.at != hang.process.at or hang.process == group.me:
+            return
+        if hang.is_excluded:
+            self._machine.sickness_announced(self._node.address_of(hang.process), "hung")
+        elif hang.process in group.view.members:
+            self._hangs.put_nowait((hang, sender))
+
+    async def _keep_answering(self) -> None:
+        while True:
+            hang, sender = await self._hangs.get()
+            if not await self._has_faster_disk(hang.seconds):
+                continue
+            # This process may have only just woken up, so that no tick has noted its pause yet. And each member takes
+            # checkpoints at its own times, so the other one may be doing what has kept this one busy long ago.
+            overdue_seconds = asyncio.get_running_loop().time() - self._tick_due
+            if self._machine.is_far_ahead_of_hang(hang.seconds, max(overdue_seconds, self._checkpoints.pause_seconds)):
+                self._member.process.post(((sender,), "cbcast"), Vouch(self._member.name, self._situation().holders))
 
     # -- The other nodes ------------------------------------------------------------------------
 
@@ -288,5 +358,6 @@ class Health:
                 for each in self._sick:
                     await shown.enter_async_context(self._node.join(each.group))
                 if self._lags:
-                    await shown.enter_async_context(self._node.join(LAGGING + self._member.name))
+                    own = SickMember(self._member.name, self._node.address, "slow_disk")
+                    await shown.enter_async_context(self._node.join(own.lagging_group))
                 await self._sick_changed.wait()

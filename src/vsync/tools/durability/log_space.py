@@ -6,7 +6,8 @@ the alarm it compacts soon after each deletion, and it ends the alarm when there
 
 If something else has filled this disk, and more than half of the holders have room, the member leaves as sick instead
 (``health``). Otherwise a runaway process on one host would stop the updates of a healthy majority. So does a member
-whose disk is too small for a checkpoint beside its log.
+whose disk is too small for a checkpoint beside its log. If only some others have room, it stays, and shows that it is
+sick. Its node then gives way if its broken link keeps out a member that could replace this one.
 
 Spec: SpaceAlarm (Report, Compact).
 """
@@ -27,6 +28,7 @@ from vsync.node.durability.holders import is_majority
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import Budget, bytes_text, measure, publish_claim
 from vsync.node.values.events import NO_SPACE_FOR
+from vsync.node.values.sick_members import SickMember
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.logs.file_thread import FileThread, off_loop
 from vsync.tools.logs.log import LogFile
@@ -84,6 +86,7 @@ class LogSpace:
         self._low_at = -math.inf  # when the disk was last found to be low
         self._published = -math.inf  # the claim that the other services on the disk know of
         self._asked_in, self._all_know_alarms = 0, False
+        self._lags = False  # it would leave for its full disk, but too few others have room
         self._woken = asyncio.Event()
         self.has_looked = asyncio.Event()  # set once the disk was measured, and an alarm that is due was raised
 
@@ -134,7 +137,7 @@ class LogSpace:
         await self._woken.wait()
         # The log's own thread may have many writes to do, which is just when the alarm is urgent.
         with FileThread() as thread:
-            async with contextlib.AsyncExitStack() as shown:
+            async with contextlib.AsyncExitStack() as shown, contextlib.AsyncExitStack() as lag_shown:
                 while True:
                     self._woken.clear()
                     was_raised, was_tight = self._is_raised, self.is_tight
@@ -142,6 +145,7 @@ class LogSpace:
                     may_end = not self.backups
                     await self._measure(thread)
                     self._warn_in_time()
+                    lagged = self._lags
                     await self._leave_if_crowded()
                     is_full = self._budget.is_full(was_full=was_raised)
                     if is_full or (may_end and not self.backups):
@@ -149,6 +153,8 @@ class LogSpace:
                     self.has_looked.set()
                     if self._is_raised != was_raised:
                         await self._show(shown)
+                    if self._lags != lagged:
+                        await self._show_lag(lag_shown)
                     has_pages_to_give = self.is_tight and not was_tight and self._spare_bytes > 2 * self._budget.step
                     if has_pages_to_give or self._is_compaction_due():
                         self._compact()
@@ -233,6 +239,7 @@ class LogSpace:
         # A log whose checkpoint does not fit cannot shrink, whatever is deleted. Only a joiner may delete it first.
         is_stuck = self._failed_bytes > 0
         if not (budget.is_full() and (budget.is_crowded() or is_stuck)):
+            self._lags = False
             return
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
@@ -244,6 +251,15 @@ class LogSpace:
             if budget.is_crowded():
                 raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
             raise NoRoomError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
+        self._lags = bool(with_room)
+
+    async def _show_lag(self, shown: contextlib.AsyncExitStack) -> None:
+        if self._lags:
+            node = self._member.service.node
+            sick = SickMember(self._member.name, node.address, "full_disk")
+            await shown.enter_async_context(node.join(sick.lagging_group))
+        else:
+            await shown.aclose()
 
     async def _asked_for_room(self, request: Request[None]) -> bool:
         """Measure again, because the same thing may have just filled the disks of all members."""

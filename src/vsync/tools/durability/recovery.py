@@ -142,7 +142,7 @@ class Recovery:
         self._backups = BackupSource(self._writer, self.path.parent)
         self._retained = RetainedItems(service._member)
         self._discard = {discard} if isinstance(discard, str) else set(discard)
-        self._health = Health(service, self._driver, self.path, lambda: self._writer.mark)
+        self._health = Health(service, self._driver, self.path, self._writer.checkpoints)
         self._is_added = False  # whether the group got its logs while this was a member
         service._member.enter = self._serving
         service._member.rollout.guard(RECOVERY, LOGGED)
@@ -187,7 +187,8 @@ class Recovery:
     @contextlib.asynccontextmanager
     async def _opened(self) -> AsyncIterator[tuple[LogFile, Mark]]:
         """Open and check the log. A damaged one is set aside, unless no other node can have a copy."""
-        async with contextlib.AsyncExitStack() as opened:
+        async with contextlib.AsyncExitStack() as opened, contextlib.AsyncExitStack() as opening:
+            await opening.enter_async_context(self._health.naming_a_hung_disk())
             try:
                 file = await opened.enter_async_context(LogFile.opened(self.path))
                 mark = await file.run("log mark", file.mark, Mark())
@@ -205,6 +206,7 @@ class Recovery:
                 mark = replace(mark, may_be_short=True)
             if not mark.starts:
                 mark = Mark(replaces_damaged=sampled("log was set aside", partial(was_set_aside, self.path), False))
+            await opening.aclose()
             yield file, mark
 
     async def _claim(self) -> None:

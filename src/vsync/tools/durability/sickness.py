@@ -11,6 +11,9 @@ its recent ones, were several times faster. So nobody leaves when all disks are 
 A member does not vouch while it asks. Otherwise a and b, of three, could each count on the other and on c, and both
 leave. As it is, the last one to ask has found a majority of which nobody has left.
 
+A member whose process hangs cannot ask, so its daemon does (``vsync.node.server.hangs``). To vouch for that, a member
+must also have had no pause of a similar length.
+
 A process that crashes remembers nothing, so it is the other members that count the departures of each node. That also
 covers a member in a crash loop, which stops all updates until its lease has expired, each time.
 
@@ -27,23 +30,19 @@ from attrs import define, frozen
 from msgspec import Struct
 
 from vsync.node.durability.holders import is_majority
-from vsync.node.values.sick_members import HUNG_SECONDS
+from vsync.node.values.sick_members import FACTOR, HUNG_SECONDS, MEMORY_SECONDS
 
 TICK_SECONDS: Final = 0.25
 """The machine's unit of time. Ticks that a paused process misses are not made up for, so a pause is no lag."""
 SLOW_SECONDS: Final = 0.1
 """A write that takes less is never a reason to leave, however fast the other disks are."""
-FACTOR: Final = 5
-"""A member lags *far* behind another if its writes take so many times as long."""
-MEMORY_SECONDS: Final = 10
-"""How long a slow write keeps a member from vouching."""
 STRIKES_FOR_PROBATION: Final = 3
 """A member may be restarted twice in quick succession. The third time, it is flapping."""
 PROBATION_SECONDS_MIN, PROBATION_SECONDS_MAX = 2, 60
 STABLE_SECONDS: Final = 60
 """After a membership of this length, the earlier departures of a node are forgiven."""
 
-Cause = Literal["slow_disk", "full_disk", "flapping"]
+Cause = Literal["slow_disk", "full_disk", "hung", "flapping"]
 
 
 class Standing(Struct, frozen=True):
@@ -125,6 +124,7 @@ class SicknessMachine:
         self._write_seconds = 0.0  # of the latest write; so far, if it is still running
         self._slow_seconds = 0.0  # how long the writes since the last fast one have taken
         self._recent = deque([0.0], maxlen=round(MEMORY_SECONDS / TICK_SECONDS))  # the slowest write of each tick
+        self._pauses = deque([0.0], maxlen=self._recent.maxlen)  # by how much each tick was late
         self._records: dict[str, _Record] = {}
 
     # -- Its own disk ---------------------------------------------------------------------------
@@ -185,6 +185,19 @@ class SicknessMachine:
         """
         own_seconds = max(probe_seconds, *self._recent)
         return not self.is_asking and lags_far_behind(asker_seconds, own_seconds)
+
+    def paused(self, seconds: float) -> None:
+        """A tick has come so much too late, because this process has not run."""
+        self._pauses.append(seconds)
+
+    def is_far_ahead_of_hang(self, hang_seconds: float, pause_seconds: float) -> bool:
+        """Whether its own pauses are much shorter than the hang of another process.
+
+        Args:
+            hang_seconds: How long that process has hung.
+            pause_seconds: A pause of this process that counts besides the recent ones.
+        """
+        return lags_far_behind(hang_seconds, max(pause_seconds, *self._pauses))
 
     def answers_received(self, vouching: Collection[str], older: Collection[str], situation: Situation) -> list[Leave]:
         """The members at these nodes have vouched, or run an older release.  Spec: Sickness!Leave, Sickness!Stay.

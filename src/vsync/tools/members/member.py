@@ -27,6 +27,7 @@ from vsync.node.client.state import Transferable, run_synchronously
 from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.events import Event
+from vsync.node.values.sick_members import Hang
 from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.members.divergence import OUTCOME, Doubts
 from vsync.tools.members.prefetch import Prefetch
@@ -84,6 +85,7 @@ class Member:
         self.warm_ups: list[Work] = []  # a successor waits for these before it takes its rank
         self.on_create: list[Work] = []  # runs before the first event, if no member gave it a state
         self.on_copies: list[Callable[[Answer, Address], object]] = []
+        self.on_hangs: list[Callable[[Hang, Address], object]] = []  # a daemon reports that a member hangs
         self.runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = {}  # serve many requests to an entry
         self.on_close: list[Callable[[], object]] = []  # runs when it is no longer a member
         self.on_views: list[Callable[[View], object]] = []
@@ -338,6 +340,10 @@ class Member:
             case Message(Answer() as answer, sender) if answer.service in ("", self.name):
                 for notify in self.on_copies:
                     notify(answer, sender)
+            case Message(Hang() as hang, sender):
+                self.applied -= 1  # it changes no replica, so it must not make reads wait for the member that hangs
+                for notify_of_hang in self.on_hangs:
+                    notify_of_hang(hang, sender)
             case View():
                 self.doubts.view_changed()
                 self.update_ranks()

@@ -13,6 +13,7 @@ from vsync.messages import Primitive
 from vsync.node.values.bodies import encoded
 from vsync.node.values.events import OWN as OWN
 from vsync.node.values.events import Refused
+from vsync.node.values.sick_members import Hang
 from vsync.types import Address
 
 ENTRIES: Final = OWN + "entries"
@@ -83,7 +84,7 @@ class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True
     is_gated: bool = False
 
 
-Envelope = Ask | Answer
+Envelope = Ask | Answer | Hang
 
 
 def is_envelope(body: bytes) -> bool:
