@@ -50,6 +50,7 @@ class MachineSearch:
             suppress_health_check=[*hypothesis.HealthCheck],
             verbosity=hypothesis.Verbosity.debug,
         )
+        self._shrinks = hypothesis.Phase.shrink in settings.phases
         self._is_verbose = settings.verbosity.name in ("verbose", "debug")
         self._print = current_reporter()
         self._printed: list[str] = []  # by Hypothesis, since the latest run began
@@ -94,7 +95,7 @@ class MachineSearch:
 
     def _keep(self, run: FailedRun, steps: list[str]) -> None:
         program = f"The run, to paste into a test:\n{programs.program_text(self._machine, steps)}"
-        self._report.keep(evolve(run, how_to_repeat=program), f"steps: {len(steps)}")
+        self._report.keep(evolve(run, how_to_repeat=program), f"steps: {len(steps)}", will_shrink=self._shrinks)
 
     def _take_output(self, output: object) -> None:
         """Collect a line of Hypothesis's output, and pass it on if the user would have seen it."""
@@ -133,9 +134,9 @@ class MachineSearch:
 
         found = self._last_failed
         assert found is not None
-        if fails(steps := programs.steps_in(getattr(error, "__notes__", ()))):
-            programs.shrink(self._machine, steps, lambda some: not self._progress.must_stop() and fails([*some]))
-        else:
+        if not fails(steps := programs.steps_in(getattr(error, "__notes__", ()))):
             # The printed steps need not fail, as when an argument does not print as Python. Then they are not offered
             # for pasting, and the error has them as Hypothesis's notes.
             self._report.keep(evolve(found, error=error), "as it was found")
+        elif self._shrinks:
+            programs.shrink(self._machine, steps, lambda some: not self._progress.must_stop() and fails([*some]))

@@ -166,7 +166,8 @@ class NodesMachine(RuleBasedStateMachine):
 
         Args:
             settings: The settings of Hypothesis. ``max_examples`` is the number of runs, and ``stateful_step_count``
-                the most steps in one. The default is 100 runs of 12 steps.
+                the most steps in one. The default is 100 runs of 12 steps. If ``phases`` lacks ``shrink``, a failing
+                run is reported as it was found.
             time_limit: The seconds of real time after which no further run begins, of the search or of shrinking.
             progress: Whether to show the progress on standard error, also while pytest captures it.
         """

@@ -34,12 +34,12 @@ class Outcome(NamedTuple):
 
     @property
     def steps(self) -> list[str]:
-        """The shrunk program of the error."""
+        """The program of the error."""
         lines = (line.strip() for note in getattr(self.error, "__notes__", ()) for line in note.splitlines())
         return [line for line in lines if line.startswith("state.")]
 
 
-def search(first: int, runs: int) -> Outcome:
+def search(first: int, runs: int, *, shrinks: bool = True) -> Outcome:
     """Make runs from the number ``first`` on, until so many have held or one has failed."""
     begun, held = {first}, []
 
@@ -53,7 +53,10 @@ def search(first: int, runs: int) -> Outcome:
                 held.append(NumberedRuns.number)
 
     Search.__name__, NumberedRuns.number = DurabilitySearch.__name__, first
-    settings = hypothesis.settings(backend=BACKEND, max_examples=runs + 1, stateful_step_count=STEPS, database=None)
+    phases = [hypothesis.Phase.generate, hypothesis.Phase.shrink] if shrinks else [hypothesis.Phase.generate]
+    settings = hypothesis.settings(
+        backend=BACKEND, max_examples=runs + 1, stateful_step_count=STEPS, database=None, phases=phases
+    )
     try:
         Search.search(settings)
     except Exception as error:
@@ -61,28 +64,29 @@ def search(first: int, runs: int) -> Outcome:
     return Outcome(len(held), NumberedRuns.number, None)
 
 
-def check_promise(first: int, runs: int) -> bool:
+def check_promise(first: int, runs: int, *, shrinks: bool) -> bool:
     """Print each failure, and return whether there is none."""
     held = failed = 0
     while (left := runs - held - failed) > 0:
-        outcome = search(first, min(left, REPORT_RUNS))
+        outcome = search(first, min(left, REPORT_RUNS), shrinks=shrinks)
         if outcome.error:
+            print(f"run {outcome.next_run - 1} fails:")
             traceback.print_exception(outcome.error, limit=-4, chain=False, file=sys.stdout)
         held, failed, first = held + outcome.held, failed + bool(outcome.error), outcome.next_run
         print(f"up to run {first - 1}: {held} runs hold, {failed} fail", flush=True)
     return not failed
 
 
-def find_mutants(names: Iterable[str], first: int, runs: int) -> bool:
+def find_mutants(names: Iterable[str], first: int, runs: int, *, shrinks: bool) -> bool:
     """Print a table of the examples and steps that each mutant takes, and return whether all are found."""
     print("| Mutant | Examples | Steps | Error | Program |\n|---|---|---|---|---|")
     are_found = True
     for name in names:
         with MUTANTS[name].applied():
-            outcome = search(first, runs)
+            outcome = search(first, runs, shrinks=shrinks)
         examples, steps = outcome.next_run - first + 1, outcome.steps
         verdict = str(outcome.error or "NOT FOUND").splitlines()[0]
-        if outcome.error and search(outcome.next_run - 1, 1).error:
+        if outcome.error and search(outcome.next_run - 1, 1, shrinks=False).error:
             verdict, are_found = f"FAILS WITH THE FIX, TOO: {verdict}", False
         are_found &= outcome.error is not None
         print(f"| `{name}` | {examples} | {len(steps)} | {verdict} | `{'; '.join(steps)}` |", flush=True)
@@ -95,11 +99,12 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=300, help="how many runs to make")
     parser.add_argument("--seed", type=int, default=0, help="the number of the first run")
     parser.add_argument("--mutants", nargs="*", choices=MUTANTS, metavar="NAME", help="take out these fixes, or each")
+    parser.add_argument("--no-shrink", dest="shrinks", action="store_false", help="print failing runs as they are")
     arguments = parser.parse_args()
     gc.set_threshold(50_000)
     if arguments.mutants is None:
-        return int(not check_promise(arguments.seed, arguments.runs))
-    return int(not find_mutants(arguments.mutants or MUTANTS, arguments.seed, arguments.runs))
+        return int(not check_promise(arguments.seed, arguments.runs, shrinks=arguments.shrinks))
+    return int(not find_mutants(arguments.mutants or MUTANTS, arguments.seed, arguments.runs, shrinks=arguments.shrinks))
 
 
 if __name__ == "__main__":
