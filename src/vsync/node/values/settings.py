@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import ipaddress
 import re
-from functools import cache
+from functools import cache, lru_cache
 from typing import Annotated, Final
 
 import msgspec
@@ -201,6 +201,7 @@ def unread_ticks_max(settings: Settings) -> float:
     return max(settings.unread_seconds_max, 2)
 
 
+@lru_cache(maxsize=1024)  # each announcement of a node compares its settings with the list of nodes
 def split(address: str, *, host_is_optional: bool = False) -> tuple[str, int]:
     """Return the host and the port of an address, or raise ``InputError``. An optional host may be empty."""
     host, colon, port = without_scheme(address).lower().rpartition(":")
@@ -221,6 +222,7 @@ def joined(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
+@lru_cache(maxsize=1024)
 def is_numeric(host: str) -> bool:
     """Return whether a host is given as an IP address."""
     try:
