@@ -28,7 +28,8 @@ async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
     if (barrier := barriers.get(watch)) is None:
         barrier = barriers[watch] = asyncio.Task(_barrier(caller, watch, barriers))  # never an eager one
         barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
-    await asyncio.shield(barrier)
+    await asyncio.wait([barrier])  # on Python 3.14, `shield` would log the error of a round that a caller has left
+    barrier.result()
 
 
 async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> None:
