@@ -70,10 +70,26 @@ async def test_a_block_waits_for_its_release_and_so_does_the_next_claim(live: Li
 
 
 @one_node
+async def test_a_task_whose_session_has_ended_does_not_deadlock_with_its_old_permit(live: Live) -> None:
+    """The members would keep that permit for the session's timeout. The task asks again, with a session or without."""
+    _, client = await services(live, tools.Semaphores, 1)
+    locks = tools.Semaphores(client)
+    async with tools.Session(client.node) as second:
+        for next_session in (second, None):
+            with pytest.raises(tools.LockLost):  # noqa: PT012
+                async with tools.Session(client.node) as first, locks.hold("x", session=first):
+                    first._keeper.end("it has expired")
+                    live.patch.setattr(first._keeper, "is_in_doubt", lambda: True)
+                    await asyncio.sleep(1)
+            async with asyncio.timeout(1), locks.hold("x", session=next_session):
+                pass
+
+
+@one_node
 async def test_a_session_waits_for_the_release_of_each_of_its_permits(live: Live) -> None:
     permits = SessionPermits()
-    permits.all = {type("Permit", (), {"has_ended": True})(): asyncio.Event() for _ in range(2)}
-    waiting = asyncio.create_task(permits.released(only_ended=True))
+    permits.all = {object(): asyncio.Event() for _ in range(2)}
+    waiting = asyncio.create_task(permits.released())
     for event in permits.all.values():
         await asyncio.sleep(0.01)
         assert not waiting.done()

@@ -12,6 +12,7 @@ from vsync import tools
 from vsync.tools.locking import grace_period, semaphores
 from vsync.tools.locking.claims import UNKNOWN, Claim, SemaphoresMachine
 from vsync.tools.locking.session_entries import CLAIM
+from vsync.tools.locking.session_permits import SessionPermit
 from vsync.tools.locking.sessions import ClientSessions
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.members.upgrades import NotUpgraded
@@ -117,6 +118,7 @@ async def test_the_lock_of_a_session_that_is_not_kept_is_handed_on_after_the_tim
     _, client = await services(live, tools.Semaphores, 1)
     await Holder(client.node, 0.2).granted()
     (session,) = NodeSessions.of(client.node).open.values()
+    live.patch.setattr(SessionPermit, "_release", lambda permit: asyncio.sleep(0))  # a crashed holder releases nothing
     session.end("it has crashed")
     crashed = now()
     assert (await Holder(client.node, 10).granted(0.6)).began >= crashed + 0.2

@@ -31,7 +31,7 @@ from vsync.tools.locking.refusals import Abandoned as Abandoned
 from vsync.tools.locking.refusals import Deadlock as Deadlock
 from vsync.tools.locking.refusals import error_of
 from vsync.tools.locking.session_entries import SessionClaim, SessionEntries
-from vsync.tools.locking.session_permits import SessionPermit, SessionPermits
+from vsync.tools.locking.session_permits import Releases, SessionPermit, SessionPermits
 from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
 from vsync.tools.members import sessions
 from vsync.tools.members.departure import LockLost
@@ -465,6 +465,7 @@ class Semaphores:
     async def _take(self, holder: _Holder, permit: _Permit, permits: int, frees: bool) -> None:
         session, name = holder.session, permit.name
         _check_arguments(name, permits)
+        await session.caller.share(Releases).wait(self.service.name, current_actor())
         permit.number = session.post(P, (name, permit.owner, permits, bool(frees)), "uniform")
         session.caller.listeners[permit.number] = lambda outcome: holder.told(permit, outcome)
         try:

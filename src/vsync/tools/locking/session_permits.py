@@ -55,13 +55,34 @@ class SessionPermits:
         """Return those of a session."""
         return _PERMITS.setdefault(session, {}).setdefault(service, cls())
 
-    async def released(self, *, only_ended: bool = False) -> None:
-        """Wait for the release of all permits, or of those whose blocks have ended."""
-        for is_released in [event for each, event in self.all.items() if each.has_ended or not only_ended]:
+    async def released(self) -> None:
+        """Wait for the release of all permits."""
+        for is_released in list(self.all.values()):
             await is_released.wait()
 
 
 _PERMITS: Final = WeakKeyDictionary[SessionKeeper, dict[str, SessionPermits]]()
+
+
+class Releases:
+    """The releases in flight of the permits that one process has claimed, in whichever session.
+
+    A block that is interrupted does not wait for its release. Its task has to do that before its next request.
+    Otherwise the members would think that it still holds the permit, and might report a deadlock that does not exist.
+    """
+
+    def __init__(self) -> None:
+        self._tasks: dict[asyncio.Task[None], tuple[str, object]] = {}  # each with the service and the actor
+
+    def add(self, release: asyncio.Task[None], service: str, actor: object) -> None:
+        """Note a release until it ends."""
+        self._tasks[release] = service, actor
+        release.add_done_callback(self._tasks.pop)
+
+    async def wait(self, service: str, actor: object) -> None:
+        """Wait for those of one actor."""
+        if own := [release for release, holder in self._tasks.items() if holder == (service, actor)]:
+            await asyncio.wait(own)
 
 
 class SessionPermit:
@@ -73,7 +94,7 @@ class SessionPermit:
         self.has_ended = False
         self._client, self._session, self._is_usable = client, session, is_usable
         self._actor, self._timeout = current_actor(), timeout_of(session.name)
-        self._was_sent = False
+        self._sender: Caller | None = None  # of the latest claim
         self._granted = self._covered = 0  # the token that the members have last confirmed, and the mark before that
         self._deadline = math.inf  # no grace period that it has missed ends before this
         self._is_held, self._is_stale = asyncio.Event(), asyncio.Event()
@@ -97,12 +118,14 @@ class SessionPermit:
         finally:
             self.has_ended = True
             releasing = session.start(self._release())
+            if self._sender:
+                self._sender.share(Releases).add(releasing, self._client.name, self._actor)
             if not session.is_in_doubt() and _now() < self._deadline:
                 await asyncio.wait([releasing], timeout=CLOSE_SECONDS)
 
     async def _keep(self, what: str) -> None:
         """Get the permit and keep it, or raise."""
-        await self._siblings.released(only_ended=True)  # or its task might seem to wait for itself
+        await (await self._session.ready()).share(Releases).wait(self._client.name, self._actor)
         self._is_stale.set()
         try:
             with self._listening:
@@ -141,7 +164,7 @@ class SessionPermit:
             if await self._claim(await _attached(self._client, caller, CLAIM)):
                 return True
         except Unanswered:
-            if not (self._was_sent or self._client._waits_for_members):
+            if not (self._sender or self._client._waits_for_members):
                 raise
         self._is_stale.set()
         return False
@@ -153,7 +176,7 @@ class SessionPermit:
         covered = await grace_period.cover(caller.process, watch.name, self._timeout)
         claim = replace(self.claim, number=-next(caller.tickets), task=number_of(self._actor, caller))
         self._listen(attachment, claim.number)
-        self._was_sent, self._granted = True, claim.token
+        self._sender, self._granted = caller, claim.token
         try:
             outcome = (await caller.ask(watch, CLAIM, claim, "abcast", ALL, int | Refusal))[0].body
         except EntryFailed:  # an older member has joined, or this process has just been detached
@@ -194,10 +217,14 @@ class SessionPermit:
         self._listening.enter_context(attachment.watching_end(self._is_stale.set))
 
     async def _release(self) -> None:
-        """This persists as long as the session does, unless the claim has gone with the members."""
+        """This persists as long as the sender of the claim or the session does, or until the members are gone."""
         try:
             with contextlib.suppress(VsyncError):
-                while self._was_sent and not await self._try_to_release(await self._session.ready()):
+                while caller := self._sender:
+                    if caller.process.ended:
+                        caller = await self._session.ready()
+                    if await self._try_to_release(caller):
+                        return
                     await asyncio.sleep(RETRY_SECONDS)
         finally:
             self._siblings.all.pop(self).set()
