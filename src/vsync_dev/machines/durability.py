@@ -41,6 +41,7 @@ from vsync.node import Excluded, Node, Refused
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.nodes_machine import NodesMachine
+from vsync.types import NodeList
 from vsync_dev.machines import durability_space
 from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME, Observers
 from vsync_dev.machines.durability_pace import PACE_SECONDS, Deadlines, in_healthy_majorities, is_impaired
@@ -435,7 +436,13 @@ class DurabilitySearch(NodesMachine):
         self._removals.add(address)
         self._kept.discard(address)
         undecided = self._undecided.pop(address, [])
+        version, rosters = self._list_version, [site.supervisor.roster for site in self.cluster.sites.values()]
         super()._inject(fault, then=0)
+        if before := [each.listed for each in rosters if address in each.addresses.values()]:
+            # A learner may have got its vote while the removal was waiting.
+            latest = max(before, key=lambda listed: listed.version)
+            if latest.version > version:
+                voters = _voters_of(latest)
         if undecided or not any(each in running for each in self.cluster.nodes.values()):
             self._undecided[address] = [*undecided, voters, [each for each in voters if each != node]]
 
@@ -525,5 +532,9 @@ class DurabilitySearch(NodesMachine):
             assert not refusal or site.settings.address in self._removals, refusal
             if (listed := site.supervisor.roster.listed) and listed.version > self._list_version:
                 self._list_version = listed.version
-                self._voters = [node.number for node in listed.nodes if node.role == "voter"]
+                self._voters = _voters_of(listed)
         return result
+
+
+def _voters_of(listed: NodeList) -> list[int]:
+    return [node.number for node in listed.nodes if node.role == "voter"]

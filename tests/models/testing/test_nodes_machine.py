@@ -3,7 +3,7 @@
 import textwrap
 
 import pytest
-from hypothesis import settings
+from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
@@ -117,6 +117,20 @@ def test_shrinking_keeps_preconditions_bundles_and_the_invariant_that_fails() ->
         Guarded.search(settings(RUNS, stateful_step_count=12))
     calls = [line.partition("state.")[2].partition("(")[0] for line in program_of(caught.value)[1:]]
     assert calls == ["make_key", "open", "enter", "nobody_enters"]
+
+
+def test_a_search_without_the_phase_shrink_keeps_the_steps_that_do_not_matter() -> None:
+    class Late(Idle):
+        steps = 0
+
+        @rule()
+        def count(self) -> None:
+            self.steps += 1
+            assert self.steps < 4
+
+    with pytest.raises(AssertionError) as caught:
+        Late.search(settings(RUNS, phases=[Phase.generate]))
+    assert any("reseed" in line for line in program_of(caught.value))
 
 
 class Opaque:

@@ -117,6 +117,19 @@ def test_a_majority_restarts_after_a_removal_that_it_has_accepted_but_not_instal
     assert len(state._voters) < nodes
 
 
+def test_the_oracle_counts_a_learner_that_gets_its_vote_while_a_removal_waits() -> None:
+    """The nodes 2 and 3 are then no majority of the shorter list, which has the nodes 1 and 2."""
+    with DurabilitySearch() as state:
+        state.reseed(seed=2)
+        state.add_node(then=0.3)
+        state.replace_node(1, then=1)
+        state.stop([2, 3, 1], then=0)
+        state.swap([4])
+        state.wait(1)
+        state.start([4], then=0.3)
+        state.remove_node(3, interrupted=True, then=1)
+
+
 def test_a_learner_gets_no_vote_before_it_has_the_log() -> None:
     """The only other copy of the last update is on a disk that hangs."""
     with DurabilitySearch() as state:
