@@ -13,7 +13,8 @@ from vsync.tools.locking import grace_period
 from vsync.tools.locking.claims import UNKNOWN
 from vsync.tools.locking.grace_period import GENERATION
 from vsync.tools.locking.session_entries import CLAIM, HOLDER
-from vsync.tools.locking.session_permits import SessionPermit, SessionPermits, next_holder
+from vsync.tools.locking.session_permits import Releases, SessionPermit, SessionPermits, next_holder
+from vsync.tools.rpc.caller import Caller
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=20)
 
@@ -67,6 +68,28 @@ async def test_a_block_waits_for_its_release_and_so_does_the_next_claim(live: Li
     with pytest.raises(vsync.Excluded, match="closed") as raised:
         await locks.hold("x", session=session).__aenter__()
     assert raised.type is vsync.Excluded
+
+
+@one_node
+async def test_a_task_waits_for_all_its_slow_releases_and_another_task_for_none(live: Live) -> None:
+    _, client = await services(live, tools.Semaphores, 1)
+    locks, release = tools.Semaphores(client), SessionPermit._release
+
+    async def slow_release(permit: SessionPermit) -> None:
+        await asyncio.sleep(6)
+        await release(permit)
+
+    async with tools.Session(client.node) as session:
+        live.patch.setattr(SessionPermit, "_release", slow_release)
+        async with locks.hold("x", session=session), locks.hold("y", session=session):
+            pass
+        live.patch.setattr(SessionPermit, "_release", release)
+        assert locks.held() == {}
+        async with asyncio.timeout(0.5):
+            await asyncio.create_task(locks.acquire("z"))
+        async with locks.hold("x", session=session):
+            pass
+    assert not Caller.of(client.node._process).share(Releases)._tasks
 
 
 @one_node
