@@ -104,7 +104,8 @@ def main() -> int:
     gc.set_threshold(50_000)
     if arguments.mutants is None:
         return int(not check_promise(arguments.seed, arguments.runs, shrinks=arguments.shrinks))
-    return int(not find_mutants(arguments.mutants or MUTANTS, arguments.seed, arguments.runs, shrinks=arguments.shrinks))
+    names = arguments.mutants or MUTANTS
+    return int(not find_mutants(names, arguments.seed, arguments.runs, shrinks=arguments.shrinks))
 
 
 if __name__ == "__main__":
