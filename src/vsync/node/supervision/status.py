@@ -85,6 +85,7 @@ class StatusReporter:
             "address": supervisor.settings.address,
             "cluster": list(roster.addresses.values()),
             "nodes": [{name: getattr(node, name) for name in _OF_NODES} for node in roster.listed.nodes],
+            "list_version": roster.listed.changes,
             "machine": roster.me.machine if roster.me else "",
             "keys": list(supervisor.network.keys.fingerprints),
             "processes": [str(client.address) for client in clients],
