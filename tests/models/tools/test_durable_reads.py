@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import threading
 from types import SimpleNamespace
 
 import pytest
@@ -144,6 +145,50 @@ def test_a_read_shows_an_update_only_when_the_logs_of_all_members_have_it(hung):
             assert (current.result().balance, ran) == (0, ["argument"])
         for task in (current, *reads.values()):
             task.cancel()
+
+    run(scenario)
+
+
+@pytest.mark.parametrize("can_be_copied", [True, False])
+def test_current_shows_no_update_that_arrives_while_it_waits_and_is_not_durable(can_be_copied):
+    """Node 1 logs slowly. The third update comes while it writes the second, for which the barrier waits."""
+
+    async def scenario(cluster, members, client, ran):
+        item = members[3].plain
+        item.data.lock = None if can_be_copied else threading.Lock()
+        cluster.slow_disk(1, 0.1)
+        for _ in range(2):
+            await members[2].plain.send(1)
+            await asyncio.sleep(0.02)
+        current, earlier = asyncio.ensure_future(item.current()), asyncio.ensure_future(item.read())
+        await asyncio.sleep(0.1)
+        await members[2].plain.send(1)
+        assert await earlier == 3
+        await asyncio.sleep(0.02)
+        assert (item.data.balance, current.done()) == (2, False)
+        assert (await current).balance == 2
+
+    run(scenario)
+
+
+def test_current_returns_while_updates_keep_coming():
+    """The replica is never durable as a whole then, so the result is a copy."""
+
+    async def keep_writing(item):
+        for _ in range(40):
+            await item.send(-1)
+            await asyncio.sleep(0.01)
+
+    async def scenario(cluster, members, client, ran):
+        cluster.slow_disk(1, 0.02)
+        writing = asyncio.ensure_future(keep_writing(members[2].plain))
+        await asyncio.sleep(0.05)
+        data = await members[3].plain.current()
+        assert 5 < data.balance < members[3].plain.data.balance
+        assert not writing.done()
+        await writing
+        await asyncio.sleep(0.1)
+        assert await members[3].plain.current() is members[3].plain.data
 
     run(scenario)
 

@@ -12,6 +12,7 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
@@ -328,21 +329,32 @@ class Replicated(Item[Own]):
     async def current(self) -> Own:
         """Return the replica once it has every completed update, and every one that this process can know of.
 
-        That is a sequentially consistent read. It waits while the node has no lease; and with ``Recovery``, until the
-        updates that the replica has at that moment are durable. The replica keeps changing, like ``data``, so it may
-        also have later ones. For a result that is durable as a whole, use ``read``.
+        That is a sequentially consistent read, which waits while the node has no lease. With ``Recovery``, all updates
+        in the result are durable. If further ones arrive while it waits for that, the result is a ``copy.deepcopy``,
+        so prefer ``read`` for large data. Data that cannot be copied waits for a pause in the updates.
 
         Returns:
-            The data itself, not a copy: do not change it.
+            Normally the data itself. Do not change it, and use it before the next ``await``, since it keeps changing.
 
         Raises:
             Refused: The service is not a member.
             Excluded: This member has failed, or its replica has diverged.
         """
-        await self._member.caught_up()
-        await self._durable()
-        await self._member.until(self._member.doubts.are_none, queue="no doubts")
-        return self.data
+        member, can_copy = self._member, True
+        await member.caught_up()
+        while True:
+            await self._durable()
+            await member.until(member.doubts.are_none, queue="no doubts")
+            if member.gate.is_durable(self._replica.changed_at):
+                return self.data
+            if can_copy:  # under a steady load, each further barrier would again end with new updates
+                try:
+                    data = copy.deepcopy(self.data)
+                except Exception:  # it holds a lock or a file, for example
+                    can_copy = False
+                else:
+                    await self._durable()
+                    return data
 
     async def _durable(self) -> None:
         """Wait until what the replica has now is durable. Call it directly after reading ``data``."""
