@@ -172,6 +172,6 @@ OneDirectoryLeft == known.starts > 0 => \E n \in Voters : Life!IsBound(n) /\ dis
 
 ClusterAssumptions == Assumptions /\ OneEra /\ OneDirectoryLeft
 
-THEOREM LoggedClusterSpec /\ Life!LifecycleAssumptions /\ []ClusterAssumptions /\ []NoUncountedHolder =>
+THEOREM LoggedClusterSpec /\ Life!LifecycleAssumptions /\ []ClusterAssumptions =>
             Store!Spec /\ [](SameWatermarksInv /\ OneGroupInv)
 =============================================================================

@@ -31,10 +31,11 @@ VARIABLES
     writing,       \* the mark of the write in flight, or NoMark
     raising,       \* the view to which it is raising the watermark, or NoPosition
     covered,       \* the view up to which it may reply, or NoPosition
+    knownHolders,  \* what its next write records of the holders; see NoKnownHolders
     replied        \* how many updates it has replied to
 
 entering == <<phase, surveyed, fate>>
-covering == <<raising, covered>>
+covering == <<raising, covered, knownHolders>>
 members  == <<entering, log, replica, writing, covering, replied>>
 
 (* Member n changes one of its variables.                                   *)
@@ -44,11 +45,11 @@ DurabilityInit ==
     /\ phase = [n \in Node |-> "closed"] /\ fate = [n \in Node |-> ""]
     /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
     /\ surveyed = [n \in Node |-> NoPosition] /\ raising = surveyed /\ covered = surveyed
-    /\ replied = [n \in Node |-> 0]
+    /\ replied = [n \in Node |-> 0] /\ knownHolders = [n \in Node |-> NoKnownHolders]
 
 Reset(n, next, mark) ==
     /\ Set(phase, n, next) /\ Set(log, n, mark) /\ Set(fate, n, "") /\ Set(replied, n, 0)
-    /\ Set(replica, n, NoMark) /\ Set(writing, n, NoMark)
+    /\ Set(replica, n, NoMark) /\ Set(writing, n, NoMark) /\ Set(knownHolders, n, mark.knownHolders)
     /\ Set(surveyed, n, NoPosition) /\ Set(raising, n, NoPosition) /\ Set(covered, n, NoPosition)
 
 (****************************************************************************)
@@ -108,7 +109,7 @@ Admit(n) ==
 (* covers nothing.                                                          *)
 Advance(n, mark) ==
     /\ Set(replica, n, mark) /\ Set(raising, n, NoPosition)
-    /\ UNCHANGED <<entering, log, writing, covered, replied>>
+    /\ UNCHANGED <<entering, log, writing, covered, knownHolders, replied>>
 
 (* Member n installs a view with these nodes.                               *)
 Install(n, view, nodes, list) ==
@@ -135,7 +136,7 @@ BeginLogging(n, starts, starter, view, nodes) ==
 (* the holders.                                                             *)
 Relist(n) ==
     /\ Set(raising, n, NoPosition) /\ Set(covered, n, NoPosition)
-    /\ UNCHANGED <<entering, log, replica, writing, replied>>
+    /\ UNCHANGED <<entering, log, replica, writing, knownHolders, replied>>
 
 (****************************************************************************)
 (* Writing and acknowledging                                                *)
@@ -145,7 +146,8 @@ Relist(n) ==
 BeginWrite(n) ==
     /\ phase[n] = "serving" /\ writing[n] = NoMark /\ replica[n].starts > 0
     /\ LET earlier == IF log[n].starts = replica[n].starts THEN log[n].covered ELSE NoPosition
-       IN  Set(writing, n, [replica[n] EXCEPT !.covered = IF covered[n] = NoPosition THEN earlier ELSE covered[n]])
+       IN  Set(writing, n, [replica[n] EXCEPT !.covered = IF covered[n] = NoPosition THEN earlier ELSE covered[n],
+                                              !.knownHolders = knownHolders[n]])
     /\ UNCHANGED <<entering, log, replica, covering, replied>>
 
 (* The write of member n is on its disk.                                    *)
@@ -159,12 +161,14 @@ EndWrite(n) ==
 Raise(n, list, logged, knowEras) ==
     /\ phase[n] = "serving" /\ MayRaise(replica[n], list, logged, knowEras)
     /\ Set(raising, n, PositionOf(replica[n]))
-    /\ UNCHANGED <<entering, log, replica, writing, covered, replied>>
+    /\ UNCHANGED <<entering, log, replica, writing, covered, knownHolders, replied>>
 
-(* The raise of member n is complete, so its view is covered.               *)
-Cover(n) ==
+(* The raise of member n is complete, so its view is covered. The list is   *)
+(* the one with which the raise began.                                      *)
+Cover(n, list) ==
     /\ raising[n] # NoPosition
     /\ Set(covered, n, raising[n]) /\ Set(raising, n, NoPosition)
+    /\ Set(knownHolders, n, KnownAfterCover(knownHolders[n], replica[n], list))
     /\ UNCHANGED <<entering, log, replica, writing, replied>>
 
 (* Member n sends the replies that it held when its replica was at this     *)

@@ -33,6 +33,12 @@ IsMajority(Q, H) == 2 * Cardinality(Q \cap H) > Cardinality(H)
 NoPosition   == <<0, 0>>
 Before(v, w) == v[1] < w[1] \/ (v[1] = w[1] /\ v[2] < w[2])
 
+(* What a log records for the case that the watermarks are lost: the nodes  *)
+(* that its members have seen in covered views, in one era and under one    *)
+(* version of the list. While that list lasts, every later view has them as *)
+(* holders.                                                                 *)
+NoKnownHolders == [era |-> 0, version |-> 0, nodes |-> {}]
+
 (* A mark says how far a log or a replica goes. This is that of an empty    *)
 (* one.                                                                     *)
 NoMark ==
@@ -45,6 +51,7 @@ NoMark ==
      starter  |-> 0,           \* who has made the start; 0 if that is unknown
      restarts |-> <<>>,        \* the Source of each recent start, oldest first
      covered  |-> NoPosition,  \* of a log: the latest view that its member saw covered
+     knownHolders |-> NoKnownHolders,  \* of a log: see above
      damaged  |-> FALSE,       \* of an empty log: it replaces a damaged one
      short    |-> FALSE]       \* of a log: it may lack its end
 
@@ -69,7 +76,7 @@ Restarted(mark, starts, starter, sufficed) ==
     LET all == Append(mark.restarts, Source(mark, sufficed))
     IN  [mark EXCEPT !.starts = starts, !.starter = starter,
                      !.restarts = SubSeq(all, Larger(1, Len(all) - RestartsMax + 1), Len(all)),
-                     !.covered = NoPosition, !.damaged = FALSE, !.short = FALSE]
+                     !.covered = NoPosition, !.knownHolders = NoKnownHolders, !.damaged = FALSE, !.short = FALSE]
 
 (* The watermarks of a service, which all nodes keep outside the logs.      *)
 (* These are those of a new service.                                        *)
@@ -95,10 +102,14 @@ Voting(nodes) ==
      named     |-> {},         \* the only nodes that may have a member; {} means any
      learners  |-> {},
      nonVoters |-> {},
+     version   |-> 0,          \* how often the list has changed
      era       |-> 0,          \* that of the cluster's last forced quorum
      strict    |-> TRUE]       \* FALSE with the setting prefer_availability
 
 Possible(list) == IF list.named = {} THEN list.listed ELSE list.listed \cap list.named
+
+(* The nodes that count in a quorum, if they are holders.                   *)
+Countable(list) == Possible(list) \ (list.learners \cup (list.nonVoters \ list.named))
 
 (* The nodes that a first start waits for. If an absent node without a vote *)
 (* has a log, the watermark shows that.                                     *)
@@ -109,12 +120,18 @@ Expected(list, present) ==
 (* there are no others.                                                     *)
 Counted(mark, list) ==
     LET holders == Possible(list) \cap mark.holders
-        voting  == holders \ (list.learners \cup (list.nonVoters \ list.named))
+        voting  == holders \cap Countable(list)
     IN  IF voting = {} THEN holders ELSE voting
 
 (* The holders in a new view. A node stays a holder after its member has    *)
 (* failed, because it keeps its log.                                        *)
 HoldersInView(mark, nodes, list) == (mark.holders \cup Elements(nodes)) \cap list.listed
+
+(* The known holders after the view of this mark is covered. Those of       *)
+(* another era or list say nothing about the present one.                   *)
+KnownAfterCover(earlier, mark, list) ==
+    LET kept == IF earlier.era = mark.era /\ earlier.version = list.version THEN earlier.nodes ELSE {}
+    IN  [era |-> mark.era, version |-> list.version, nodes |-> kept \cup NodesIn(mark)]
 
 (****************************************************************************)
 (* When to acknowledge                                                      *)
@@ -210,11 +227,28 @@ IsNew(marks, known) ==
     /\ ~ Shorter([starts |-> 1, view |-> 1, updates |-> 0], Best(marks))
     /\ known.starts = 0 /\ IsMajority(Undamaged(marks), DOMAIN marks)
 
-(* Every half of the holders has an intact log here. Any node without one   *)
-(* may have become a holder since.                                          *)
+(* The nodes that count as holders in any view that was covered after these *)
+(* logs. The holders in the farthest log would not do. Suppose that 3 joins *)
+(* 1 and 2, and that only 2 and 3 log that view. Node 1 can then restart    *)
+(* alone, as half of the holders that it knows. So 2 and 3 are no majority. *)
+(*                                                                          *)
+(* Nor does a record from before a change of the list help: nodes may have  *)
+(* been added, confirmed updates, and been removed again. A cluster that    *)
+(* keeps no list counts its versions from 0 at each start.                  *)
+SureHolders(marks, list) ==
+    LET records == {marks[m].knownHolders : m \in DOMAIN marks}
+        current == {record \in records : record.era = Best(marks).era /\ record.version >= list.version}
+    IN  Countable(list) \cap UNION {record.nodes : record \in current}
+
+(* No later view can have had half of its holders without an intact log     *)
+(* that is here. Any node without one may have become a holder since. Logs  *)
+(* that record nothing yet vouch only if the list has never changed, and    *)
+(* all their holders have them.                                             *)
 IsWitnessed(marks, holders, list) ==
-    IF holders = {} THEN Best(marks).starts > 0 /\ NodesIn(Best(marks)) \subseteq Intact(marks)
-    ELSE IsMajority(Intact(marks), holders \cup (Expected(list, DOMAIN marks) \ Intact(marks)))
+    LET recorded == SureHolders(marks, list)
+        sure     == IF recorded = {} /\ list.version = 0 /\ holders \subseteq Intact(marks) THEN holders ELSE recorded
+    IN  IF holders = {} THEN Best(marks).starts > 0 /\ NodesIn(Best(marks)) \subseteq Intact(marks)
+        ELSE IsMajority(Intact(marks), sure \cup (Expected(list, DOMAIN marks) \ Intact(marks)))
 
 (* If the watermarks are lost or in doubt, the logs have to vouch for each  *)
 (* other. (In an action, TLC takes a local definition for a variable of the *)
@@ -249,8 +283,14 @@ StartsOver(log, survey) == survey.forced \/ IsRestored(log)
 (* Without a trusted watermark, an absent log may have the next number.     *)
 MayRepeat(log, known) == log.starts > 0 /\ ~ IsTrusted(known)
 
+(* The watermark of the starts once a member has decided to restart. It     *)
+(* uses up the order of an operator by a raise, so that number is taken,    *)
+(* too.                                                                     *)
+StartsAtRestart(survey) == IF survey.forced THEN survey.known.starts + 1 ELSE survey.known.starts
+
 NextStarts(log, survey) ==
-    LET last == Larger(Larger(log.starts, LastStart(survey.known)), survey.list.era)
+    LET used == Larger(LastStart(survey.known), StartsAtRestart(survey))
+        last == Larger(Larger(log.starts, used), survey.list.era)
         next == IF StartsOver(log, survey) \/ MayRepeat(log, survey.known) THEN NextEra(last, survey.clock) ELSE last + 1
     IN  Larger(next, survey.known.era)
 

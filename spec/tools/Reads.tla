@@ -10,10 +10,14 @@
 (* answers once it has logged, in a covered view, all that the reader has   *)
 (* seen.                                                                    *)
 (*                                                                          *)
-(* A plain read needs no more. An ordered read is a plain one that the      *)
-(* member makes when the request is delivered. A linearizable read must     *)
-(* also rule out that its member is excluded, and so has missed an update.  *)
-(* A barrier does that, too; where none is due, a view check does.          *)
+(* A plain read needs no more, and what is confirmed stays so in later      *)
+(* views. A member also learns that its replica is confirmed when an update *)
+(* of its own returns, and is the last one there. An ordered read is a      *)
+(* plain one that the member makes when the request is delivered.           *)
+(*                                                                          *)
+(* A linearizable read must also rule out that its member is excluded, and  *)
+(* so has missed an update. A barrier does that, too; after one barrier in  *)
+(* a view, a view check does.                                               *)
 (*                                                                          *)
 (* Each client is at a member, which bears its name. Every call returns the *)
 (* updates that it finds: the result for any other data type is a function  *)
@@ -32,11 +36,12 @@ CONSTANT CallId
 VARIABLES
     reads,         \* the reads that wait at the gate
     everywhere,    \* for each member, how many updates its last barrier in this view has confirmed; -1 before the first
+    durable,       \* for each member, how many updates it knows to be confirmed; -1 while it knows nothing of its state
     calls,         \* as in Store
     replies,       \* as in Store
     seen           \* as in Store
 
-gate      == <<reads, everywhere>>
+gate      == <<reads, everywhere, durable>>
 shown     == <<calls, replies, seen>>
 readsVars == <<vars, gate, shown>>
 
@@ -50,9 +55,15 @@ Store == INSTANCE Store WITH
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* A barrier has shown that all members have logged the first k updates of  *)
-(* member n.                                                                *)
+(* Member n knows that its first k updates are confirmed.                   *)
+IsDurable(n, k) == k <= durable[n]
+
+(* A barrier in the present view of member n has shown that.                *)
 IsEverywhere(n, k) == k <= everywhere[n]
+
+(* The update c, which the answer a has settled, is the last one in the     *)
+(* replica of its caller p. So all of that replica is confirmed.            *)
+EndsWith(p, c, a) == phase[p] = "serving" /\ replica[p].starts = a.view[1] /\ data[p] # <<>> /\ data[p][Len(data[p])] = c
 
 (* Member n may answer the barrier of the read r with its first k updates.  *)
 (* The barrier is a CBCAST, so it comes after all that the reader has seen. *)
@@ -99,16 +110,18 @@ Show(c, result, version) ==
 (****************************************************************************)
 
 ReadsInit ==
-    /\ RecoveryInit /\ reads = {} /\ everywhere = [n \in Node |-> -1]
+    /\ RecoveryInit /\ reads = {} /\ everywhere = [n \in Node |-> -1] /\ durable = everywhere
     /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1]
 
 (* With each step of Recovery: the reads of a member end with it. In a new  *)
-(* view, it begins its barriers again.                                      *)
+(* view, it begins its barriers again. A new era may have given up what it  *)
+(* knew to be confirmed.                                                    *)
 GateFollows ==
     LET Runs(n)  == phase'[n] = "serving"
         Stays(n) == Runs(n) /\ PositionOf(replica'[n]) = PositionOf(replica[n])
     IN  /\ reads' = {IF Stays(r.member) THEN r ELSE [r EXCEPT !.heard = {}] : r \in {q \in reads : Runs(q.member)}}
         /\ everywhere' = [n \in Node |-> IF Stays(n) THEN everywhere[n] ELSE -1]
+        /\ durable' = [n \in Node |-> IF Runs(n) /\ replica'[n].starts = replica[n].starts THEN durable[n] ELSE -1]
 
 (* Client p multicasts the update c.                                        *)
 Update(p, c) == p \in group /\ Record(p, c, "update") /\ Order(c) /\ UNCHANGED gate
@@ -119,19 +132,20 @@ Update(p, c) == p \in group /\ Record(p, c, "update") /\ Order(c) /\ UNCHANGED g
 ReturnUpdate(c, a) ==
     /\ c \in sent /\ calls[c].client \in a.nodes /\ Settles(a, c)
     /\ \E k \in DOMAIN a.version : a.version[k] = c /\ Show(c, Prefix(a.version, k - 1), Prefix(a.version, k))
-    /\ UNCHANGED <<vars, gate>>
+    /\ \E p \in {calls[c].client} : Set(durable, p, IF EndsWith(p, c, a) THEN Len(data[p]) ELSE durable[p])
+    /\ UNCHANGED <<vars, reads, everywhere>>
 
 (* Client p begins the read c, and takes the result from its replica.       *)
 Read(p, c, kind) ==
     /\ phase[p] = "serving" /\ Record(p, c, kind)
     /\ reads' = reads \cup {[id |-> c, member |-> p, version |-> data[p], heard |-> {}]}
-    /\ UNCHANGED <<vars, everywhere>>
+    /\ UNCHANGED <<vars, everywhere, durable>>
 
 (* Member n answers the barrier of the read `r.id`.                         *)
 AnswerBarrier(n, k, r) ==
     /\ n \notin r.heard /\ MayAnswerBarrier(n, k, r) /\ Answer(n, k)
     /\ reads' = (reads \ {r}) \cup {[r EXCEPT !.heard = @ \cup {n}]}
-    /\ UNCHANGED <<everywhere, shown>>
+    /\ UNCHANGED <<everywhere, durable, shown>>
 
 Return(r) == Show(r.id, r.version, r.version) /\ reads' = reads \ {r} /\ UNCHANGED vars
 
@@ -139,17 +153,18 @@ Return(r) == Show(r.id, r.version, r.version) /\ reads' = reads \ {r} /\ UNCHANG
 PassBarrier(r) ==
     /\ HasPassedBarrier(r) /\ Return(r)
     /\ Set(everywhere, r.member, Larger(everywhere[r.member], Len(r.version)))
+    /\ Set(durable, r.member, Larger(durable[r.member], Len(r.version)))
 
 (* The read `r.id` returns without a barrier, because it has seen only      *)
 (* confirmed updates.                                                       *)
 PassGate(r) ==
-    /\ IsEverywhere(r.member, Len(r.version))
-    /\ calls[r.id].kind = "linearizable" => PassesCheck(r.member)
-    /\ Return(r) /\ UNCHANGED everywhere
+    /\ IsDurable(r.member, Len(r.version))
+    /\ calls[r.id].kind = "linearizable" => IsEverywhere(r.member, Len(r.version)) /\ PassesCheck(r.member)
+    /\ Return(r) /\ UNCHANGED <<everywhere, durable>>
 
 (* A watch shows client p the first k updates of its replica.               *)
 Watch(p, k) ==
-    /\ phase[p] = "serving" /\ k \in 1..Len(data[p]) /\ IsEverywhere(p, k)
+    /\ phase[p] = "serving" /\ k \in 1..Len(data[p]) /\ IsDurable(p, k)
     /\ Set(seen, p, Larger(seen[p], PlaceOf(Prefix(data[p], k))))
     /\ UNCHANGED <<vars, gate, calls, replies>>
 
@@ -172,5 +187,5 @@ ReadsSpec == ReadsInit /\ [][ReadsNext]_readsVars
 (* the holders.                                                             *)
 StoreProp == Store!Init /\ [][UNCHANGED Store!vars \/ Store!Next]_readsVars
 
-THEOREM ReadsSpec /\ []Assumptions /\ []NoUncountedHolder => Store!Spec
+THEOREM ReadsSpec /\ []Assumptions => Store!Spec
 =============================================================================

@@ -31,6 +31,7 @@ RecoveryInit ==
     /\ phase = [n \in Node |-> "waiting"] /\ fate = [n \in Node |-> ""] /\ replied = [n \in Node |-> 0]
     /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
     /\ surveyed = [n \in Node |-> NoPosition] /\ raising = surveyed /\ covered = surveyed
+    /\ knownHolders = [n \in Node |-> NoKnownHolders]
     /\ group = {} /\ inbox = [n \in Node |-> <<>>] /\ sent = {} /\ answers = {}
     /\ data = inbox /\ stored = inbox /\ inherited = replied /\ backup = NoBackup
     /\ known = NothingKnown /\ list = Voting(Founders) /\ relisting = {}
@@ -46,10 +47,9 @@ Load(n, version) == Set(data, n, version) /\ Set(inherited, n, Len(version))
 (****************************************************************************)
 
 (* Assumption. The clock is ahead of the number of every start and era so   *)
-(* far, even of one that nobody present knows of. It is ahead by two,       *)
-(* because an operator's order uses up one number.                          *)
+(* far, even of one that nobody present knows of.                           *)
 Clock ==
-    2 + Greatest({known.starts, known.era, list.era, forcedFrom, backup.mark.starts}
+    1 + Greatest({known.starts, known.era, list.era, forcedFrom, backup.mark.starts}
                     \cup {log[n].starts : n \in Node} \cup {replica[n].starts : n \in Node} \cup {a.view[1] : a \in answers})
 
 (* What a member learns in a lobby with the members Q. It has waited, and   *)
@@ -64,9 +64,10 @@ Compared(Q) == {n \in rolledBack \cap Q : NodesIn(log[n]) \cap (Q \ lost) # {}}
 
 Reload(n, Q, forced) ==
     /\ n \in Q /\ Q \subseteq Waiting
-    /\ \E survey \in {Survey(Q, forced)} : Restart(n, survey, n)
+    /\ \E survey \in {Survey(Q, forced)} :
+        /\ Restart(n, survey, n)
+        /\ known' = [known EXCEPT !.view = surveyed'[n], !.starts = StartsAtRestart(survey)]
     /\ Load(n, stored[n]) /\ rolledBack' = rolledBack \ (Compared(Q) \cap {n})
-    /\ known' = [known EXCEPT !.view = surveyed'[n], !.starts = IF forced THEN @ + 1 ELSE @]
     /\ UNCHANGED <<ordering, stored, backup, lost, list, relisting, answers, history, served, holders>>
 
 (* Member n decides to restart the group from its log, in a lobby with Q.   *)
@@ -169,7 +170,7 @@ ForgetWatermarks(w) ==
 (* group.                                                                   *)
 ForceRecovery(n, Q) == group = {} /\ Reload(n, Q, TRUE) /\ forcedFrom' = replica'[n].starts
 
-(* An operator forces a quorum of the nodes Q, which have  the watermarks   *)
+(* An operator forces a quorum of the nodes Q, which have the watermarks    *)
 (* w. Their members continue, even if the others had excluded them, and     *)
 (* have gone farther.                                                       *)
 ForceQuorum(Q, w) ==
@@ -177,7 +178,7 @@ ForceQuorum(Q, w) ==
     /\ \E running \in {{n \in Q : phase[n] = "serving"}} :
         /\ \A n, m \in running : replica[n].starts = replica[m].starts /\ AgreedView(n) = AgreedView(m)
         /\ Flush(running) /\ relisting' = running
-    /\ list' = [list EXCEPT !.learners = @ \cup (Voters \ Q), !.era = Clock]
+    /\ list' = [list EXCEPT !.learners = @ \cup (Voters \ Q), !.era = Clock, !.version = @ + 1]
     /\ known' = w /\ forcedFrom' = Clock
     /\ UNCHANGED <<members, memory, disks, answers, history, served, holders>>
 
@@ -202,12 +203,19 @@ CopiesAmong(up) ==
      listed  |-> list.listed, strict |-> list.strict]
 
 ChangeList(next) ==
-    /\ list' = next /\ relisting' = {n \in Node : phase[n] = "serving"}
+    /\ list' = [next EXCEPT !.version = @ + 1] /\ relisting' = {n \in Node : phase[n] = "serving"}
     /\ UNCHANGED <<ordering, memory, stored, backup, rolledBack, known, answers, history, forcedFrom>>
 
-(* Node n is added to the list, as a learner.                               *)
+(* Some member has yet to install a view without node n.                    *)
+IsInSomeView(n) ==
+    \E m \in group : \/ n \in NodesIn(replica[m])
+                     \/ \E event \in Elements(inbox[m]) : event.kind = "view" /\ n \in Elements(event.nodes)
+
+(* Node n is added to the list, as a learner. If it was listed before, its  *)
+(* member of that time is gone.                                             *)
 AddNode(n) ==
-    /\ n \notin list.listed /\ ChangeList([list EXCEPT !.listed = @ \cup {n}, !.learners = @ \cup {n}])
+    /\ n \notin list.listed /\ ~ IsInSomeView(n)
+    /\ ChangeList([list EXCEPT !.listed = @ \cup {n}, !.learners = @ \cup {n}])
     /\ UNCHANGED <<members, lost, served, holders>>
 
 (* The learner n becomes a voter, even if it has waited for its log in      *)
@@ -252,10 +260,10 @@ RemoveDownNode(n) ==
 (* the copy lacks.                                                          *)
 NoHiddenRollback == \A n \in rolledBack : phase[n] = "restarting" => PositionOf(log[n]) # known.view
 
-(* If the watermarks are lost, some listed log shows that the service is    *)
-(* not new.                                                                 *)
+(* If the watermarks are lost altogether, the log of some voter shows that  *)
+(* the service is not new.                                                  *)
 SomethingLeft ==
-    known.starts = 0 /\ Latest # <<>> => \E n \in list.listed : Shorter([starts |-> 1, view |-> 1, updates |-> 0], log[n])
+    known.starts = 0 /\ Latest # <<>> => \E n \in Voters : Shorter([starts |-> 1, view |-> 1, updates |-> 0], log[n])
 
 (* While the watermarks are lost or in doubt, no log is an older copy, and  *)
 (* none is from before an era.                                              *)
@@ -268,14 +276,6 @@ EvictedHaveEnded ==
     IsForced => \A n \in Node \ group : phase[n] \in {"waiting", "refused"} \/ replica[n].starts >= forcedFrom
 
 Assumptions == NoHiddenRollback /\ SomethingLeft /\ LogsCanVouch /\ EvictedHaveEnded
-
-(* A log that restarts the group without watermarks names no holder on      *)
-(* which the latest version does not rely. Else a majority of its holders   *)
-(* may miss the half that has that version. The models do not enforce this: *)
-(* MCProveRecovery_OtherHolders has a run without it.                       *)
-NoUncountedHolder ==
-    \A n \in Node : phase[n] = "restarting" /\ ~ IsTrusted(known) /\ ~ IsForced /\ Latest # <<>> =>
-        Counted(log[n], list) \subseteq holders
 
 (****************************************************************************)
 (* Guarantees                                                               *)
@@ -340,5 +340,5 @@ RecoveryNext == ServiceStep \/ Order(Cardinality(sent) + 1)
 
 RecoverySpec == RecoveryInit /\ [][RecoveryNext]_vars
 
-THEOREM RecoverySpec /\ []Assumptions /\ []NoUncountedHolder => [](DurableInv /\ OnHalfInv /\ NoOverwritingInv)
+THEOREM RecoverySpec /\ []Assumptions => [](DurableInv /\ OnHalfInv /\ NoOverwritingInv)
 =============================================================================

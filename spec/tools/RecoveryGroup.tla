@@ -174,7 +174,7 @@ Rely(mark) ==
 
 (* The raise of member n is complete, so its view is covered.               *)
 FinishRaise(n) ==
-    /\ MayFinishRaise(n) /\ Cover(n) /\ Rely(replica[n])
+    /\ MayFinishRaise(n) /\ Cover(n, list) /\ Rely(replica[n])
     /\ known' = [known EXCEPT !.view = Later(@, raising[n]), !.starts = Larger(@, raising[n][1])]
     /\ UNCHANGED <<ordering, memory, disks, list, relisting, answers>>
 

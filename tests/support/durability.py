@@ -124,7 +124,7 @@ class World:
         self.may_refuse = True
 
     def relist(self, **changes):
-        self.listing = evolve(self.listing, **changes)
+        self.listing = evolve(self.listing, version=self.listing.version + 1, **changes)
         for node in self.listing.listed:
             self.disks.setdefault(node, Log())
             self.earlier.setdefault(node, [])
@@ -195,7 +195,7 @@ class World:
         elif machine.phase == "checked" and (self.group[0] == node or self._is_vouched_for(node)):
             yield self._admit
         elif machine.raising:
-            yield lambda node: self._take(node, "cover")
+            yield lambda node: self._take(node, "cover", self.listing)
         elif member.written and machine.covered < position(machine.replica):
             if machine.may_raise(self.listing, logged := self._who_has_logged(machine.replica), True):
                 yield lambda node: self._take(node, "begin_raise", self.listing, logged, True)

@@ -51,6 +51,7 @@ Applying(v, nodes, version) == [action |-> "Apply", v |-> v, nodes |-> nodes, up
 Writing(n, v, version)      == [action |-> "Write", n |-> n, v |-> v, updates |-> Versions(version)]
 Beginning(action, w, view)  == [action |-> action, w |-> w, nodes |-> Elements(view.nodes), updates |-> Versions(view.version)]
 Counting(action, v, nodes)  == [action |-> action, v |-> v, holders |-> nodes]
+Relisting(voters, founders) == [action |-> "Relist", voters |-> voters, founders |-> founders]
 
 HasPromised == proved.covered # {}
 IsOrdered   == forcedFrom' > forcedFrom
@@ -109,7 +110,7 @@ Showing ==
 
 Moves ==
     When(EndsEra, [action |-> "Force"]) \o When(IsForgotten /\ ~ EndsEra, [action |-> "ForgetWatermarks"])
-    \o MovesOfGroup \o MovesOfNodes
+    \o MovesOfGroup \o MovesOfNodes \o When(IsOrdered \/ list' # list, Relisting(Voters', {}))
     \o When(~ IsForced /\ history' # history, Showing)
 
 (****************************************************************************)
@@ -138,8 +139,10 @@ AfterMove(m) ==
       [] m.action = "EndGroup"   -> [proved EXCEPT !.current = {}, !.live = {}]
       [] m.action = "Write"      -> AfterWrite(m.n, m.v, m.updates)
       [] m.action = "Lose"       -> [WithLog(m.n, 0, {}) EXCEPT !.lost = @ \cup {m.n}, !.closed = @ \cup ({m.n} \X ViewsWith(m.n))]
-      [] m.action = "Raise"      -> [proved EXCEPT !.watermark = @ \cup {m.v}, !.covered = @ \cup {<<m.v, m.holders>>}, !.vouched = {}]
-      [] m.action = "Remove"     -> [proved EXCEPT !.covered = @ \cup {<<m.v, m.holders>>}]
+      [] m.action = "Raise"      -> [proved EXCEPT !.watermark = @ \cup {m.v}, !.covered = @ \cup {<<m.v, m.holders>>}, !.vouched = {},
+                                                   !.sure = @ \cup ({m.v} \X (Of(proved.member, m.v) \cap proved.voter))]
+      [] m.action = "Remove"     -> [proved EXCEPT !.covered = @ \cup {<<m.v, m.holders>>}, !.sure = {}]
+      [] m.action = "Relist"     -> [proved EXCEPT !.voter = m.voters, !.sure = {0} \X m.founders]
       [] m.action = "Show"       -> [proved EXCEPT !.shown = @ \cup ({m.v} \X m.updates)]
       [] m.action = "Vouch"      -> [proved EXCEPT !.vouched = @ \cup {m.v}]
       [] m.action = "StartOver"  -> WithView(m.w, m.nodes, m.updates)
@@ -161,10 +164,11 @@ FirstMoves ==
 
 TiedInit ==
     /\ Init
-    /\ allViews = When(group # {}, ViewOf(Agreed)) /\ moves = IF group = {} THEN <<>> ELSE FirstMoves
+    /\ allViews = When(group # {}, ViewOf(Agreed)) /\ moves = <<Relisting(Founders, Founders)>> \o IF group = {} THEN <<>> ELSE FirstMoves
     /\ proved = [formed |-> {0}, log |-> Node \X {0}, member |-> {}, inherited |-> {}, current |-> {}, live |-> {},
                  applied |-> {}, survived |-> {}, closed |-> {}, logged |-> {}, lost |-> {}, reached |-> {},
-                 confirmed |-> {}, watermark |-> {}, covered |-> {}, vouched |-> {}, adopted |-> {}, shown |-> {}]
+                 confirmed |-> {}, watermark |-> {}, covered |-> {}, vouched |-> {}, adopted |-> {}, shown |-> {},
+                 voter |-> {}, sure |-> {}]
 
 TiedNext ==
     IF moves = <<>>
@@ -185,7 +189,7 @@ Proved(V, U) == INSTANCE PRRecovery WITH
     live <- proved.live, applied <- proved.applied, survived <- proved.survived, closed <- proved.closed,
     log <- proved.log, logged <- proved.logged, lost <- proved.lost, reached <- proved.reached,
     confirmed <- proved.confirmed, watermark <- proved.watermark, covered <- proved.covered,
-    vouched <- proved.vouched, adopted <- proved.adopted, shown <- proved.shown
+    vouched <- proved.vouched, adopted <- proved.adopted, shown <- proved.shown, voter <- proved.voter, sure <- proved.sure
 
 (* The sorts are the views and the versions that have occurred.             *)
 ViewsSoFar    == 0..Len(allViews)
@@ -241,20 +245,12 @@ FromBackup ==
 NewHost ==
     Commit \o Settled(By("add", {4})) \o Settled(By("join", {4})) \o Settled(By("promote", {4})) \o By("remove", {1})
         \o By("blackout", {}) \o By("damage", {2}) \o Settled(By("restart", {2, 3, 4})) \o Settled(By("join", {4})) \o Commit
+        \o By("blackout", {}) \o By("forget", {}) \o Settled(By("restart", {2, 3, 4}))
 
 EveryAction ==
     {steps \o By("stop", {}) : steps \in {EndsDiffer, NoWatermarks, ForcedRecovery, ForcedQuorum, FromBackup, NewHost}}
 
 FromBehind == {Behind \o Settled(By("restart", {3})) \o By("stop", {})}
-
-(* Why the proof assumes that the farthest log names the holders. Nodes 1   *)
-(* and 2 are the founders. Only 2 and 3 log the view in which 3 becomes a   *)
-(* holder. Node 1 restarts alone, confirms an update, and loses its log.    *)
-(* Without the watermarks, 2 and 3 then take themselves for a majority.     *)
-OtherHolders ==
-    {Settled(By("add", {3})) \o Settled(By("promote", {3})) \o By("join", {3}) \o By("settle", {2, 3}) \o By("blackout", {})
-        \o Settled(By("restart", {1})) \o Commit \o By("blackout", {}) \o By("lose", {1}) \o By("forget", {})
-        \o Settled(By("restart", {1, 2, 3})) \o By("stop", {})}
 
 (****************************************************************************)
 (* Cases, and planted bugs                                                  *)

@@ -41,11 +41,13 @@ VARIABLES
     confirmed, \* the member has had the update in this view, and has logged it
     watermark, \* the watermark is trusted, and has been raised to this view
     covered,   \* in this era, the view has been covered with these holders
+    voter,     \* the node is a voter in the present list
+    sure,      \* under the present list, the voter was in this covered view; or it is a founder
     vouched,   \* logs have vouched for one that ends in this view, and no view has been covered since
     adopted,   \* the watermark was lost, and has been set to this view of a log
     shown      \* in this era, a client has been shown the update in this view
 
-variables == <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+variables == <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
 
 (* The axioms about the constant relations.                                 *)
 Axioms ==
@@ -70,13 +72,15 @@ Init ==
     /\ confirmed = {}
     /\ watermark = {}
     /\ covered = {}
+    /\ voter = {}
+    /\ sure = {}
     /\ vouched = {}
     /\ adopted = {}
     /\ shown = {}
 
 (* some members of v apply updates; they may be excluded already *)
 Apply ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ \E nodes \in SUBSET NodeSort :
             /\ (\A e \in NodeSort : (e \in nodes => (<<v, e>> \in member /\ ~ (<<e, v>> \in survived))))
@@ -85,7 +89,7 @@ Apply ==
 
 (* n survives from v into w, whose members, the joiners too, begin with these updates *)
 ChangeView ==
-    /\ UNCHANGED <<closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ v \in current
         /\ \E w \in ViewSort :
@@ -106,7 +110,7 @@ ChangeView ==
 
 (* the group has no member left; excluded ones may still run *)
 EndGroup ==
-    /\ UNCHANGED <<formed, member, inherited, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ v \in current
         /\ current' = {e \in ViewSort : FALSE}
@@ -114,7 +118,7 @@ EndGroup ==
 
 (* n logs a state that its member has had in v, which may be long past *)
 Write ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E n \in NodeSort :
         /\ lost' = {e \in NodeSort : (e # n /\ e \in lost)}
         /\ \E v \in ViewSort :
@@ -132,7 +136,7 @@ Write ==
 
 (* the log of n is lost, or found to be damaged *)
 Lose ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E n \in NodeSort :
         /\ log' = {e \in NodeSort \X ViewSort : ((e[1] = n /\ e[2] = no_view) \/ (e[1] # n /\ <<e[1], e[2]>> \in log))}
         /\ logged' = {e \in NodeSort \X UpdateSort : ((e[1] = n /\ FALSE) \/ (e[1] # n /\ <<e[1], e[2]>> \in logged))}
@@ -141,12 +145,15 @@ Lose ==
 
 (* q, half of the holders, have logged v, and the watermark rises to it *)
 Raise ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, voter, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ v \in live
+        /\ (\A w \in ViewSort, holders1 \in NodeSetSort : (<<w, holders1>> \in covered => ~ (before(v, w))))
         /\ watermark' = watermark \cup {v}
         /\ vouched' = {e \in ViewSort : FALSE}
+        /\ sure' = sure \cup {e \in {v} \X NodeSort : (<<v, e[2]>> \in member /\ e[2] \in voter)}
         /\ \E holders \in NodeSetSort :
+            /\ (\A x \in ViewSort, n \in NodeSort : (<<x, n>> \in sure => (among(n, holders) /\ (\A e \in NodeSort : (among(e, holders) => e \in voter)))))
             /\ covered' = covered \cup {<<v, holders>>}
             /\ \E q \in NodeSetSort :
                 /\ half(q, holders)
@@ -154,18 +161,28 @@ Raise ==
 
 (* a node is removed, as q, half of the holders that stay, have logged v *)
 Remove ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, vouched, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, voter, vouched, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ (\E holders1 \in NodeSetSort : <<v, holders1>> \in covered)
+        /\ sure' = {e \in ViewSort \X NodeSort : FALSE}
         /\ \E holders \in NodeSetSort :
             /\ covered' = covered \cup {<<v, holders>>}
             /\ \E q \in NodeSetSort :
                 /\ half(q, holders)
                 /\ (\A e \in NodeSort : (among(e, q) => <<e, v>> \in reached))
 
+(* the list changes, and has these voters *)
+Relist ==
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ \E voters \in SUBSET NodeSort :
+        /\ voter' = {e \in NodeSort : e \in voters}
+        /\ \E founders \in SUBSET NodeSort :
+            /\ (\A n \in NodeSort : (n \in founders => (\A v \in ViewSort, holders \in NodeSetSort : ~ (<<v, holders>> \in covered))))
+            /\ sure' = {e \in {no_view} \X NodeSort : e[2] \in founders}
+
 (* a reply, a read or a watch shows updates of v, which may be long past *)
 Show ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted>>
     /\ \E v \in ViewSort :
         /\ (\E holders \in NodeSetSort : <<v, holders>> \in covered)
         /\ \E updates \in SUBSET UpdateSort :
@@ -174,7 +191,7 @@ Show ==
 
 (* the log of n ends in v and reaches the watermark; n restarts in w *)
 Restart ==
-    /\ UNCHANGED <<survived, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<survived, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E w \in ViewSort :
         /\ (\A v1 \in ViewSort : ~ (v1 \in live))
         /\ (\A v1 \in ViewSort : (v1 \in formed => before(v1, w)))
@@ -193,7 +210,7 @@ Restart ==
 
 (* the watermark, which had reached v, is lost or in doubt *)
 ForgetWatermarks ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, covered, voter, sure, vouched, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ (\A v1 \in ViewSort : ~ (v1 \in live))
         /\ v \in watermark
@@ -201,20 +218,21 @@ ForgetWatermarks ==
 
 (* the logs of q vouch for one that ends in v, with these holders *)
 Vouch ==
-    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, adopted, shown>>
+    /\ UNCHANGED <<formed, member, inherited, current, live, applied, survived, closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, adopted, shown>>
     /\ \E v \in ViewSort :
         /\ vouched' = vouched \cup {v}
         /\ \E q \in NodeSetSort :
             /\ (\A e \in NodeSort : (among(e, q) => ~ (<<e, no_view>> \in log)))
             /\ (\A n \in NodeSort, x \in ViewSort : ((among(n, q) /\ <<n, x>> \in log) => ~ (before(v, x))))
             /\ \E holders \in NodeSetSort :
+                /\ (\A e \in NodeSort : (among(e, holders) => (\E x \in ViewSort : (<<x, e>> \in sure /\ ~ (before(v, x))))))
                 /\ \E listed \in NodeSetSort :
                     /\ (\A later \in NodeSetSort : ((\A n \in NodeSort : ((among(n, holders) => among(n, later)) /\ (among(n, later) => among(n, listed)))) => majority(q, later)))
-                    /\ (\A x \in ViewSort, later \in NodeSetSort : ((<<x, later>> \in covered /\ before(v, x)) => (\A n \in NodeSort : ((among(n, holders) => among(n, later)) /\ (among(n, later) => among(n, listed))))))
+                    /\ ((\E n \in NodeSort : among(n, holders)) /\ (\A e \in NodeSort : (e \in voter => among(e, listed))))
 
 (* n restarts in w from a log that others have vouched for *)
 RestartByLogs ==
-    /\ UNCHANGED <<survived, log, logged, lost, reached, confirmed, covered, vouched, shown>>
+    /\ UNCHANGED <<survived, log, logged, lost, reached, confirmed, covered, voter, sure, vouched, shown>>
     /\ \E w \in ViewSort :
         /\ (\A v1 \in ViewSort : ~ (v1 \in live))
         /\ (\A v1 \in ViewSort : (v1 \in formed => before(v1, w)))
@@ -236,7 +254,7 @@ RestartByLogs ==
 
 (* an operator forces a quorum or a recovery, or restores a backup, at n *)
 Force ==
-    /\ UNCHANGED <<formed, member, inherited, applied, survived, closed, log, logged, lost, reached, confirmed>>
+    /\ UNCHANGED <<formed, member, inherited, applied, survived, closed, log, logged, lost, reached, confirmed, voter, sure>>
     /\ \E n \in NodeSort :
         /\ current' = {e \in ViewSort : FALSE}
         /\ live' = {e \in ViewSort : FALSE}
@@ -248,7 +266,7 @@ Force ==
 
 (* an era has promised nothing yet, and a group starts in w *)
 StartOver ==
-    /\ UNCHANGED <<survived, closed, log, logged, lost, reached, confirmed, watermark, covered, vouched, adopted, shown>>
+    /\ UNCHANGED <<survived, closed, log, logged, lost, reached, confirmed, watermark, covered, voter, sure, vouched, adopted, shown>>
     /\ \E w \in ViewSort :
         /\ (\A v \in ViewSort : ~ (v \in live))
         /\ (\A v \in ViewSort : (v \in formed => before(v, w)))
@@ -270,6 +288,7 @@ Next ==
     \/ Lose
     \/ Raise
     \/ Remove
+    \/ Relist
     \/ Show
     \/ Restart
     \/ ForgetWatermarks
@@ -303,6 +322,10 @@ WatermarkIsHighestInv ==
 (* no covered view is later than one that logs have vouched for *)
 VouchedIsHighestInv ==
     (\A x \in ViewSort, v \in ViewSort, h \in NodeSetSort : ((x \in vouched /\ <<v, h>> \in covered) => ~ (before(x, v))))
+
+(* a voter that was in a covered view under the present list has counted in each later one, with only voters *)
+SureHoldersCountInv ==
+    (\A v \in ViewSort, n \in NodeSort, w \in ViewSort, h \in NodeSetSort : ((<<v, n>> \in sure /\ <<w, h>> \in covered /\ before(v, w)) => (among(n, h) /\ (\A m \in NodeSort : (among(m, h) => m \in voter)))))
 
 (* if a view began without an update, then so did each earlier view that is or may become covered; and that has a member which has not confirmed the update, and never will *)
 BoundInv ==

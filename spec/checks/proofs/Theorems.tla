@@ -102,17 +102,11 @@ KeepsHolders ==
     LET finishing == {n \in Node : raising[n] # NoPosition /\ raising'[n] = NoPosition /\ covered'[n] = raising[n]}
     IN  lastHolders' = IF finishing = {} THEN lastHolders ELSE Counted(replica[Least(finishing)], list)
 
-(* Assumption. A log that restarts the group without a watermark names the  *)
-(* holders that counted last. Else a majority of its holders may miss the   *)
-(* half that has an update.                                                 *)
-NamesTheHolders ==
-    \A n \in Node : phase[n] = "restarting" /\ ~ IsTrusted(known) => lastHolders \in {{}, Counted(log[n], list)}
-
 (* Assumption. No log is put back from an older copy.                       *)
 NothingPutBack == \A n \in Node, short \in BOOLEAN : ~ PutBack(n, short)
 
 Assumed ==
-    /\ RecoverySpec /\ [](Assumptions /\ NamesTheHolders) /\ [][NothingPutBack]_vars
+    /\ RecoverySpec /\ []Assumptions /\ [][NothingPutBack]_vars
     /\ lastHolders = {} /\ [][KeepsHolders]_<<vars, lastHolders>>
 
 THEOREM Durability == Assumed => []DurableInv                       \* durability

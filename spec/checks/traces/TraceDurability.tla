@@ -62,7 +62,7 @@ Step(e, n) ==
       [] e.action = "Durability!EndWrite"     -> EndWrite(n)
       [] e.action = "Durability!Raise"        ->
             HaveLogged(e.logged, replica[n]) = TRUE /\ Raise(n, e.list, e.logged, e.knowEras)
-      [] e.action = "Durability!Cover"        -> Cover(n)
+      [] e.action = "Durability!Cover"        -> Cover(n, e.list)
       [] e.action = "Durability!Acknowledge"  -> Acknowledge(n, e.starts, e.view, e.updates)
       [] e.action = "Durability!Remove"       -> Remove(n, e.m, e.copies)
       [] e.action = "Durability!Promote"      -> Promote(n, e.copies, e.waited)
@@ -98,6 +98,7 @@ Differing(e, n) ==
                   <<"writing",  writing'[n] = MarkAt(e.after.writing)>>,
                   <<"raising",  raising'[n] = e.after.raising>>,
                   <<"covered",  covered'[n] = e.after.covered>>,
+                  <<"knownHolders", knownHolders'[n] = e.after.knownHolders>>,
                   <<"replied",  replied'[n] = e.after.replied>>})
 
 (* A restart that begins an era may give up updates.                        *)

@@ -7,6 +7,10 @@ EXTENDS MCReadsScripted
 (* A read returns at once, although it has seen an unconfirmed update.      *)
 SkipsGate(n, k) == TRUE
 
+(* When its own update returns, a member takes the later ones in its        *)
+(* replica for confirmed, too.                                              *)
+TrustsOwnUpdate(p, c, a) == phase[p] = "serving"
+
 (* One answer to a barrier suffices.                                        *)
 AsksOneMember(r) == r.heard # {}
 

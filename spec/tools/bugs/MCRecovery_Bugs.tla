@@ -51,6 +51,14 @@ IgnoresDoubt(watermarks) == watermarks.starts > 0
 (* An empty log counts as proof that its node never got farther.            *)
 TrustsEmptyLog(marks, counted, nodes) == TRUE
 
+(* Logs vouch if they are a majority of the holders that the farthest one   *)
+(* names.                                                                   *)
+TrustsFarthestLog(marks, nodes) ==
+    IF \E m \in DOMAIN marks : marks[m].knownHolders.version = nodes.version THEN Counted(Best(marks), nodes) ELSE {}
+
+(* They vouch by what they have recorded under an earlier list.             *)
+TrustsEarlierList(marks, nodes) == Countable(nodes) \cap UNION {marks[m].knownHolders.nodes : m \in DOMAIN marks}
+
 (* A member restarts the group although another has done so since its       *)
 (* survey.                                                                  *)
 ClaimsLate(starts, view, watermarks) == TRUE

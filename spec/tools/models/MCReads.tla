@@ -23,7 +23,9 @@ NextId == Cardinality(DOMAIN calls) + 1
 Returnable == {pair \in (sent \ DOMAIN replies) \X answers : calls[pair[1]].client \in pair[2].nodes /\ Settles(pair[2], pair[1])}
 
 Passing(r) ==
-    HasPassedBarrier(r) \/ (IsEverywhere(r.member, Len(r.version)) /\ (calls[r.id].kind = "plain" \/ PassesCheck(r.member)))
+    \/ HasPassedBarrier(r)
+    \/ /\ IsDurable(r.member, Len(r.version))
+       /\ calls[r.id].kind = "plain" \/ (IsEverywhere(r.member, Len(r.version)) /\ PassesCheck(r.member))
 
 Answering(r) == {n \in Node \ r.heard : \E k \in {Answerable(n)} : k >= 0 /\ MayAnswerBarrier(n, k, r)}
 
@@ -60,7 +62,7 @@ ReadingNext ==
 
 (* In a running service, each member has had a barrier.                     *)
 ReadingInit ==
-    /\ Init /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1]
+    /\ Init /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1] /\ durable = everywhere
     /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ readsLeft = MaxReads
 
 ReadingSpec == ReadingInit /\ [][ReadingNext]_all
@@ -71,11 +73,13 @@ MayRead == readsLeft > 0 \/ script # <<>> \/ reads # {}
 
 ReadingEssence ==
     <<Essence, readsLeft, reads, [c \in {r.id : r \in reads} \cup (sent \ DOMAIN replies) |-> calls[c]],
-      IF MayRead THEN <<everywhere, [p \in Readers |-> seen[p]]>> ELSE <<>>>>
+      IF MayRead THEN <<everywhere, durable, [p \in Readers |-> seen[p]]>> ELSE <<>>>>
 
 SometimesAfterRestartStep == ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ HasRestarted /\ lost # {} /\ Len(r.version) = 2
 SometimesCheckedStep ==
     ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ r.heard = {} /\ r.version # <<>> /\ calls[r.id].kind = "linearizable"
 SometimesStaleStep == ~ \E r \in reads \ reads' : r.id \in DOMAIN replies' /\ r.version # Latest
+SometimesOwnUpdateInv == \A r \in reads : Passing(r) /\ r.heard = {} /\ r.version # <<>> => everywhere[r.member] >= Len(r.version)
+SometimesLaterViewInv == \A r \in reads : Passing(r) /\ r.heard = {} => everywhere[r.member] >= 0
 SometimesWaitsInv  == \A r \in reads : IsPrefix(r.version, Latest)
 =============================================================================

@@ -40,6 +40,11 @@ Alone      == Fails(2) \o Fails(3) \o Commit \o Joins(2)
 BackAlone  == Blackout \o Reloads({1}) \o Commit \o Joins(2)
 Excluded   == At("shrink", 3) \o Put \o Only({1, 2}) \o At("read", 3)
 
+(* Node 3 makes the updates. It needs no barrier after its own one, unless  *)
+(* it has applied another; nor in the next view.                            *)
+OwnUpdate == Commit \o At("read", 3) \o Fails(2) \o Settle \o At("read", 3)
+OwnAndNext == Put \o Logs(3) \o Put \o At("deliver", 3) \o Logs(1) \o Logs(2) \o At("read", 3)
+
 (* Only node 1 has logged the last view.                                    *)
 EarlyView == Fails(3) \o Only({1}) \o Blackout \o Reloads({1})
 
@@ -73,9 +78,9 @@ NewHost ==
         \o At("damage", 2) \o Reloads({2, 3, 4}) \o Joins(2) \o At("read", 2)
 
 KeptScripts ==
-    Ended({Unlogged, LoggedOnce, Alone, BackAlone, Excluded, EarlyView, FromBehind, Longer, Reordered, Overtaken,
-           OlderCopy("shorten", {1}), OlderCopy("put back", {1}), OlderCopy("put back", {1, 3}),
-           OnlyLearnerLeft, LastCopies, TwoOfFour, NewHost})
+    Ended({Unlogged, LoggedOnce, OwnUpdate, OwnAndNext, Alone, BackAlone, Excluded, EarlyView, FromBehind, Longer,
+           Reordered, Overtaken, OlderCopy("shorten", {1}), OlderCopy("put back", {1}),
+           OlderCopy("put back", {1, 3}), OnlyLearnerLeft, LastCopies, TwoOfFour, NewHost})
 
 (****************************************************************************)
 (* The watermarks are lost or in doubt, or an operator gives data up        *)
@@ -84,6 +89,27 @@ KeptScripts ==
 Doubted   == Behind \o At("lose", 1) \o At("lose", 2) \o Forget \o Reloads({1, 2, 3}) \o Joins(1)
 Vouched   == Behind \o Forget \o Reloads({1, 2}) \o Joins(2)
 AllIsLost == Commit \o Blackout \o At("lose", 1) \o At("lose", 2) \o At("lose", 3) \o Forget \o Reloads({1, 2, 3}) \o Joins(2)
+
+(* Nodes 1 and 2 are the holders. Node 1 restarts alone, and confirms an    *)
+(* update that no other log has.                                            *)
+Pair        == At("remove", 3) \o Fails(3) \o Settle
+OnlyAtFirst == Blackout \o Reloads({1}) \o Commit \o Blackout
+Unaware     == At("lose", 1) \o Forget \o Reloads({1, 2, 4}) \o Joins(1)
+
+(* Before that, node 4 has joined, but only 2 and 4 have logged that view.  *)
+(* Or it was a learner, and has its vote only since. Either way, 2 and 4    *)
+(* look like a majority of the holders.                                     *)
+OtherHolders ==
+    Pair \o At("add", 4) \o Settle \o At("promote", 4) \o Settle \o At("join", 4) \o Only({2, 4}) \o OnlyAtFirst \o Unaware
+LateVoter == Pair \o WithLearner \o OnlyAtFirst \o At("promote", 4) \o Unaware
+
+(* Or node 1 is removed while it is down, and node 2 looks like the only    *)
+(* holder.                                                                  *)
+RemovedHolder == Pair \o Fails(1) \o Logs(2) \o OnlyAtFirst \o At("remove down", 1) \o Forget \o Reloads({2}) \o Commit
+
+(* The logs of a cluster that has grown do vouch, once they have recorded   *)
+(* that.                                                                    *)
+Grown == WithFour \o Commit \o Blackout \o At("lose", 1) \o Forget \o Reloads({1, 2, 3, 4}) \o Joins(1)
 
 (* Node 3 logs a start of which the others know nothing. They restart       *)
 (* without the watermarks, and confirm an update. Then node 3 is back       *)
@@ -114,6 +140,10 @@ AfterMissing == {Behind}
 
 EraScripts == Ended({Doubted, Vouched, AllIsLost, HiddenStart, Forced, Overruled, StillRunning, Restores})
 
+RelistedScripts == Ended({OtherHolders, LateVoter, RemovedHolder})
+
+SometimesLostAloneInv == ~ (Latest # <<>> /\ ~ IsTrusted(known) /\ Copies = {})
+
 (****************************************************************************)
 (* Progress                                                                 *)
 (****************************************************************************)
@@ -121,7 +151,7 @@ EraScripts == Ended({Doubted, Vouched, AllIsLost, HiddenStart, Forced, Overruled
 (* No rule refuses a step of these scripts.                                 *)
 FinishingScripts ==
     Ended({Unlogged, LoggedOnce, Alone, BackAlone, Longer, Reordered, OlderCopy("put back", {1, 3}), NewHost, Vouched,
-           Overruled, SubSeq(Restores, 1, Len(Restores) - 2), SubSeq(Forced, 1, Len(Forced) - 2)})
+           Grown, Overruled, SubSeq(Restores, 1, Len(Restores) - 2), SubSeq(Forced, 1, Len(Forced) - 2)})
 
 (* The script is over, each member serves, and has nothing that is          *)
 (* unconfirmed. A run that stops anywhere else is a deadlock.               *)

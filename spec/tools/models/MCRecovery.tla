@@ -58,7 +58,8 @@ IsDue(duty, n) ==
                                         k > 0 /\ ~ IsPrefix(Prefix(data[n], k), Latest) /\ AnswerOf(n, k) \notin answers
            [] duty = "sync"    -> writing[n].starts > 0
            [] duty = "write"   -> /\ writing[n].starts = 0
-                                  /\ PositionOf(log[n]) # PositionOf(replica[n]) \/ log[n].updates # replica[n].updates
+                                  /\ \/ PositionOf(log[n]) # PositionOf(replica[n]) \/ log[n].updates # replica[n].updates
+                                     \/ log[n].knownHolders # knownHolders[n]
            [] duty = "raise"   -> /\ covered[n] # PositionOf(replica[n]) /\ raising[n] = NoPosition /\ MayFinishRaise(n)
                                   /\ \E logged \in {HaveLogged(n)} : MayRaise(replica[n], list, logged, TRUE)
            [] duty = "era"     -> n \in group /\ inbox[n] = <<>> /\ NeedsEra(replica[n], list, TRUE)
@@ -203,7 +204,9 @@ RunningInit ==
     \E mark \in {[Restarted(NoMark, 1, 1, FALSE) EXCEPT !.view = count, !.nodes = [i \in 1..count |-> i], !.holders = Founders]} :
         LET At(value, other) == [n \in Node |-> IF n \in Founders THEN value ELSE other] IN
         /\ phase = At("serving", "waiting") /\ fate = At("contained", "") /\ replied = At(0, 0)
-        /\ log = At(mark, NoMark) /\ replica = log /\ writing = At(NoMark, NoMark)
+        /\ knownHolders = At([NoKnownHolders EXCEPT !.nodes = Founders], NoKnownHolders)
+        /\ log = At([mark EXCEPT !.covered = <<1, count>>, !.knownHolders.nodes = Founders], NoMark)
+        /\ replica = At(mark, NoMark) /\ writing = At(NoMark, NoMark)
         /\ surveyed = At(NoPosition, NoPosition) /\ raising = surveyed /\ covered = At(<<1, count>>, NoPosition)
         /\ group = Founders /\ inbox = At(<<>>, <<>>) /\ sent = {} /\ answers = {}
         /\ data = inbox /\ stored = inbox /\ inherited = replied /\ backup = NoBackup

@@ -140,6 +140,30 @@ def test_without_watermarks_the_nodes_that_were_added_count_as_holders():
 
 
 @pytest.mark.guarantee("DurableInv")
+@pytest.mark.parametrize("change", ["joins", "gets its vote", "is removed"])
+def test_without_watermarks_a_change_of_the_holders_hides_no_update(change):
+    """Node a restarts alone, as half of the holders that it knows, and its log is lost."""
+    world = running("ab")
+    if change == "is removed":
+        world.crash("a", cleanly=True)
+        world.run(until=lambda: world.disks["b"].mark.nodes == ("b",))
+    else:
+        world.relist(listed=frozenset("abc"), learners=frozenset("c" if change == "gets its vote" else ""))
+        world.run()
+        world.start("c")
+        world.run(only="c", until=lambda: "c" in world.group)
+        world.run(only="bc" if change == "joins" else "abc")
+        assert world.disks["c"].mark.holders == tuple("abc")
+    world.crash("abc", cleanly=True)
+    assert restarts(world, "a")
+    world.lose_watermarks()
+    world.lose_disk("a", "empty")
+    if change != "joins":
+        world.relist(listed=frozenset("b" if change == "is removed" else "abc"), learners=frozenset())
+    assert not restarts(world, "abc")
+
+
+@pytest.mark.guarantee("DurableInv")
 def test_watermarks_that_were_lost_catch_up_before_they_are_trusted():
     """Node a restarts the service, and fails as soon as the start has its number."""
     world = with_c_behind()

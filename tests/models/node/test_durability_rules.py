@@ -15,8 +15,8 @@ from vsync.node.durability.holders import Listing
 from vsync.node.durability.joins import Fate, fate_of
 from vsync.node.durability.list_changes import Copies, Risk, may_promote, removal_risk
 from vsync.node.durability.machine import DurabilityMachine, RaiseStarts, RaiseView
-from vsync.node.durability.marks import Known, Mark, position
-from vsync.node.durability.restarts import BEHIND, SHORT, Survey, Verdict, verdict_on
+from vsync.node.durability.marks import Known, KnownHolders, Mark, position
+from vsync.node.durability.restarts import BEHIND, SHORT, UNRECORDED, Survey, Verdict, verdict_on
 from vsync.node.values.eras import EPOCH_SECONDS
 from vsync.types import Address
 
@@ -65,6 +65,12 @@ def test_which_views_have_half_of_the_holders(listing, nodes, expected):
 
 # -- Restarts
 
+
+def recorded(nodes, **fields):
+    return replace(LOG, known_holders=KnownHolders(nodes=tuple(nodes), **fields))
+
+
+CHANGED = evolve(ABC, version=1)
 YOUNGER_FIRST = replace(LOG, nodes=tuple("cba"))
 VERDICTS = {
     "the others are down": (survey(a=LOG), Verdict("a")),
@@ -87,10 +93,34 @@ VERDICTS = {
     "a watermark that was never raised": (survey(Known(starts=1), a=replace(LOG, nodes=("a",))), Verdict("a")),
     "a doubt needs the last view": (survey(DOUBTED, a=LOG, b=LOG), waits("c")),
     "a doubted watermark is a lower bound": (survey(DOUBTED, a=OLD, b=OLD, c=OLD), waits("", BEHIND)),
-    "a majority vouches": (survey(Known(), a=LOG, b=LOG, c=EMPTY), Verdict("a")),
+    "a majority vouches": (survey(Known(), a=recorded("abc"), b=LOG, c=EMPTY), Verdict("a")),
+    "the records add up": (survey(Known(), a=recorded("ac"), b=recorded("bc"), c=EMPTY), Verdict("a")),
+    "a holder is not known as one": (
+        survey(Known(), a=recorded("ac"), b=recorded("ac"), c=EMPTY),
+        waits("", "the latest log may be lost at c"),
+    ),
+    "a known holder is absent": (
+        survey(Known(), a=replace(recorded("abc"), nodes=("a",)), b=EMPTY),
+        waits("c", "the latest log may be lost at b"),
+    ),
+    "logs without records vouch together": (survey(Known(), a=LOG, b=LOG, c=LOG), Verdict("a")),
+    "a record comes before them": (
+        survey(Known(), evolve(ABC, listed=frozenset("abcd")), a=recorded("a"), b=LOG, c=LOG, d=EMPTY),
+        waits("", "the latest log may be lost at d"),
+    ),
+    "one of them is lost": (survey(Known(), a=LOG, b=LOG, c=EMPTY), waits("", UNRECORDED)),
+    "one of them is absent": (survey(Known(), a=replace(LOG, nodes=("a", "b")), b=OLD), waits("c", UNRECORDED)),
+    "the list has changed since": (survey(Known(), CHANGED, a=recorded("abc"), b=LOG, c=LOG), waits("", UNRECORDED)),
+    "that change is recorded": (survey(Known(), CHANGED, a=recorded("abc", version=1), b=LOG, c=EMPTY), Verdict("a")),
+    "the cluster keeps no list": (survey(Known(), a=recorded("abc", version=1), b=LOG, c=EMPTY), Verdict("a")),
+    "a record of another era": (survey(Known(), a=LOG, b=recorded("abc", era=1), c=EMPTY), waits("", UNRECORDED)),
     "a lenient service needs the whole view": (
         survey(Known(), LENIENT, a=LOG, b=LOG, c=EMPTY),
         waits("", "the latest log may be lost at c"),
+    ),
+    "a lenient service waits for no other node": (
+        survey(Known(), LENIENT, a=replace(LOG, nodes=("a", "b")), b=EMPTY),
+        waits("", "the latest log may be lost at b"),
     ),
     "a lenient service needs no more": (survey(Known(), LENIENT, a=replace(LOG, nodes=("a",))), Verdict("a")),
     "a new service": (survey(Known(), a=EMPTY, b=EMPTY, c=DAMAGED), Verdict("a")),
@@ -107,7 +137,7 @@ VERDICTS = {
         waits("c"),
     ),
     "half of the holders do not vouch": (
-        survey(Known(), evolve(ABC, listed=frozenset("ab")), a=replace(LOG, nodes=("a", "b")), b=EMPTY),
+        survey(Known(), evolve(ABC, listed=frozenset("ab")), a=replace(recorded("ab"), nodes=("a", "b")), b=EMPTY),
         waits("", "the latest log may be lost at b"),
     ),
     "a log from before a restore is foreign": (
@@ -266,7 +296,7 @@ def write(machine):
 
 def cover(machine):
     machine.begin_raise(ABC, "abc", True)
-    machine.cover()
+    machine.cover(ABC)
 
 
 def test_opening_a_log_forgets_the_last_membership():
@@ -295,6 +325,20 @@ def test_opening_a_log_forgets_the_last_membership():
 )
 def test_what_a_restart_raises(given, effects):
     assert opened().restart(given, "y") == effects
+
+
+def test_a_forced_start_can_be_claimed_however_soon_it_follows_the_last_one():
+    machine, known = opened(), evolve(TRUSTED, starts=ERA - 1)
+    [used_up] = machine.restart(survey(known, a=LOG, forced=True), "y")
+    assert machine.may_claim(evolve(known, starts=used_up.number))
+
+
+@pytest.mark.parametrize(("earlier", "nodes"), [({}, "abcd"), ({"version": 1}, "abc"), ({"era": 1}, "abc")])
+def test_a_log_records_the_members_of_covered_views_under_one_list_and_era(earlier, nodes):
+    machine = serving(recorded("d", **earlier))
+    assert machine.next_mark().known_holders == machine.log.known_holders
+    cover(machine)
+    assert machine.next_mark().known_holders == KnownHolders(nodes=tuple(nodes))
 
 
 def test_a_start_is_claimed_only_if_neither_watermark_has_moved():

@@ -6,6 +6,7 @@ import pytest
 
 from vsync import Refused, tools
 from vsync.errors import InputError
+from vsync.node.durability import restarts
 from vsync.node.durability.joins import is_ahead
 from vsync.node.durability.marks import Mark
 from vsync.node.operations.operator_commands import force_restart, waiting_to_restart
@@ -26,14 +27,14 @@ class Total:
 class Tills:
     """Members at the nodes in `running`; node 4 has none. `errors` has what has ended them."""
 
-    def __init__(self):
-        self.running, self.items, self.errors = {1, 2, 3}, {}, {}
+    def __init__(self, *, is_named=True):
+        self.running, self.items, self.errors, self.is_named = {1, 2, 3}, {}, {}, is_named
 
     async def main(self, node):
         while node.number not in self.running:
             await asyncio.sleep(0.1)
         item = tools.Replicated(service := tools.Service(node, "till"), "total", Total)
-        tools.Recovery(service, nodes=node.cluster[:3])
+        tools.Recovery(service, nodes=node.cluster[:3] if self.is_named else ())
         try:
             async with service:
                 self.items[node.number] = item
@@ -184,6 +185,46 @@ def test_the_group_waits_when_the_nodes_that_continued_have_lost_everything():
 
     tills = Tills()
     simulate(tills.main, faults=faults, directories=True, seconds=15)
+
+
+def holders_of_the_farthest_log(marks, listing):
+    return listing.counted(restarts.best_of(marks))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_broken", [False, True])
+def test_the_group_waits_when_the_only_holder_that_missed_a_join_has_continued_and_is_lost(is_broken, monkeypatch):
+    """Nodes 2 and 3 look like a majority of the holders. The planted bug shows that the run gets to that point."""
+
+    async def faults(cluster):
+        async def lose_the_watermarks():
+            await cluster.lose_files(1)
+            await cluster.lose_files(3, "memory.*")
+
+        tills.running = {1, 2}
+        await asyncio.sleep(2)
+        await cluster.add()
+        await asyncio.sleep(4)
+        cluster.hang_disk(1)
+        tills.running.add(3)
+        await asyncio.sleep(0.4)
+        cluster.crash(1, 2, 3)
+        cluster.repair_disk(1)
+        tills.running = {1}
+        tills.items.clear()
+        cluster.start(1, 3)
+        await asyncio.sleep(10)  # the cluster first waits for node 2
+        assert await tills.items[1].update(100) == 100
+        await tills.restart(cluster, {1, 2, 3}, lose_the_watermarks)
+        await asyncio.sleep(7)  # empty nodes first listen for their old cluster
+        assert tills.values() == ({1: 0, 2: 0, 3: 0} if is_broken else {})
+        assert is_broken or cluster.nodes[2].status()["lacks_states"] == ["till"]
+        cluster.crash(1, 2, 3)
+
+    if is_broken:
+        monkeypatch.setattr(restarts, "sure_holders", holders_of_the_farthest_log)
+    tills = Tills(is_named=False)
+    simulate(tills.main, nodes=2, faults=faults, directories=True)
 
 
 @pytest.mark.slow

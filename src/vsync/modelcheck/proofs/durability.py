@@ -94,7 +94,16 @@ INVARIANTS = (
         "VouchedIsHighest",
         "no covered view is later than one that logs have vouched for",
         lambda s: forall(V, V, Q)(lambda x, v, h: given(s.vouched(x), s.covered(v, h))(at_most(v, x))),
-        because=("MajorityReaches",),
+        because=("MajorityReaches", "SureHoldersCount"),
+    ),
+    Invariant(
+        "SureHoldersCount",
+        "a voter that was in a covered view under the present list has counted in each later one, with only voters",
+        lambda s: forall(V, N, V, Q)(
+            lambda v, n, w, h: given(s.sure(v, n), s.covered(w, h), before(v, w))(
+                among(n, h), forall(N)(lambda m: given(among(m, h))(s.voter(m)))
+            )
+        ),
     ),
     Invariant(
         "Bound",
@@ -237,7 +246,7 @@ CONDITIONS = (
     "each start has a higher number than all before it, if need be by the clock",
     "a log keeps what was written, or is lost whole; no older copy is put back",
     "a trusted watermark keeps every raise, and an excluded node completes none",
-    "without watermarks, the farthest log names the holders that counted last",
+    "a voter that was in a covered view stays a holder while the list does not change",
     "a service that has shown something is never taken for a new one",
     "the members of an era show nothing once an operator has forced the next",
 )
@@ -280,8 +289,8 @@ PROOF = Proof(
     small=((2, 3, 1, 2), (2, 4, 1, 2)),
     planted={**MISTAKES, "QuorumsMiss": MEET},
     run=(
-        *("StartOver", "Apply", "Write", "Raise", "Show", "ChangeView", "Write", "Raise", "Remove", "EndGroup", "Lose"),
-        *("Restart", "EndGroup", "ForgetWatermarks", "Vouch", "RestartByLogs", "Force"),
+        *("StartOver", "Apply", "Write", "Raise", "Show", "ChangeView", "Write", "Remove", "Relist", "Raise"),
+        *("EndGroup", "Lose", "Restart", "EndGroup", "ForgetWatermarks", "Vouch", "RestartByLogs", "Force"),
     ),
     run_sizes=(3, 5, 1, 2),
 )

@@ -65,6 +65,8 @@ RELATIONS = (
     Relation("confirmed", (N, V, U), "the member has had the update in this view, and has logged it"),
     Relation("watermark", (V,), "the watermark is trusted, and has been raised to this view"),
     Relation("covered", (V, Q), "in this era, the view has been covered with these holders"),
+    Relation("voter", (N,), "the node is a voter in the present list"),
+    Relation("sure", (V, N), "under the present list, the voter was in this covered view; or it is a founder"),
     Relation("vouched", (V,), "logs have vouched for one that ends in this view, and no view has been covered since"),
     Relation("adopted", (V,), "the watermark was lost, and has been set to this view of a log"),
     Relation("shown", (V, U), "in this era, a client has been shown the update in this view"),
@@ -232,12 +234,29 @@ def view_logged(s: State, v: Term, holders: Term, q: Term) -> Formula:
     return subset(N, lambda n: among(n, q), lambda n: s.reached(n, v))
 
 
+def is_latest_covered(s: State, v: Term, *others: Term) -> Formula:
+    """No later view is covered: all members would have logged it, so none would be in v any more."""
+    return forall(V, Q)(lambda w, holders: given(s.covered(w, holders))(at_most(w, v)))
+
+
+def keeps_holders(s: State, v: Term, holders: Term, q: Term) -> Formula:
+    """A sure holder stays one, and beside it only voters count.  Spec: DurabilityDecisions!HoldersInView, Counted."""
+    only_voters = subset(N, lambda n: among(n, holders), s.voter)
+    return forall(V, N)(lambda x, n: given(s.sure(x, n))(among(n, holders), only_voters))
+
+
 @action("Recovery!Raise", "q, half of the holders, have logged v, and the watermark rises to it", v=V, holders=Q, q=Q)
 def raise_watermark(s: State, v: Term, holders: Term, q: Term) -> Step:
-    """The holders may be any nodes, and others each time."""
+    """The holders may be any nodes, and any others after each change of the list."""
+    guards = (is_live, is_latest_covered, has_half, view_logged, keeps_holders)
     return Step(
-        guards=[is_live(s, v), has_half(s, v, holders, q), view_logged(s, v, holders, q)],
-        changes=[put("watermark", v), put("covered", v, holders), become("vouched", nothing)],
+        guards=[guard(s, v, holders, q) for guard in guards],
+        changes=[
+            put("watermark", v),
+            put("covered", v, holders),
+            become("vouched", nothing),
+            grow("sure", lambda x, n: And(x == v, s.member(v, n), s.voter(n))),
+        ],
     )
 
 
@@ -251,7 +270,26 @@ def remove(s: State, v: Term, holders: Term, q: Term) -> Step:
     """The group need not be running.  Spec: DurabilityDecisions!MayRemove."""
     return Step(
         guards=[is_covered(s, v), has_half(s, v, holders, q), view_logged(s, v, holders, q)],
-        changes=[put("covered", v, holders)],
+        changes=[put("covered", v, holders), become("sure", nothing)],
+    )
+
+
+def nothing_covered(s: State, *others: Term) -> Formula:
+    """No view has been covered in this era."""
+    return forall(V, Q)(lambda v, holders: Not(s.covered(v, holders)))
+
+
+def are_first(s: State, voters: Set, founders: Set) -> Formula:
+    """Only the first list has founders. The first start waits for them, so each view has them as holders."""
+    return forall(N)(lambda n: given(founders(n))(nothing_covered(s)))
+
+
+@action("Recovery!Relist", "the list changes, and has these voters", voters=(N,), founders=(N,))
+def relist(s: State, voters: Set, founders: Set) -> Step:
+    """What the logs have recorded of the holders counts no more."""
+    return Step(
+        guards=[are_first(s, voters, founders)],
+        changes=[become("voter", lambda n: voters(n)), become("sure", lambda v, n: And(v == no_view, founders(n)))],
     )
 
 
@@ -335,9 +373,14 @@ def are_majority(s: State, v: Term, q: Term, holders: Term, listed: Term) -> For
     return forall(Q)(lambda later: given(between(holders, later, listed))(majority(q, later)))
 
 
-def holders_kept(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
-    """An assumption, which no node can check: views after v were covered with these holders, and only listed ones."""
-    return forall(V, Q)(lambda x, later: given(s.covered(x, later), before(v, x))(between(holders, later, listed)))
+def are_sure(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
+    """Each of the holders was in a covered view up to v.  Spec: DurabilityDecisions!SureHolders."""
+    return subset(N, lambda n: among(n, holders), lambda n: exists(V)(lambda x: And(s.sure(x, n), at_most(x, v))))
+
+
+def are_listed(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
+    """There are holders, and each voter is listed."""
+    return And(exists(N)(lambda n: among(n, holders)), subset(N, s.voter, lambda n: among(n, listed)))
 
 
 @action(
@@ -345,7 +388,7 @@ def holders_kept(s: State, v: Term, q: Term, holders: Term, listed: Term) -> For
 )
 def vouch(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Step:
     """That needs no watermark."""
-    guards = (are_intact, is_farthest, are_majority, holders_kept)
+    guards = (are_intact, is_farthest, are_majority, are_sure, are_listed)
     return Step(guards=[guard(s, v, q, holders, listed) for guard in guards], changes=[put("vouched", v)])
 
 
@@ -376,11 +419,6 @@ def force(s: State, n: Term) -> Step:
     return Step(guards=[], changes=[become(name, nothing) for name in ended])
 
 
-def nothing_covered(s: State, *others: Term) -> Formula:
-    """No view has been covered in this era."""
-    return forall(V, Q)(lambda v, holders: Not(s.covered(v, holders)))
-
-
 @action(
     "Recovery!StartOver", "an era has promised nothing yet, and a group starts in w", w=V, members=(N,), updates=(U,)
 )
@@ -390,7 +428,7 @@ def start_over(s: State, w: Term, members: Set, updates: Set) -> Step:
 
 
 ACTIONS = (
-    *(apply, change_view, end_group, write, lose, raise_watermark, remove, show),
+    *(apply, change_view, end_group, write, lose, raise_watermark, remove, relist, show),
     *(restart, forget_watermarks, vouch, restart_by_logs, force, start_over),
 )
 
@@ -434,6 +472,7 @@ MISTAKES = {
     "TrustsLostWatermark": replacing(restart, "a lost watermark is taken for one at zero", is_trusted),
     "ReusesNumber": replacing(restart, "a restart has the number of an earlier one", is_newest),
     "HalfVouches": replacing(vouch, "half of the holders vouch for a log", are_majority, are_half),
-    "VouchesForOtherHolders": replacing(vouch, "logs vouch although a later view had other holders", holders_kept),
+    "VouchesForOtherHolders": replacing(vouch, "logs count holders that no covered view has had", are_sure),
+    "DropsHolders": replacing(raise_watermark, "a holder counts no more, though it is listed", keeps_holders),
     "StartsEmpty": replacing(start_over, "a service that has run is taken for a new one", nothing_covered),
 }

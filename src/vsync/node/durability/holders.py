@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import frozen
 
-from vsync.node.durability.marks import Mark
+from vsync.node.durability.marks import KnownHolders, Mark
 
 
 @frozen
@@ -24,6 +24,7 @@ class Listing:
     named: frozenset[str] = frozenset()  # the only nodes that may have a member; empty means any
     learners: frozenset[str] = frozenset()
     non_voters: frozenset[str] = frozenset()
+    version: int = 0  # how often the list has changed
     era: int = 0  # that of the cluster's last forced quorum
     strict: bool = True  # whether an update needs half of the holders; False with ``prefer_availability``
 
@@ -31,6 +32,11 @@ class Listing:
     def possible(self) -> frozenset[str]:
         """The listed nodes that may have a member."""
         return self.listed & self.named if self.named else self.listed
+
+    @property
+    def countable(self) -> frozenset[str]:
+        """The nodes that count in a quorum, if they are holders."""
+        return self.possible - self.learners - (self.non_voters - self.named)
 
     def expected(self, present: Collection[str]) -> frozenset[str]:
         """The nodes that a first start waits for. If an absent one without a vote has a log, the watermark shows it."""
@@ -40,8 +46,7 @@ class Listing:
     def counted(self, mark: Mark) -> frozenset[str]:
         """The holders of a log that count now. Those without a vote count only if there are no others."""
         holders = self.possible.intersection(mark.holders)
-        voting = holders - self.learners - (self.non_voters - self.named)
-        return voting or holders
+        return (holders & self.countable) or holders
 
     def has_half(self, mark: Mark) -> bool:
         """Whether the view of a mark has enough holders to acknowledge an update."""
@@ -51,10 +56,16 @@ class Listing:
         """The holders in a new view. A node stays a holder after its member has failed, because it keeps its log."""
         return tuple(sorted(self.listed.intersection((*mark.holders, *nodes))))
 
+    def known_after_cover(self, earlier: KnownHolders, mark: Mark) -> KnownHolders:
+        """The known holders after the view of a mark is covered. Those of another era or list say nothing now."""
+        kept = earlier.nodes if (earlier.era, earlier.version) == (mark.era, self.version) else ()
+        return KnownHolders(mark.era, self.version, tuple(sorted({*kept, *mark.nodes})))
+
     def as_json(self) -> dict[str, Any]:
         """The list as the specification has it."""
         roles = {"listed": self.listed, "named": self.named, "learners": self.learners, "nonVoters": self.non_voters}
-        return {name: sorted(nodes) for name, nodes in roles.items()} | {"era": self.era, "strict": self.strict}
+        others = {"version": self.version, "era": self.era, "strict": self.strict}
+        return {name: sorted(nodes) for name, nodes in roles.items()} | others
 
 
 def is_half(nodes: Collection[str], holders: Collection[str]) -> bool:

@@ -72,6 +72,7 @@ class DurabilityMachine:
         self.writing: Mark | None = None  # the mark of the write in flight
         self.raising = 0  # the position to which it is raising the watermark
         self.covered = 0  # the position up to which it may reply
+        self.known_holders = log.known_holders  # what its next write records of the holders
         self.replied = 0  # how many updates it has replied to
 
     @property
@@ -91,6 +92,7 @@ class DurabilityMachine:
             "writing": (self.writing or Mark()).as_json(),
             "raising": as_pair(self.raising),
             "covered": as_pair(self.covered),
+            "knownHolders": self.known_holders.as_json(),
             "replied": self.replied,
         }
 
@@ -118,7 +120,7 @@ class DurabilityMachine:
         covered = self.covered
         if not covered and self.log.starts == self._replica.starts:  # it has rejoined, or the list has changed
             covered = self.log.covered
-        return replace(self._replica, updates=self.updates, covered=covered)
+        return replace(self._replica, updates=self.updates, covered=covered, known_holders=self.known_holders)
 
     def may_acknowledge(self, starts: int, view: int, updates: int) -> bool:
         """Whether the replies may go that were held when the replica was at this point."""
@@ -151,7 +153,7 @@ class DurabilityMachine:
         if self.surveyed > survey.known.view:
             effects.append(RaiseView(self.surveyed))
         if survey.forced:  # this uses up the operator's order, which must not apply to a later restart
-            effects.append(RaiseStarts(survey.known.starts + 1))
+            effects.append(RaiseStarts(restarts.starts_at_restart(survey)))
         return effects
 
     @action("Durability!Claim")
@@ -255,10 +257,11 @@ class DurabilityMachine:
         return [RaiseView(self.raising)]
 
     @action("Durability!Cover")
-    def cover(self) -> list[Effect]:
-        """Learn that the raise is complete."""
+    def cover(self, listing: Listing) -> list[Effect]:
+        """Learn that the raise is complete, which began with this list."""
         assert self.raising
         self.covered, self.raising = self.raising, 0
+        self.known_holders = listing.known_after_cover(self.known_holders, self._replica)
         return []
 
     @action("Durability!Acknowledge")

@@ -15,6 +15,21 @@ RESTARTS_MAX: Final = 32
 VIEW_BITS: Final = 32
 
 
+class KnownHolders(Struct, frozen=True, array_like=True):
+    """The ``nodes`` that a log has seen in covered views, in one ``era`` and under one ``version`` of the list.
+
+    While that list lasts, every later view has them as holders. That matters only if the watermarks are lost.
+    """
+
+    era: int = 0
+    version: int = 0
+    nodes: tuple[str, ...] = ()
+
+    def as_json(self) -> dict[str, Any]:
+        """The record as the specification has it."""
+        return {"era": self.era, "version": self.version, "nodes": list(self.nodes)}
+
+
 class Mark(Struct, frozen=True, omit_defaults=True):
     """How far a log or a replica goes. It is stored in logs and backups, so its fields keep their names."""
 
@@ -31,6 +46,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     replaces_damaged: bool = False  # of an empty log: it does not show that the service is new
     may_be_short: bool = False  # of a log that has lost the record of its progress: it may lack its end
     covered: int = 0  # of a log: the position of the latest view that its member saw covered
+    known_holders: KnownHolders = KnownHolders()  # of a log; older releases have recorded none
 
     @property
     def is_restored(self) -> bool:
@@ -50,6 +66,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
             "era": self.era,
             "restarts": [source._common() | {"sufficed": source.sufficed} for source in self.restarts],
             "covered": as_pair(self.covered),
+            "knownHolders": self.known_holders.as_json(),
             "damaged": self.replaces_damaged,
             "short": self.may_be_short,
         }

@@ -22,6 +22,7 @@ from vsync.node.values.eras import clock_of, next_era
 
 BEHIND: Final = "the group has gone farther than any of these logs"
 SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sqlite-progress is missing or damaged"
+UNRECORDED: Final = "the watermarks may be lost, and no log shows which nodes of the present list have held the service"
 
 Marks = Mapping[str, Mark]
 """The marks of the members in a lobby, by their nodes."""
@@ -116,16 +117,37 @@ def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
         return Verdict(missing=missing) if missing else Verdict(first)
     intact = {node for node, mark in marks.items() if mark.starts and not mark.may_be_short}
     if holders:
+        sure = sure_holders(marks, listing)
+        if not sure and listing.version == 0 and intact >= holders:  # no view is covered yet, or the logs are older
+            sure = holders
+        if not sure:
+            return Verdict(missing=holders.difference(marks), doubt=UNRECORDED)
         # Each acknowledged update is at half of the holders. Any node without an intact log may have become one since.
-        holders |= listing.expected(marks) - intact
-        is_witnessed = is_majority(intact, holders)
+        is_witnessed = is_majority(intact, sure | (listing.expected(marks) - intact))
     else:
         # An acknowledged update may be at just one member of the last view.
         is_witnessed = best.starts > 0 and intact.issuperset(best.nodes)
     if is_witnessed:
         return Verdict(first)
     lost = " and ".join(sorted(marks.keys() - intact))
-    return Verdict(missing=holders.difference(marks), doubt=f"the latest log may be lost at {lost}")
+    missing = listing.expected(marks).difference(marks) if holders else frozenset()
+    return Verdict(missing=missing, doubt=f"the latest log may be lost at {lost}")
+
+
+def sure_holders(marks: Marks, listing: Listing) -> frozenset[str]:
+    """The nodes that count as holders in any view that was covered after these logs.
+
+    The holders in the farthest log would not do. Suppose that c joins a and b, and that only b and c log that view.
+    Then a can restart alone, as half of the holders that it knows. So b and c are no majority.
+
+    Nor does a record from before a change of the list help: nodes may have been added, acknowledged updates, and been
+    removed again. A cluster that keeps no list counts its versions from 0 at each start.
+    """
+    era, nodes = best_of(marks).era, set[str]()
+    for mark in marks.values():
+        if mark.known_holders.era == era and mark.known_holders.version >= listing.version:
+            nodes.update(mark.known_holders.nodes)
+    return listing.countable & nodes
 
 
 def is_new(marks: Marks, known: Known) -> bool:
@@ -183,10 +205,16 @@ def reloaded(log: Mark, survey: Survey, starter: str) -> Mark:
     return replace(mark, holders=holders_at_start(log, survey), era=era)
 
 
+def starts_at_restart(survey: Survey) -> int:
+    """The watermark of the starts once a member has decided to restart. A raise uses up the order of an operator."""
+    return survey.known.starts + 1 if survey.forced else survey.known.starts
+
+
 def next_starts(log: Mark, survey: Survey) -> int:
     """A number that no earlier start has had, even one that nobody present knows of."""
     known = survey.known
-    last = max(log.starts, known.last_start, survey.listing.era)  # members use the era of a forced quorum as a start
+    used = max(known.last_start, starts_at_restart(survey))  # a start with that number could not be claimed
+    last = max(log.starts, used, survey.listing.era)  # members use the era of a forced quorum as a start
     may_repeat = log.starts > 0 and not known.is_trusted  # an absent log may have the next number
     starts = next_era(last, survey.clock) if starts_over(log, survey) or may_repeat else last + 1
     return max(starts, known.era)  # or the group's logs would count as from before the restore

@@ -78,7 +78,7 @@ class Coverage:
             effects = machine.begin_raise(listing, logged, self._all_know_eras)
             await self._driver.carry_out(effects, self._member.process)
             if machine.raising:
-                self._driver.record(machine.cover())
+                self._driver.record(machine.cover(listing))
                 self._writer.acknowledge()
             self._decide()
         elif logged and machine.needs_era(listing, self._all_know_eras):

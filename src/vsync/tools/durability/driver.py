@@ -40,6 +40,7 @@ class MachineDriver:
             named=self._named,
             learners=frozenset(node for node, role in roles.items() if role == "learner"),
             non_voters=frozenset(node for node, role in roles.items() if role == "non-voter"),
+            version=int(status.get("list_version", 0)),
             era=int(status.get("era", 0)),
             strict=not status.get("prefer_availability"),
         )

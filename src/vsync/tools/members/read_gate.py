@@ -7,7 +7,7 @@ barrier. Otherwise it returns at once, and sends nothing.
 
 Positions are values of ``Member.applied``, which counts the events of one member.
 
-Spec: Reads (IsEverywhere, PassGate, PassBarrier).
+Spec: Reads (IsDurable, IsEverywhere, PassGate, PassBarrier).
 """
 
 from __future__ import annotations
@@ -46,7 +46,10 @@ class ReadGate:
         return seen <= self.everywhere
 
     def is_durable(self, seen: int) -> bool:
-        """Whether a read that depends on the events up to a position may return. Without a log, each may."""
+        """Whether a read that depends on the events up to a position may return. Without a log, each may.
+
+        Spec: Reads!IsDurable.
+        """
         return self.is_everywhere(seen) or not self._member.is_logged
 
     async def read(self, replica: Replica, read: Callable[[], T]) -> T:

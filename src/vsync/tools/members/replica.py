@@ -122,6 +122,8 @@ class Replica(Transferable):
         """Note that all members have logged an update of this process, which was sent after so many changes.
 
         If it is the only change since, they have logged all that this replica has. So reading it needs no barrier.
+
+        Spec: Reads!EndsWith.
         """
         if self.changes == changes_before + 1 and self.changed_by == self._member.group.me:
             self.changed_at = 0

@@ -86,8 +86,7 @@ def test_the_formulas_of_durability_hold_in_the_runs_of_the_tie(tmp_path: Path) 
     model = select(load_models(spec_directory()), ["MCProveRecoveryScripted"])[0]
     invariants = " ".join(formula for _, formula, _ in THEOREM.findall(text))
     (tmp_path / "Stated.cfg").write_text(
-        f"{model.config_text.partition('SPECIFICATION')[0]}SPECIFICATION StatedSpec\n"
-        f"INVARIANTS {invariants} NamesTheHolders\n"
+        f"{model.config_text.partition('SPECIFICATION')[0]}SPECIFICATION StatedSpec\nINVARIANTS {invariants}\n"
     )
     result = run_tlc(
         tmp_path / "Stated.tla",

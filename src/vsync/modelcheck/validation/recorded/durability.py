@@ -82,7 +82,7 @@ class _Service:
             "BeginWrite": {},
             "EndWrite": {},
             "Raise": {"listing": self._listing, "logged": self.nodes.set, "know_eras": truth},
-            "Cover": {},
+            "Cover": {"listing": self._listing},
             "Acknowledge": counts,
             "Remove": {"m": self.nodes, "copies": self._copies},
             "Promote": {"copies": self._copies, "waited": truth},
@@ -100,7 +100,8 @@ class _Service:
         if name not in ("Remove", "Promote"):
             marks = dict.fromkeys(("log", "replica", "writing"), self._mark)
             positions = dict.fromkeys(("surveyed", "raising", "covered"), _position)
-            fields["after"] = _record(line["variables"], marks | positions, phase=_text, fate=_text, replied=_number)
+            others = {"phase": _text, "fate": _text, "knownHolders": self._known_holders, "replied": _number}
+            fields["after"] = _record(line["variables"], marks | positions | others)
         return record(fields)
 
     def _starter(self, name: str) -> int:
@@ -115,17 +116,21 @@ class _Service:
             era=_number,
             restarts=self._sources,
             covered=_position,
+            knownHolders=self._known_holders,
             damaged=truth,
             short=truth,
         )
         return self.marks.setdefault(text, len(self.marks) + 1)
+
+    def _known_holders(self, known: Line) -> str:
+        return _record(known, {}, era=_number, version=_number, nodes=self.nodes.set)
 
     def _sources(self, sources: Sequence[Line]) -> str:
         return f"<<{', '.join(_record(source, self._source, sufficed=truth) for source in sources)}>>"
 
     def _listing(self, listing: Line) -> str:
         roles = dict.fromkeys(("listed", "named", "learners", "nonVoters"), self.nodes.set)
-        return _record(listing, roles, era=_number, strict=truth)
+        return _record(listing, roles, version=_number, era=_number, strict=truth)
 
     def _copies(self, copies: Line) -> str:
         nodes = dict.fromkeys(("states", "latest", "holders", "listed"), self.nodes.set)
