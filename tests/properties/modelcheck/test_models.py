@@ -27,7 +27,7 @@ from vsync.modelcheck.catalog.running import (
     refuse_empty,
     run_models,
 )
-from vsync.modelcheck.tlc.reached import watching
+from vsync.modelcheck.tlc.reached import reached_in, watching
 from vsync.modelcheck.tlc.shared_jvm import can_share
 from vsync.modelcheck.tlc.tlc import TlcResult, Verdict
 
@@ -303,6 +303,7 @@ def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
     assert (enough.reasons, found.reasons) == ((), ())
     assert "holds in 1 random runs" in " ".join(printed([enough]).split())
     assert update_pins([enough]) == ()
+    assert list(reached_in(enough.tlc.printed)) == ["FarInv"], "once in a run: a line for each state would be slow"
 
 
 @pytest.mark.parametrize(

@@ -61,11 +61,13 @@ def watching(
 ) -> tuple[str, str]:
     """Returns the text of a module that watches these formulas in `module`, and what its configuration needs for that.
 
-    `library` names further directories of modules. Without `once`, a formula may be reported repeatedly: the
-    workers of TLC's simulation mode do not see what an ASSUME puts into the registers that remember a report. With
-    `premises`, the module needs those of `premise_modules`.
+    `library` names further directories of modules. Without `once`, a formula is reported again in each random run:
+    the workers of TLC's simulation mode do not see what an ASSUME puts into the registers that remember a report, so
+    these are cleared when a run starts. Then, or with `premises`, the module needs those of `premise_modules`.
     """
-    extended = [path.stem for path in watched_modules(module, reaches, library)] + ["VsyncLast"] * bool(premises)
+    extended = [path.stem for path in watched_modules(module, reaches, library)]
+    if premises or not once:
+        extended.append("VsyncLast")
     formulas = {name: name for name in reaches} | {each.label: f"VsyncPremises!{each.label}" for each in premises}
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
     lines += [f"ASSUME \\A i \\in 1..{len(formulas)} : VsyncTLC!TLCSet(i, FALSE)"]
@@ -75,7 +77,7 @@ def watching(
         reported = f"VsyncTLC!TLCGet({number})"
         if not once:
             cleared = f"~ VsyncTLC!TLCSet({number}, FALSE)"
-            reported = f"(IF VsyncPremises!VsyncAtStart(0) THEN {cleared} ELSE {reported})" if premises else "FALSE"
+            reported = f"(IF VsyncPremises!VsyncAtStart(0) THEN {cleared} ELSE {reported})"
         lines.append(f"VsyncWatch{number} == {reported} \\/ {formula} \\/ ({report})")
         config.append(f"{kind_of(name)} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
