@@ -575,8 +575,18 @@ SnapshotInv ==
     \A p \in Members(LastView) : \A s \in snapshots[p] : \A i \in DOMAIN events :
         events[i].view.id = s.view => s.state = GroupState(i)
 
-(* A new state is started only when no member has one, and no running site  *)
-(* keeps one for the joiner that starts it.                                 *)
+(* A process that is not excluded starts a new state only when no member    *)
+(* has one, and no running site keeps one for it.                           *)
+NewStateProp ==
+    [][\A p \in Process \ failed :
+        Found(p) =>
+            /\ \A q \in Members(CurrentView(p)) : ~ complete[q]
+            /\ \A q \in Process \ (crashed \cup failed) : SnapshotFor(q, JoinView(p)) = {}]_vars
+
+(* The same of every process. This holds unless a joiner is excluded        *)
+(* wrongly after all its elders have failed. The survivors then start a new *)
+(* state without it, and it may start another in its old view, which        *)
+(* reaches no survivor.                                                     *)
 LostOnlyWithAllProp ==
     [][\A p \in Process :
         Found(p) =>
@@ -641,5 +651,5 @@ StateTransferNext ==
 
 StateTransferSpec == TransferInit /\ [][StateTransferNext]_vars
 
-THEOREM StateTransferSpec => [](StateAtJoinInv /\ WindowInv) /\ LostOnlyWithAllProp
+THEOREM StateTransferSpec => [](StateAtJoinInv /\ WindowInv) /\ NewStateProp
 =============================================================================

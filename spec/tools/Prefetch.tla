@@ -127,6 +127,9 @@ Leave ==
 (* Right State. A joiner has each update once, and in order.                *)
 RightStateInv == phase = "member" => replica = state
 
+(* Fetch Ends. A joiner gets the last piece, or gives up.                   *)
+FetchEndsProp == phase = "fetching" ~> phase # "fetching"
+
 (* Joins. A failed prefetch delays a join, but does not prevent it.         *)
 JoinsProp == phase = "joining" ~> phase # "joining"
 

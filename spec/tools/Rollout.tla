@@ -25,6 +25,7 @@ vars == <<view, number, tool, copy, proposals>>
 In == {view[i] : i \in DOMAIN view}
 
 RolloutTypeOK ==
+    /\ view # <<>> /\ Len(view) = Cardinality(In)
     /\ In \subseteq Member /\ proposals \subseteq 1..number
     /\ tool \in [Member -> {"absent", "pending", "enabled"}]
     /\ copy \in [Member -> Nat]
@@ -90,6 +91,9 @@ AllOrNoneInv == \A p \in In : (tool[p] = "enabled") = IsEnabled
 
 (* Agreement. The members that have the tool have the same state of it.     *)
 AgreementInv == \A p, q \in In : tool[p] # "absent" /\ tool[q] # "absent" => copy[p] = copy[q]
+
+(* Enabling. A tool that all members have does not stay pending.            *)
+EnablingProp == (\A p \in In : tool[p] = "pending") ~> (\E p \in In : tool[p] # "pending")
 
 (****************************************************************************)
 (* The specification                                                        *)

@@ -103,7 +103,7 @@ class Evidence:
     def refinements(self) -> Iterator[Row]:
         """Yields for each model in which a protocol with multicasts refines the service: its bounds and size."""
         for model in self.models:
-            is_listed = re.fullmatch(rf"MC{model.checks}(Service.*|Full|RefinesFull|Random)", model.name)
+            is_listed = re.fullmatch(rf"MC{model.checks}(Service.*|Full|RefinesFull|Random|ManyRuns)", model.name)
             if is_listed and model.kind == "refinement" and model.checks in MULTICASTING:
                 yield _refinement(model)
 
@@ -215,7 +215,7 @@ class Evidence:
 
 
 def _refinement(model: Model) -> Row:
-    size = f"{model.random.runs} random runs" if model.random else f"{model.states or 0:,}"
+    size = f"{model.random.runs:,} random runs" if model.random else f"{model.states or 0:,}"
     return f"`{model.checks}`", _marked(f"`{model.name}`", model.in_ci), model.note, size
 
 

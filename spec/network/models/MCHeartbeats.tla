@@ -28,6 +28,11 @@ Spec ==
 AccurateInv == \A c \in Pairs : {c, <<c[2], c[1]>>} \cap spoilt = {} => Accurate(c[1], c[2])
 CheapInv == events = 0 => Cheap
 
+(* Always true, but it makes TLC compute the sets of a state. In random     *)
+(* runs it otherwise keeps each as a formula over the state before, so that *)
+(* a step costs more the later it comes.                                    *)
+ComputedInv == all = all
+
 (* The oldest has been down for long, and the others hear each other.       *)
 SometimesWithoutOldestInv == ~ (down[Oldest] = Horizon /\ \E x \in Arriving : x.type = "answer")
 

@@ -14,6 +14,10 @@ KeepsPartialCopy == copy
 (* The member keeps no changes after its last piece.                        *)
 TailEndsEarly(m) == IsSending(m)
 
+(* The member sends a piece only while it has changes, so without updates   *)
+(* the last piece never comes.                                              *)
+SendsOnlyChanges(m) == kept[m].tail # <<>> /\ ~ kept[m].complete
+
 (* The donor offers the same tail at each join.                             *)
 NeverForgets(m) == kept[m]
 =============================================================================

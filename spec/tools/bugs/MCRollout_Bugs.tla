@@ -11,6 +11,9 @@ UsedAtOnce(p) == tool[p] # "absent"
 (* The GBCAST counts in a later view, too.                                  *)
 CountsInAnyView(n) == TRUE
 
+(* The GBCAST counts only in the view after the one in which it was sent.   *)
+CountsInNextView(n) == n + 1 = number
+
 (* A member without the tool may join after it was enabled.                 *)
 AnybodyJoins(hasIt) == TRUE
 =============================================================================

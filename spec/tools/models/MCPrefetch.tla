@@ -14,8 +14,12 @@ Next ==
                          \/ Forget(m) \/ Join(m)
     \/ Receive \/ GiveUp \/ Leave
 
+(* Under LiveSpec, a member sends its last piece in the end. The joiner has *)
+(* to give up only if its member has forgotten it: otherwise, giving up     *)
+(* would hide that no fetch can succeed.                                    *)
 Spec     == PrefetchInit /\ [][Next]_vars
-LiveSpec == Spec /\ \A m \in Member : WF_vars(Join(m))
+LiveSpec == /\ Spec /\ WF_vars(Receive) /\ WF_vars((\A m \in Member : kept[m].ticket # ticket) /\ GiveUp)
+            /\ \A m \in Member : SF_vars(Len(pieces) < Window /\ Send(m, TRUE)) /\ WF_vars(Join(m))
 
 SometimesOnlyTheTailInv ==
     ~ \E m \in Member : phase = "joining" /\ kept[m].complete /\ Fits(m) /\ copy.data # <<>> /\ kept[m].tail # <<>>

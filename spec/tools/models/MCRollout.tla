@@ -14,5 +14,8 @@ Next ==
 
 Spec == RolloutInit(1) /\ [][Next]_vars
 
+(* The views are bounded, so in the end one of them lasts long enough.      *)
+LiveSpec == Spec /\ WF_vars(Propose) /\ WF_vars(Enable(number))
+
 SometimesAllUseItInv == ~ (In = Member /\ \A p \in In : copy[p] > 0)
 =============================================================================

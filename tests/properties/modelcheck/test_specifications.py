@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.locate import docs_directory, module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.tla_source import modules_used, read_module
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, find_jar, find_java, run_tlc
@@ -23,6 +23,8 @@ ARGUMENTS = {
     "Transactions": r"({Asked(t, m) : t \in Askers, m \in Modes})",
 }
 COMMAND = re.compile(r"^tlc (\S+) (\w+)(?: +(\w+))?", re.MULTILINE)
+RUNS_MIN = 1000
+TOO_FEW_RUNS = re.compile(r"^\| `(\w+)` \| (\d+) \| [\d.]+ s \|$", re.MULTILINE)
 README = (spec_directory() / "README.md").read_text(encoding="utf-8")
 
 
@@ -40,25 +42,15 @@ def test_each_guarantee_of_the_service_has_a_model_that_fails_without_it() -> No
     assert set(clauses) <= {name for bug in bugs for name in re.findall(r"(\w+) <- Anything", bug.config_text)}
 
 
-RUNS_MIN = 1000
-FEW_RUNS = {
-    # Each step of these has TLC evaluate a refinement, or restatements of the guards.
-    "Abcast": 40, "Cbcast": 40, "CbcastLists": 40, "CoordinatorCohort": 100, "Discovery": 300, "FailureDetector": 30,
-    "Flush": 40, "Gbcast": 100, "GroupService": 20, "Groups": 30, "Heartbeats": 100, "Lease": 30, "Link": 30,
-    "Ownership": 200, "PRMulticasts": 12, "PRRecovery": 30, "PRSiteViews": 25, "Reads": 200, "Replicas": 50,
-    "Semaphores": 30, "SiteViews": 60, "StateStream": 50, "StateTransfer": 50, "System": 10, "Transactions": 30,
-    "Watermarks": 100,
-}  # fmt: skip
-"""The modules that have no model with so many random runs yet, and the most that one makes."""
-
-
 def test_a_module_with_random_models_has_one_with_many_runs() -> None:
-    """A few runs show only that the common steps are right. With the guarantees alone, a thousand are often cheap."""
+    """A few runs show only that the common steps are right. The manual names each exception, with its true number."""
     most: dict[str, int] = {}
     for model in MODELS.values():
         if model.random and model.verdict == "holds":
             most[model.checks] = max(most.get(model.checks, 0), model.random.runs)
-    assert {module: runs for module, runs in most.items() if runs < FEW_RUNS.get(module, RUNS_MIN)} == {}
+    manual = (docs_directory() / "concepts" / "verification.md").read_text(encoding="utf-8")
+    admitted = {module: int(runs) for module, runs in TOO_FEW_RUNS.findall(manual)}
+    assert {module: runs for module, runs in most.items() if runs < RUNS_MIN} == admitted
 
 
 def test_the_model_of_the_service_has_each_guarantee_of_the_checker() -> None:

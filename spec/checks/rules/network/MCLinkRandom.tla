@@ -32,6 +32,11 @@ RandomNext ==
 
 RandomSpec == Init /\ [][RandomNext]_mcVars
 
+(* Always true, but it makes TLC compute the sets of a state. In random     *)
+(* runs it otherwise keeps them as formulas, and may fail to evaluate these *)
+(* later.                                                                   *)
+ComputedInv == vars = vars
+
 (* Only a running end has links, and a site runs one end at a time.         *)
 EndsInv == \A p \in Address : IF p \in up THEN \A q \in up : q[1] = p[1] => q = p ELSE linked[p] = {}
 

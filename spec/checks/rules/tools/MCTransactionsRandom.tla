@@ -16,17 +16,38 @@ Under(t, a) == SubSeq(t, 1, IF Len(a) < Len(t) THEN Len(a) ELSE Len(t)) = a
 Free(t) == \A i \in DOMAIN waiting : ~ Under(waiting[i].of, t) /\ ~ Under(t, waiting[i].of)
 Busy(t) == \E x \in held : Under(x.of, t)
 
+(* Transaction t asks for a lock in mode m.                                 *)
+Asks(t, m) ==
+    \E x \in {Asked(t, m)} :
+        Free(t) /\ (\A y \in held : Under(y.of, t) => y.of = t) /\ Ask(x) /\ Called("ask", t, x)
+
+(* Transaction t commits, aborts or fails.                                  *)
+Ends(t) ==
+    Busy(t) /\ \/ Free(t) /\ Commit(t) /\ Called("commit", t, NoLock)
+               \/ Abort(t) /\ Called("abort", t, NoLock)
+               \/ Len(t) = 1 /\ Fail({t[1]}) /\ Called("abort", t, NoLock)
+
+(* A request is withdrawn.                                                  *)
+Withdraws == \E i \in DOMAIN waiting : Withdraw(i) /\ Called("withdraw", waiting[i].of, waiting[i])
+
 RandomNext ==
-    \/ \E m \in Modes : TRUE /\ \E t \in Nested : \E x \in {Asked(t, m)} :
-            Free(t) /\ (\A y \in held : Under(y.of, t) => y.of = t) /\ Ask(x) /\ Called("ask", t, x)
-    \/ TRUE /\ \E t \in Nested \cup {<<1>>} :
-        Busy(t) /\ \/ Free(t) /\ Commit(t) /\ Called("commit", t, NoLock)
-                   \/ Abort(t) /\ Called("abort", t, NoLock)
-                   \/ Len(t) = 1 /\ Fail({t[1]}) /\ Called("abort", t, NoLock)
-    \/ \E i \in DOMAIN waiting : Withdraw(i) /\ Called("withdraw", waiting[i].of, waiting[i])
+    \/ \E m \in Modes : TRUE /\ \E t \in Nested : Asks(t, m)
+    \/ TRUE /\ \E t \in Nested \cup {<<1>>} : Ends(t)
+    \/ Withdraws
 
 RandomSpec ==
     TransactionsInit /\ committed = <<>> /\ call = <<"", <<>>, NoLock>> /\ [][RandomNext]_<<vars, committed, call>>
+
+(* The same steps, for many runs. Settling a request is expensive, so each  *)
+(* request is a disjunct of its own, and TLC computes only the one it       *)
+(* takes.                                                                   *)
+ManyRunsNext ==
+    \/ \E m \in Modes, t \in Nested : Asks(t, m)
+    \/ \E t \in Nested \cup {<<1>>} : Ends(t)
+    \/ Withdraws
+
+ManyRunsSpec ==
+    TransactionsInit /\ committed = <<>> /\ call = <<"", <<>>, NoLock>> /\ [][ManyRunsNext]_<<vars, committed, call>>
 
 Requests == {waiting[i] : i \in DOMAIN waiting}
 Reaches(x, y) == IF x.scans /\ ~ y.scans THEN Under(y.key, x.key) ELSE <<x.key, x.scans>> = <<y.key, y.scans>>
