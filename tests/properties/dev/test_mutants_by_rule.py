@@ -194,6 +194,35 @@ Flow == /\ ~ Shut
 
 @pytest.mark.java
 @pytest.mark.slow
+def test_a_permutation_of_a_successor_violates_no_action_property(tank, tmp_path):
+    """With symmetry, two runs reach the same state under other names. No mutant here can lower a level."""
+    (tank / "Tank.tla").write_text(
+        r"""---- MODULE Tank ----
+EXTENDS Naturals, TLC
+CONSTANT Tanks
+VARIABLE level
+Fill(t) == /\ level[t] \in 0..8 /\ \A u \in Tanks : level[t] <= level[u]
+           /\ level' = [level EXCEPT ![t] = @ + 1]
+Spec == level = [t \in Tanks |-> 0] /\ [][\E t \in Tanks : Fill(t)]_level
+Symmetry == Permutations(Tanks)
+RisesProp == [][\A t \in Tanks : level'[t] >= level[t]]_level
+====
+"""
+    )
+    folder = tank / "models" / "Tank"
+    (folder / "models.toml").write_text((folder / "models.toml").read_text().partition("[MCTankLive]")[0])
+    for name in MODELS.keys() - {"MCTank"}:
+        (folder / f"{name}.cfg").unlink()
+    (folder / "MCTank.cfg").write_text(
+        "CONSTANT Tanks = {a, b, c} SPECIFICATION Spec SYMMETRY Symmetry PROPERTY RisesProp"
+    )
+    report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path, "--effort", "3")[1]
+    assert "survived" in (outcomes := {each["outcome"] for each in report["spec"]})
+    assert "killed" not in outcomes
+
+
+@pytest.mark.java
+@pytest.mark.slow
 def test_the_search_continues_past_a_rule_to_a_guarantee(tank, tmp_path):
     """Each of these breaks the rule first. A mutant inside the text of a guarantee does not violate it."""
     (tank / "Tank.tla").write_text(

@@ -210,7 +210,7 @@ class _Search:
             state, original = states[here], self.graph.after(here)
             after = dict(each for action in self.evaluator.actions for each in self._by(action, here, state).items())
             new = (after[key] for key in after if key not in original)
-            by_steps = filter(None, (self.evaluator.violated_by_step(state, each, self.names) for each in new))
+            by_steps = filter(None, (self._violated_by_step(state, each) for each in new))
             try:
                 if found := self._violated_in(here, state) or next(by_steps, None) or self._violated_with_mutant(state):
                     return found
@@ -263,7 +263,7 @@ class _Search:
             run.append(successors[here])
             if step % STRIDE == 0 and (violated := self._violated_in(here, run[-1])):
                 return violated
-            if here not in original and (violated := self.evaluator.violated_by_step(run[-2], run[-1], self.names)):
+            if here not in original and (violated := self._violated_by_step(run[-2], run[-1])):
                 return violated
             if here in visited:
                 break
@@ -271,6 +271,18 @@ class _Search:
         if (violated := self._violated_in(here, run[-1])) or steps == STRIDE:
             return violated
         return self._violated_with_mutant(run[-1]) or self.evaluator.violated_by_run(run, self.names, self.mutant)
+
+    def _violated_by_step(self, state: State, successor: State) -> str | None:
+        """The action property that a step violates."""
+        evaluator = self.evaluator
+        violated = evaluator.violated_by_step(state, successor, self.names)
+        if not (violated and evaluator.has_symmetry):
+            return violated
+        # All permutations of a state have one fingerprint, so this may be a successor of another one, and no step.
+        real = (
+            each for action in evaluator.actions for each in evaluator.successors(state, action, self.mutant).values()
+        )
+        return next(filter(None, (evaluator.violated_by_step(state, each, self.names) for each in real)), None)
 
     def _violated_with_mutant(self, state: State) -> str | None:
         """The invariant that a state violates if ENABLED asks about the actions of the mutant."""
