@@ -13,9 +13,11 @@
 (*                                                                          *)
 (* Disks are slow or fast here. The code compares times, has an exception   *)
 (* for a disk that hangs where no majority could remain, and lets a member  *)
-(* with a full disk leave like one that crashes.                            *)
+(* with a full disk leave like one that crashes. A process that hangs       *)
+(* counts as slow, and its daemon asks and leaves for it.                   *)
 (*                                                                          *)
-(* Python: src/vsync/tools/durability/sickness.py                           *)
+(* Python: src/vsync/tools/durability/sickness.py,                          *)
+(* src/vsync/node/server/hangs.py                                           *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 
@@ -146,21 +148,65 @@ MajorityRemainsInv == IsMajority({p \in Holder : phase[p] # "left"})
 (* crashes, nobody leaves.                                                  *)
 AlikeStayInv == (wereAlike /\ \A p \in Holder : strikes[p] = 0 \/ phase[p] = "left") => \A p \in Holder : phase[p] # "left"
 
-(* Needed Returns. While the members are no majority, nothing keeps a node  *)
-(* away.                                                                    *)
-NeededReturnsInv == \A p \in Holder \ Members : ~ IsMajority(Members) => ENABLED Return(p)
+(* Only Sick Leaves. The rule sends away only a member whose last writes    *)
+(* were slow.                                                               *)
+OnlySickLeavesProp == [][\A p \in Members : phase'[p] = "left" => p \in lagging]_vars
+
+(* No Leave if All Slow. While all disks are slow, no member gets the right *)
+(* to leave, also if they have become slow one after the other.             *)
+NoLeaveIfAllSlowProp ==
+    [][slow = Holder => \A p \in Holder : IsMajority(vouchers'[p]) => IsMajority(vouchers[p])]_vars
+
+(* Slow Stays Away. A node whose disk is slow returns only if the members   *)
+(* are no majority.                                                         *)
+SlowStaysAwayProp == [][\A p \in slow \ Members : p \in Members' => ~ IsMajority(Members)]_vars
 
 (* Growing Delay. While a majority keeps pace, a node returns only after it *)
 (* has been well for as many units of time as it has had departures.        *)
 GrowingDelayProp ==
     [][\A p \in Holder \ Members : p \in Members' /\ IsMajority(Members \ lagging) => well[p] >= strikes[p]]_vars
 
-(* Sick Leaves. While a majority of the members is well, one that lags can  *)
-(* take a step towards leaving.                                             *)
+(* Probation Restarts. Each departure lengthens the next probation, up to   *)
+(* the limit, and no time counts towards it that came before the departure, *)
+(* or before the disk was last slow.                                        *)
+ProbationRestartsProp ==
+    [][\A p \in Holder :
+        /\ p \in Members \ Members' => well'[p] = 0 /\ (strikes'[p] > strikes[p] \/ strikes'[p] = StrikesMax)
+        /\ p \in slow' => well'[p] = 0]_vars
+
+(****************************************************************************)
+(* Progress: a step that is due can be taken, and has its effect            *)
+(****************************************************************************)
+
+(* Sick Leaves. While a majority of the members is well, one with a slow    *)
+(* disk can take a step towards leaving.                                    *)
 SickLeavesInv ==
-    \A p \in lagging :
+    \A p \in lagging \cup (Members \cap slow) :
         IsMajority({q \in Members : phase[q] = "member" /\ q \notin slow \cup wary}) =>
-            ENABLED (Ask(p) \/ Leave(p) \/ \E q \in Holder \ vouchers[p] : Vouch(q, p))
+            ENABLED \/ p \notin lagging /\ Lag(p) /\ p \in lagging'
+                    \/ phase[p] = "member" /\ Ask(p) /\ phase'[p] = "asking"
+                    \/ \E q \in Holder \ vouchers[p] : Vouch(q, p) /\ q \in vouchers'[p]
+                    \/ Leave(p) /\ phase'[p] = "left"
+
+Away         == {p \in Holder : phase[p] \in {"left", "crashed"}}
+CanReturn(p) == ENABLED (Return(p) /\ phase'[p] = "member")
+
+(* Needed Returns. While the members are no majority, nothing keeps a node  *)
+(* away. One with a fast disk also returns to replace a member that lags.   *)
+NeededReturnsInv ==
+    \A p \in Away : ~ IsMajority(Members) \/ (p \notin slow /\ ~ IsMajority(Members \ lagging)) => CanReturn(p)
+
+(* Well Returns. A node with a fast disk can return, or gets on with its    *)
+(* probation.                                                               *)
+WellReturnsInv == \A p \in Away \ slow : CanReturn(p) \/ ENABLED (Recover(p) /\ well'[p] > well[p])
+
+(* Members Settle. When all disks are fast again, each member gets back to  *)
+(* where it can vouch.                                                      *)
+MembersSettleInv ==
+    slow = {} => \A p \in Members :
+        /\ p \in lagging => ENABLED (CatchUp(p) /\ p \notin lagging')
+        /\ p \in wary /\ lagging = {} => ENABLED (Forget(p) /\ p \notin wary')
+        /\ phase[p] = "asking" /\ p \notin lagging => ENABLED (Stay(p) /\ phase'[p] = "member")
 
 (****************************************************************************)
 (* The specification                                                        *)
@@ -173,5 +219,8 @@ SicknessNext ==
 
 SicknessSpec == SicknessInit /\ [][SicknessNext]_vars
 
-THEOREM SicknessSpec => [](MajorityRemainsInv /\ AlikeStayInv /\ NeededReturnsInv /\ SickLeavesInv) /\ GrowingDelayProp
+THEOREM SicknessSpec =>
+    /\ [](MajorityRemainsInv /\ AlikeStayInv)
+    /\ OnlySickLeavesProp /\ NoLeaveIfAllSlowProp /\ SlowStaysAwayProp /\ GrowingDelayProp /\ ProbationRestartsProp
+    /\ [](SickLeavesInv /\ NeededReturnsInv /\ WellReturnsInv /\ MembersSettleInv)
 =============================================================================

@@ -44,7 +44,7 @@ In   == {view[i] : i \in DOMAIN view}
 None == [view |-> 0, full |-> FALSE]
 
 SpaceAlarmTypeOK ==
-    /\ In \subseteq Member /\ older \subseteq In /\ late \in 0..InFlight
+    /\ In \subseteq Member /\ Cardinality(In) = Len(view) /\ older \subseteq In /\ late \in 0..InFlight
     /\ raised \in [Member -> SUBSET Member]
     /\ data \in [Member -> Nat] /\ log \in [Member -> Nat]
     /\ sent \in [Member -> [view : 0..number, full : BOOLEAN]]
@@ -148,8 +148,34 @@ Compact(p) ==
 (* disks and releases, so their replicas are equal.                         *)
 RefusedAlikeInv == \A p, q \in In : data[p] = data[q]
 
-(* Room to Compact. Each member has room for a checkpoint beside its log.   *)
-RoomToCompactInv == \A p \in In : log[p] + data[p] <= Size[p]
+(* Room to Compact. Each member's log has all its data, and there is room   *)
+(* for a checkpoint beside it.                                              *)
+RoomToCompactInv == \A p \in In : data[p] <= log[p] /\ log[p] + data[p] <= Size[p]
+
+(* Alarm Lasts. The alarm of a member that stays ends only when its disk    *)
+(* has room.                                                                *)
+AlarmLastsProp == [][\A p \in (Given \cap In') \ Given' : ~ IsFull(p)]_vars
+
+(* No Orphaned Alarm. Only the disk of a current member makes anybody       *)
+(* refuse growth. Nobody else could end the alarm.                          *)
+NoOrphanedAlarmInv == \A p \in In : raised[p] \subseteq In
+
+(****************************************************************************)
+(* Progress                                                                 *)
+(****************************************************************************)
+
+(* Alarm Follows. Without older members, a member whose alarm is not as its *)
+(* disk demands can report that, and the report has its effect.             *)
+AlarmFollowsInv ==
+    \A p \in In :
+        LET due == [view |-> number, full |-> IsFull(p)]
+        IN  older = {} /\ IsFull(p) # (p \in Given) =>
+                /\ sent[p] = None => ENABLED (Report(p) /\ sent'[p] = due)
+                /\ sent[p] = due => ENABLED (Deliver(p) /\ (p \in Given') = due.full)
+
+(* Growth Taken. While all disks have room and no alarm is raised, the data *)
+(* can grow.                                                                *)
+GrowthTakenInv == ~ IsDue /\ Given = {} => ENABLED (Grow /\ data'[view[1]] > data[view[1]])
 
 (* Writes Resume. If data is deleted, each alarm ends by itself.            *)
 WritesResumeProp == []<>(Given = {})
@@ -169,5 +195,7 @@ SpaceAlarmNext ==
 
 SpaceAlarmSpec == (\E p \in Member : SpaceAlarmInit(p)) /\ [][SpaceAlarmNext]_vars
 
-THEOREM SpaceAlarmSpec => [](RefusedAlikeInv /\ RoomToCompactInv)
+THEOREM SpaceAlarmSpec =>
+    /\ [](RefusedAlikeInv /\ RoomToCompactInv /\ NoOrphanedAlarmInv) /\ AlarmLastsProp
+    /\ [](AlarmFollowsInv /\ GrowthTakenInv)
 =============================================================================

@@ -343,7 +343,6 @@ async def block_loop(seconds):
     block(seconds)
 
 
-@pytest.mark.guarantee("SickLeavesInv")
 def test_a_stopped_process_holds_up_updates_for_4_s_at_most_is_named_and_returns(caplog):
     """Its daemon runs, so no node is suspected."""
 
