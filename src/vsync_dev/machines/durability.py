@@ -174,15 +174,15 @@ class DurabilitySearch(NodesMachine):
         self.start(everyone)
 
     @precondition(lambda self: self._is_calm() and {"fill_disk", "fail_all"} <= {*self.faults})
-    @rule()
-    def outgrow_disks(self) -> None:
+    @rule(crowded=st.booleans())
+    def outgrow_disks(self, crowded: bool = False) -> None:
         """The disks get small, a client fills them, and all nodes restart. It must then be able to delete its data."""
         self.wait(0)
         if self._is_calm():
             try:
-                self._step(partial(durability_space.outgrow_disks, ballasts=self._ballasts), 0)
+                self._step(partial(durability_space.outgrow_disks, ballasts=self._ballasts, crowded=crowded), 0)
             except tools.StorageError as error:
-                raise AssertionError(f"a node has stopped, since no alarm has refused the data: {error}") from None
+                raise AssertionError(f"a node cannot start, or no alarm has refused the data: {error}") from None
             self._expect_service()
 
     def lead(self, node: int) -> None:

@@ -20,6 +20,7 @@ from vsync.node.storage.headroom import Budget
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.tools.coordination.configuration import Configuration
 from vsync.tools.durability import lobby, recovery, sickness
+from vsync.tools.durability.log_reuse import LogReuse
 from vsync.tools.durability.sickness import SicknessMachine
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.member import Member
@@ -105,6 +106,17 @@ def nobody_gives_way(plant: Planting) -> None:
 def data_outgrows_the_disks(plant: Planting) -> None:
     """No alarm refuses growth."""
     plant.setattr(Budget, "is_full", lambda self, was_full=False: False)
+
+
+@_mutant("A majority runs, and waits", "has no room for a checkpoint")
+def start_needs_a_second_copy(plant: Planting) -> None:
+    """A member that starts can only replace its log by a checkpoint beside it: it neither continues nor drops it."""
+
+    async def never(*arguments: object) -> None:
+        return None
+
+    plant.setattr(LogReuse, "plan", never)
+    plant.setattr(LogReuse, "is_superseded", never)
 
 
 @_mutant("What is shown is lost", LOST)

@@ -18,12 +18,19 @@ from vsync.tools.durability.log_space import AMPLE_SECONDS
 from vsync_dev.machines.durability_observers import UNKNOWN_OUTCOME
 
 ROOM_BYTES: Final = 1 << 22
+CROWDED_BYTES: Final = 1 << 19
 VALUE: Final = bytes(1 << 17)
 RESTART_SECONDS: Final = 10
 
 
-async def outgrow_disks(cluster: Cluster, ballasts: Callable[[], Mapping[int, tools.Map[bytes]]]) -> None:
-    """``ballasts`` returns a map at each node that has a member. At the end it is empty, and the disks are large."""
+async def outgrow_disks(
+    cluster: Cluster, ballasts: Callable[[], Mapping[int, tools.Map[bytes]]], *, crowded: bool
+) -> None:
+    """``ballasts`` returns a map at each node that has a member. At the end it is empty, and the disks are large.
+
+    If the disks are ``crowded``, they lose the room for a second copy of the log while the nodes are down. The alarm
+    keeps that room, but an older release has had no alarm.
+    """
 
     async def fill(ballast: tools.Map[bytes]) -> bool:
         with contextlib.suppress(*UNKNOWN_OUTCOME):
@@ -42,12 +49,14 @@ async def outgrow_disks(cluster: Cluster, ballasts: Callable[[], Mapping[int, to
 
     everyone, loop = tuple(cluster.numbers), asyncio.get_running_loop()
     for node in everyone:
-        space = cluster._disk(node).space()
-        cluster.limit_disk(node, space.size - space.free + ROOM_BYTES)
+        _leave_free(cluster, node, ROOM_BYTES)
     await asyncio.sleep(AMPLE_SECONDS + 0.1)  # real disks do not shrink, so the members look only now and then
     is_refused = await _succeeds(cluster.run_at(everyone[0], fill(ballasts()[everyone[0]])), RESTART_SECONDS)
     assert is_refused, "the data has outgrown the disks, and no alarm has refused it"
-    await node_faults.inject(cluster, node_faults.Crash(everyone), node_faults.Wait(0.1), node_faults.Start(everyone))
+    await node_faults.inject(cluster, node_faults.Crash(everyone), node_faults.Wait(0.1))
+    for node in everyone if crowded else ():
+        _leave_free(cluster, node, CROWDED_BYTES)
+    await node_faults.inject(cluster, node_faults.Start(everyone))
     ends, is_empty = loop.time() + RESTART_SECONDS, False
     while not is_empty:
         assert loop.time() < ends, "the data has outgrown the disks: after a restart, nothing can be deleted"
@@ -56,6 +65,11 @@ async def outgrow_disks(cluster: Cluster, ballasts: Callable[[], Mapping[int, to
             is_empty = await _succeeds(cluster.run_at(min(members), empty(members[min(members)])), 1)
     for node in everyone:
         cluster.limit_disk(node, LARGE_BYTES)
+
+
+def _leave_free(cluster: Cluster, node: int, free: int) -> None:
+    space = cluster._disk(node).space()
+    cluster.limit_disk(node, space.size - space.free + free)
 
 
 async def _succeeds(task: asyncio.Task[bool], seconds: float) -> bool:

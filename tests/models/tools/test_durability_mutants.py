@@ -34,6 +34,7 @@ PROGRAMS = {
     "reads_do_not_wait_for_logs": ["state.interrupt_write()"],
     "nobody_gives_way": ["state.cut_link(nodes=[1, 3])", "state.hang_disk(node=1)"],
     "data_outgrows_the_disks": ["state.outgrow_disks()"],
+    "start_needs_a_second_copy": ["state.outgrow_disks(crowded=True)"],
     "damaged_log_is_awaited": [
         "state.reseed(seed=796, non_voter=False, daemons=True)",
         "state.fail_all(cleanly=False, damaged=[3], missing=[1, 2], then=0.3)",
