@@ -165,6 +165,7 @@ nav:
   - Reference:
       - reference/commands.md
       - reference/settings.md
+      - reference/sick-members.md
       - reference/api.md
       - reference/trace-format.md
       - reference/pattern-format.md
