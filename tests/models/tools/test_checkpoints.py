@@ -157,6 +157,16 @@ async def test_a_checkpoint_of_an_earlier_era_is_taken_again(world):
     assert (world.log().mark.era, taken(world), has_all(world)) == (90, 2, True)
 
 
+@pytest.mark.parametrize(("item", "seconds"), [("x", 0), ("y", 2)])
+@scripted
+async def test_the_pause_of_a_checkpoint_is_the_time_for_the_items_that_have_no_snapshot(world, item, seconds):
+    world.hold(f"chunks of {item}")
+    await world.start()
+    await world.settle(2)
+    await world.release(f"chunks of {item}")
+    assert round(of(world).pause_seconds) == seconds
+
+
 @scripted
 async def test_a_member_looks_at_its_disk_before_it_serves_and_when_its_log_has_grown(world):
     world.budget = Budget(size=1 << 20, free=1 << 20)

@@ -172,6 +172,7 @@ async def test_a_member_vouches_for_members_only_and_only_while_it_is_one(world)
 @scripted
 async def test_a_member_vouches_against_a_hung_process_only_if_it_is_far_ahead_and_that_ones_daemon_asks(world, case):
     world.first_view = (B, A) if case == "no member" else (B, C, A)
+    await world.settle(5)  # the time before its join is no pause
     await world.start()
     await world.settle(1)
     world.disk.seconds = 0.5 * (case == "slow disk")
@@ -251,6 +252,7 @@ async def test_a_node_whose_disk_hangs_before_it_joins_is_shown_after_the_time_t
     await world.settle(2)
     assert world.shown == [shown("a", "slow_disk")]
     await world.release("disk")
+    await world.settle(13)
     assert (world.shown, world.is_serving) == ([], True)
 
 

@@ -213,3 +213,14 @@ def test_a_node_with_a_full_disk_is_dispensable_only_beside_more_than_half_of_th
 
     assert is_dispensable({"a": standing("abd", ""), "b": standing("abd", "full_disk")})
     assert not is_dispensable({"a": standing("ab", "full_disk"), "b": standing("abd", "flapping")})
+
+
+@pytest.mark.guarantee("AlikeStayInv")
+def test_a_member_is_not_far_ahead_of_a_hang_for_ten_seconds_after_a_pause_of_its_own():
+    member = machine()
+    assert (member.is_far_ahead_of_hang(5, 1), member.is_far_ahead_of_hang(5, 1.1)) == (True, False)
+    member.paused(1.1)
+    for _ in range(round(10 / TICK_SECONDS)):
+        assert not member.is_far_ahead_of_hang(5, 0)
+        member.paused(0)
+    assert member.is_far_ahead_of_hang(5, 0)

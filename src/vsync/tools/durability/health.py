@@ -228,7 +228,7 @@ class Health:
                 self._carry_out(effect)
             self._show_lag(self._lags and self._machine.is_lagging)
             self._review_sick()
-            idle_seconds = 0 if work or ended else idle_seconds + TICK_SECONDS
+            idle_seconds = idle_seconds + TICK_SECONDS if (work, ended) == IDLE else 0
             if self._lags and idle_seconds >= IDLE_SECONDS:
                 self._is_probe_due.set()
 
