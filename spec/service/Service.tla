@@ -33,6 +33,7 @@ First(p, a, b) == p \in b.to /\ \E i \in DOMAIN delivered[p] :
 (* The ids that p has multicast or delivered, and those of their causes.    *)
 Past(p) == UNION {{m.id} \cup m.causes : m \in {x \in sent : x.from = p \/ Has(p, x)}}
 Pairs(S, R(_, _, _)) == UNION {{<<a.id, b.id>> : b \in {b \in S : \E p \in a.to : R(p, a, b)}} : a \in S}
+Causes  == UNION {m.causes \X {m.id} : m \in sent}
 Ordered == {m \in sent : m.kind \in {"abcast", "uniform", "gbcast"}}
 Uniform == {m \in sent : m.kind \in {"uniform", "gbcast"}}
 -----------------------------------------------------------------------------
@@ -41,28 +42,27 @@ Uniform == {m \in sent : m.kind \in {"uniform", "gbcast"}}
 (* among those addressed to both.                                           *)
 Atomicity == \A m \in sent : Survives(m.from, m) => Kept(m)
 Agreement == \A m \in sent : \A p \in m.to : Has(p, m) /\ Survives(p, m) => Kept(m)
-
 (* So is a uniform ABCAST or a GBCAST that any process has delivered.       *)
 UniformAgreement == \A m \in Uniform : (\E p \in m.to : Has(p, m)) => Kept(m)
 
 (* No process delivers a message before a cause that is addressed to it,    *)
 (* whatever their kinds and views. This includes FIFO order.                *)
 CausalOrder == \A a, b \in sent : a.id \in b.causes => \A p \in b.to : ~ First(p, b, a)
-
 (* The causes of all that a survivor has multicast or delivered are kept.   *)
 CausesKept == \A a, b \in sent : a.id \in b.causes =>
     \A p \in Process : (p = b.from \/ Has(p, b)) /\ Survives(p, a) => Kept(a)
 
-(* There is one order of the ABCASTs and GBCASTs, across destination lists, *)
-(* in which each survivor delivers those for it, without gaps.              *)
-TotalOrder == Acyclic(Pairs(Ordered, LAMBDA p, a, b : First(p, a, b) /\ Survives(p, a)))
-
-(* For uniform ABCASTs and GBCASTs, this binds excluded processes, too.     *)
+(* One order has all causes before their effects, and each survivor follows *)
+(* it without gaps; but a CBCAST keeps its place only against GBCASTs.      *)
+TotalOrder == Acyclic(Causes \cup Pairs(sent, LAMBDA p, a, b :
+    /\ "gbcast" \in {a.kind, b.kind} \/ "cbcast" \notin {a.kind, b.kind}
+    /\ First(p, a, b) /\ Survives(p, a)))
+(* Uniform messages have one at all processes, though maybe against causes. *)
 UniformOrder == Acyclic(Pairs(Uniform, First))
 
-(* The GBCASTs cut all other messages into those before and those after,    *)
-(* alike at all processes that deliver them, and at all survivors.          *)
-GbcastOrder == Acyclic(Pairs(sent, LAMBDA p, a, b :
+(* A GBCAST is a consistent cut: the same messages, with all their causes,  *)
+(* come before it at all processes that deliver it, and at all survivors.   *)
+GbcastOrder == Acyclic(Causes \cup Pairs(sent, LAMBDA p, a, b :
     /\ a.kind = "gbcast" \/ (b.kind = "gbcast" /\ (Has(p, b) \/ Survives(p, a)))
     /\ First(p, a, b)))
 

@@ -86,6 +86,9 @@ AnyoneOrders(p, m) ==
 (* the greater number, and the two wait for each other forever.             *)
 BeginsAhead(p, to) == TRUE
 
+(* MCAbcastService_ForwardsNothing: a flush carries no messages.          *)
+ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
+
 (* MCAbcast_KeepsNumbers: what a member knows of the number of a message is *)
 (* kept when the message is forgotten, forever.                             *)
 KeepsNumbers(id, held) == TRUE

@@ -14,6 +14,9 @@ EndsAtOnce(p) == closing[p]
 TellsNothing(k, e, messages) ==
     Packet("close", k, {m \in messages : m.time.kind = "gbcast"}, <<e>>)
 
+(* MCGbcastService_ForwardsNothing: a flush carries no messages.          *)
+ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
+
 (* MCGbcast_IgnoresEpochs: what comes of the next epoch is delivered now.   *)
 IgnoresEpochs(p, m) == m.view = current[p]
 

@@ -60,6 +60,9 @@ TwoUniforms(p) ==
 (* p1 and p2 make one multicast each, to both.                              *)
 OneFromEach(p) == \E kind \in Kinds : MulticastNext(p, <<Begun(p1, {p1, p2}, kind), Begun(p2, {p1, p2}, kind)>>)
 
+(* p1 and p2 make one ABCAST each, to p2 and p3, which survive p1.          *)
+ToTheYounger(p) == MulticastNext(p, <<Begun(p1, {p2, p3}, "abcast"), Begun(p2, {p2, p3}, "abcast")>>)
+
 (* p1 crashes when it has delivered both.                                   *)
 CrashOfFirst == crashed = {} /\ Cardinality(Places(p1, "deliver")) = 2 /\ Crash(p1)
 

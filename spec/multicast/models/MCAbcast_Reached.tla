@@ -55,6 +55,20 @@ SometimesAheadInv ==
     ~ \E m, x \in Queue(p3) :
         Number(p3, m.id) > 0 /\ Number(p3, x.id) = 0 /\ x.id \in {y.id : y \in m.time.after}
 
+(* Why Service!UniformOrder leaves out causes. p1 multicasts a to p2 and    *)
+(* then b to itself, and p3 multicasts c to both. p1 delivers b and then c, *)
+(* and crashes before p2 has heard the number of a. So the flush has p2     *)
+(* deliver c, which has a number, before a. But a is a cause of b.          *)
+AroundACause(p) ==
+    MulticastNext(p, <<Begun(p1, {p2}, "uniform"), Begun(p1, {p1}, "uniform"), Begun(p3, {p1, p2}, "uniform")>>)
+
+CauseUnnumbered == Number(p2, <<p1, 1>>) = 0
+
+SometimesUniformAgainstCauseInv ==
+    LET a == <<p1, 1>>  b == <<p1, 2>>  c == <<p3, 1>>
+        order(p) == DeliveryOrder(p, 0, Len(history[p]) + 1, Abcasts)
+    IN  ~ (<<b, c>> \in order(p1) /\ <<c, a>> \in order(p2))
+
 (* Two members deliver two ABCASTs in opposite orders, which only an        *)
 (* exclusion allows.                                                        *)
 SometimesOppositeInv ==

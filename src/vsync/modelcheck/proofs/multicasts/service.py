@@ -7,8 +7,10 @@ Once the flush of a view is complete for one member, every survivor is staying (
 destination is then able to deliver what a survivor has seen (`SeenIsOwed`), and does so before it leaves the view.
 
 A relation has no cycle if a strict order contains it. For `TotalOrder` that order is by view, and within a view by
-number until its flush is complete, and by `prior` from then on. A message that no survivor has delivered is first at
-none of them, so it can be put last. `UniformOrder` is alike, with all processes in place of the survivors.
+number until its flush is complete, and by `prior` from then on. A message that no survivor has seen is first at none of
+them, and causes nothing that one has seen, so it can be put last. Messages that nothing else orders follow their
+senders' clocks, which respect causes. `UniformOrder` is alike, with all processes in place of the survivors, and
+without causes.
 
 Spec: `spec/service/Service.tla`.
 """
@@ -30,26 +32,41 @@ from vsync.modelcheck.proofs.multicasts.service_clauses import (
     is_uniform,
     survives,
 )
-from vsync.modelcheck.proofs.multicasts.state import M, by_number, rivals, view
+from vsync.modelcheck.proofs.multicasts.state import M, by_number, less, rivals, stamp, view
 from vsync.modelcheck.proofs.multicasts.system import SYSTEM
 from vsync.modelcheck.proofs.multicasts.total_order import in_uniform_order
 from vsync.modelcheck.proofs.sorts import P, before
 
 
+def _survivor_has_seen(s: State, m: Term) -> Formula:
+    return exists(P)(lambda p: And(s.seen(p, m), survives(s, p, m)))
+
+
 def _in_survivors_order(s: State, a: Term, b: Term) -> Formula:
-    """a comes before b by view; in one view by `prior` if its flush is complete, and otherwise by number."""
+    """a comes before b by view; in one view by `prior` if its flush is complete, and otherwise by number, if any."""
     flushed = exists(P)(lambda r: s.staying(r, view(a)))
-    in_view = Or(And(flushed, s.prior(a, b)), And(Not(flushed), by_number(a, b)))
+    a_has_number = And(s.numbered(a), given(s.numbered(b))(by_number(a, b)))
+    neither_has = And(Not(s.numbered(a)), Not(s.numbered(b)), less(stamp(a), stamp(b)))
+    in_view = Or(And(flushed, s.prior(a, b)), And(Not(flushed), Or(a_has_number, neither_has)))
     return Or(before(view(a), view(b)), And(view(a) == view(b), in_view))
 
 
-def _undelivered_last(order: Callable[..., Formula], counts: Callable[..., Formula]) -> Callable[..., Formula]:
-    """Returns the order with those messages moved to its end that no process which `counts` has delivered."""
+def _unseen_last(s: State, a: Term, b: Term) -> Formula:
+    """The survivors' order, with the messages that none of them has seen moved to its end."""
+    a_is_seen, b_is_seen = _survivor_has_seen(s, a), _survivor_has_seen(s, b)
+    return Or(
+        And(a_is_seen, given(b_is_seen)(_in_survivors_order(s, a, b))),
+        And(Not(a_is_seen), Not(b_is_seen), less(stamp(a), stamp(b))),
+    )
 
-    def delivered(s: State, m: Term) -> Formula:
-        return exists(P)(lambda p: And(s.delivered(p, m), counts(s, p, m)))
 
-    return lambda s, a, b: And(delivered(s, a), given(delivered(s, b))(order(s, a, b)))
+def _undelivered_last(s: State, a: Term, b: Term) -> Formula:
+    """The order of uniform ABCASTs, with those that no process has delivered moved to its end."""
+
+    def delivered(m: Term) -> Formula:
+        return exists(P)(lambda p: And(s.delivered(p, m), s.to(m, p)))
+
+    return And(delivered(a), given(delivered(b))(in_uniform_order(s, a, b)))
 
 
 INVARIANTS = (
@@ -141,17 +158,27 @@ LEMMAS = (
     ),
     Invariant(
         "SurvivorsFollowOrder",
-        "at a survivor, an ABCAST is first only against later ones of those that some survivor has delivered",
+        "at a survivor, an ABCAST is first only against later ones of those that some survivor has seen",
         lambda s: forall(P, P, M, M)(
             lambda p, q, a, b: given(
                 *(is_ordered(s, a), is_first(s, p, a, b), survives(s, p, a)),
-                *(is_ordered(s, b), s.delivered(q, b), survives(s, q, b)),
+                *(is_ordered(s, b), s.seen(q, b), survives(s, q, b)),
             )(_in_survivors_order(s, a, b))
         ),
         because=(
             *("FirstByView", "FirstByNumber", "FirstByPrior", "SurvivorsStay", "SeenIsOwed", "SeenIsKept", "Seen"),
             *("SentInView", "Early", "OnlyGivenNumbers"),
         ),
+    ),
+    Invariant(
+        "CausesFollowOrder",
+        "a survivor that has seen an ABCAST has seen its causes, and those that are ABCASTs come before it",
+        lambda s: forall(P, M, M)(
+            lambda p, a, b: given(is_ordered(s, a), is_ordered(s, b), s.past(b, a), s.seen(p, b), survives(s, p, b))(
+                s.seen(p, a), survives(s, p, a), _in_survivors_order(s, a, b)
+            )
+        ),
+        because=("CausesFirst", "NumbersAgree", "Stamps", "Seen", "Past", "ToldInOrder"),
     ),
     Invariant(
         "AllFollowUniformOrder",
@@ -202,17 +229,17 @@ GUARANTEES = (
     ),
     Invariant(
         "TotalOrder",
-        "survivors deliver ABCASTs in one order, and skip none that another survivor has delivered earlier",
+        "survivors deliver ABCASTs in one order that respects causes, and skip none that comes earlier in it",
         clauses.total_order,
-        because=("PriorIsOrder", "SurvivorsFollowOrder"),
-        order=_undelivered_last(_in_survivors_order, survives),
+        because=("PriorIsOrder", "SurvivorsFollowOrder", "CausesFollowOrder", "Stamps", "Seen"),
+        order=_unseen_last,
     ),
     Invariant(
         "UniformOrder",
         "all processes deliver uniform ABCASTs in one order, and skip none that another has delivered earlier",
         clauses.uniform_order,
         because=("PriorIsOrder", "AllFollowUniformOrder"),
-        order=_undelivered_last(in_uniform_order, lambda s, p, m: s.to(m, p)),
+        order=_undelivered_last,
     ),
 )
 
@@ -256,9 +283,9 @@ PROOF = link(
         *assume(causal_order.PROOF, "Seen", "Past", "SeenIsHeld", "InOrder"),
         *assume(virtual_synchrony.PROOF, "SeenThroughOthers", "SealedIsGot", "AbleIfAllGot", "Drained"),
         *assume(virtual_synchrony.PROOF, "ReliableCausal"),
-        *assume(numbering.PROOF, "OnlyGivenNumbers", "Early", "EarlyFirst", "NoGap"),
+        *assume(numbering.PROOF, "OnlyGivenNumbers", "Early", "EarlyFirst", "NoGap", "Stamps", "NumbersAgree"),
         *assume(total_order.PROOF, "KeptWhenClosed", "PriorIsOrder", "PriorByCause", "PriorByNumber", "RestBehind"),
-        *assume(total_order.PROOF, "Noted", "NumberDecides", "EarlyIsPrior", "StayingInOrder"),
+        *assume(total_order.PROOF, "Noted", "NumberDecides", "EarlyIsPrior", "StayingInOrder", "CausesFirst"),
     ],
     facts=FACTS,
     invariants=INVARIANTS,

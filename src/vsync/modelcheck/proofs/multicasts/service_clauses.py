@@ -89,9 +89,9 @@ def causes_kept(s: State) -> Formula:
 total_order = Acyclic(
     M,
     lambda s, m: And(s.subset(m), is_ordered(s, m)),
-    lambda s, a, b: exists(P)(lambda p: And(s.to(a, p), is_first(s, p, a, b), survives(s, p, a))),
+    lambda s, a, b: Or(s.past(b, a), exists(P)(lambda p: And(s.to(a, p), is_first(s, p, a, b), survives(s, p, a)))),
 )
-"""Spec: TotalOrder."""
+"""Spec: TotalOrder. Without GBCASTs, a cycle can pass a CBCAST only from a cause to an effect, so it can skip it."""
 
 uniform_order = Acyclic(
     M,
