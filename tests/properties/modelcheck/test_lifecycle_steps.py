@@ -6,6 +6,7 @@ Spec: TraceLifecycle.
 from __future__ import annotations
 
 import asyncio
+import copy
 import json
 import shutil
 from collections.abc import Callable
@@ -145,6 +146,20 @@ def test_a_missing_log_is_asked_for() -> None:
         numbers = {line["variables"]["context"]["number"] for line in run if (line["node"], line["start"]) in missing}
         with pytest.raises(InputError, match=f"a log of node {sorted(numbers)} is missing"):
             TRACE_LIFECYCLE.steps([line for line in run if (line["node"], line["start"]) not in missing])
+
+
+@pytest.mark.parametrize(("later_ms", "kept"), [(0, 0), (1, 2)])
+def test_a_crash_loses_only_the_steps_of_the_last_input(later_ms: int, kept: int) -> None:
+    """Two steps change the disk, and the next start finds neither. That is right only if one input caused both."""
+    run = steps_of(lambda state: state.fail_all(then=3))
+    place = max(i for i, line in enumerate(run) if line["action"] == "Lifecycle!Start")
+    last = [line for line in run[:place] if line["node"] == run[place]["node"]][-1]
+    unstored = [copy.deepcopy({**last, "action": "Lifecycle!Accept"}) for _ in range(2)]
+    for i, line in enumerate(unstored):
+        line["variables"]["disk"]["promised"] += 1 + i
+        line["variables"]["context"]["now_ms"] += 1 + i * later_ms
+    (plain,), (crashed,) = map(TRACE_LIFECYCLE.steps, (run, [*run[:place], *unstored, *run[place:]]))
+    assert len(crashed.steps) == len(plain.steps) + kept
 
 
 def test_a_listed_node_that_has_never_run_needs_no_log(monkeypatch: pytest.MonkeyPatch) -> None:

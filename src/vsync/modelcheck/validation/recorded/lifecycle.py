@@ -87,15 +87,31 @@ def _missing_log(node: int, evidence: str) -> InputError:
 
 
 def _stored(lines: list[_Numbered]) -> list[_Numbered]:
-    """Leave out the last step before a crash, if the next start shows that the crash came before it was stored."""
-    disks: dict[str, list[tuple[int, Any]]] = defaultdict(list)
-    lost = set()
+    """Leave out the last steps before a crash, if the next start shows that the crash came before they were stored."""
+    by_node: dict[str, list[_Numbered]] = defaultdict(list)
+    lost: set[int] = set()
     for number, line in lines:
-        disk, earlier = line["variables"]["disk"], disks[line["node"]]
-        if line["action"] == "Lifecycle!Start" and len(earlier) > 1 and earlier[-2][1] == disk != earlier[-1][1]:
-            lost |= {earlier[-1][0]} if disk["system"] else set()  # an empty disk may as well be a new one
-        earlier.append((number, disk))
+        earlier, disk = by_node[line["node"]], line["variables"]["disk"]
+        if line["action"] == "Lifecycle!Start" and disk["system"]:  # an empty disk may as well be a new one
+            lost.update(_not_on(disk, earlier))
+        earlier.append((number, line))
     return [(number, line) for number, line in lines if number not in lost]
+
+
+def _not_on(disk: Line, steps: list[_Numbered]) -> list[int]:
+    """The numbers of the last steps of a node, which a crash has kept from this disk.
+
+    One input can cause several steps, as Learn and Confirm, which are stored afterwards. So only steps with the time of
+    the last one can be lost. A disk that lacks an earlier step has lost what was stored, and TLC has to see that.
+    """
+    unstored: list[int] = []
+    for number, line in reversed(steps):
+        if line["variables"]["disk"] == disk:
+            return unstored
+        if _context(line)["now_ms"] != _context(steps[-1][1])["now_ms"]:
+            break
+        unstored.append(number)
+    return []
 
 
 class _Cluster:
