@@ -1,6 +1,7 @@
 """The rules by which a session keeps and releases a lock, at one node. These short tests kill the mutants by rule."""
 
 import asyncio
+import contextlib
 from types import SimpleNamespace
 
 import pytest
@@ -9,11 +10,12 @@ import vsync
 from support.node_clusters import Live, cluster_test
 from support.services import services, serving
 from vsync import tools
-from vsync.tools.locking import grace_period
+from vsync.tools.locking import grace_period, semaphores
 from vsync.tools.locking.claims import UNKNOWN
 from vsync.tools.locking.grace_period import GENERATION
 from vsync.tools.locking.session_entries import CLAIM, HOLDER
 from vsync.tools.locking.session_permits import Releases, SessionPermit, SessionPermits, next_holder
+from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.caller import Caller
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=20)
@@ -145,6 +147,35 @@ async def test_a_holder_repeats_its_claim_only_for_a_new_generation_and_needs_a_
                 assert len(claims) == 2
                 live.patch.setattr(type(process), "confirm", lambda process: asyncio.Event().wait())
                 await asyncio.sleep(1.1)
+
+
+@one_node
+async def test_a_holder_keeps_its_permit_when_it_repeats_its_claim_in_a_later_era(live: Live) -> None:
+    """If it gave back the outdated token, as a new holder does, it would lose the lock during its block."""
+    (a,), client = await services(live, tools.Semaphores, 1)
+    claims, process, has_kept_it = [], await client.node._running(), False
+    a._member.entries.observe(CLAIM, claims.append)
+    async with tools.Session(client.node, timeout=1) as session:
+        with contextlib.suppress(tools.LockLost):
+            async with tools.Semaphores(client).hold("x", session=session):
+                live.patch.setattr(semaphores, "era_of", lambda process: 1000)
+                await grace_period.raise_mark(process, "s", 5 * GENERATION)
+                await asyncio.sleep(0.3)
+            has_kept_it = True
+    assert (len(claims), has_kept_it) == (2, True)
+
+
+@one_node
+async def test_a_claim_has_the_members_confirmed_again_if_they_do_not_know_what_the_caller_remembers(
+    live: Live,
+) -> None:
+    (a,), client = await services(live, tools.Semaphores, 1)
+    async with tools.Session(client.node, timeout=1) as session:
+        async with tools.Semaphores(client).hold("x", session=session):
+            pass
+        a._member.share(UpgradedMembers)._confirmed.clear()
+        async with asyncio.timeout(1), tools.Semaphores(client).hold("x", session=session) as token:
+            assert token
 
 
 @one_node
