@@ -91,7 +91,11 @@ class MachineSearch:
         self._last_failed = run
         if not self._report.run:
             self._progress.count_runs()
-            self._keep(run, programs.steps_in(self._printed))
+            self._keep(run, self.steps())
+
+    def steps(self) -> list[str]:
+        """Return the program of the latest run, as far as it has come."""
+        return programs.steps_in(self._printed)
 
     def _keep(self, run: FailedRun, steps: list[str]) -> None:
         program = f"The run, to paste into a test:\n{programs.program_text(self._machine, steps)}"

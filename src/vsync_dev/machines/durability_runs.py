@@ -39,7 +39,7 @@ class Outcome(NamedTuple):
         return [line for line in lines if line.startswith("state.")]
 
 
-def search(first: int, runs: int, *, shrinks: bool = True) -> Outcome:
+def search(first: int, runs: int, *, shrinks: bool = True, is_verbose: bool = False) -> Outcome:
     """Make runs from the number ``first`` on, until so many have held or one has failed."""
     begun, held = {first}, []
 
@@ -51,6 +51,8 @@ def search(first: int, runs: int, *, shrinks: bool = True) -> Outcome:
             super().teardown()
             if counts:
                 held.append(NumberedRuns.number)
+                if is_verbose and self._machine_search:
+                    print(f"run {NumberedRuns.number - 1} holds: {'; '.join(self._machine_search.steps())}", flush=True)
 
     Search.__name__, NumberedRuns.number = DurabilitySearch.__name__, first
     phases = [hypothesis.Phase.generate, hypothesis.Phase.shrink] if shrinks else [hypothesis.Phase.generate]
@@ -64,11 +66,11 @@ def search(first: int, runs: int, *, shrinks: bool = True) -> Outcome:
     return Outcome(len(held), NumberedRuns.number, None)
 
 
-def check_promise(first: int, runs: int, *, shrinks: bool) -> bool:
+def check_promise(first: int, runs: int, *, shrinks: bool, is_verbose: bool) -> bool:
     """Print each failure, and return whether there is none."""
     held = failed = 0
     while (left := runs - held - failed) > 0:
-        outcome = search(first, min(left, REPORT_RUNS), shrinks=shrinks)
+        outcome = search(first, min(left, REPORT_RUNS), shrinks=shrinks, is_verbose=is_verbose)
         if outcome.error:
             print(f"run {outcome.next_run - 1} fails:")
             traceback.print_exception(outcome.error, limit=-4, chain=False, file=sys.stdout)
@@ -100,10 +102,12 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=0, help="the number of the first run")
     parser.add_argument("--mutants", nargs="*", choices=MUTANTS, metavar="NAME", help="take out these fixes, or each")
     parser.add_argument("--no-shrink", dest="shrinks", action="store_false", help="print failing runs as they are")
+    parser.add_argument("--verbose", action="store_true", help="also print the program of each run that holds")
     arguments = parser.parse_args()
     gc.set_threshold(50_000)
     if arguments.mutants is None:
-        return int(not check_promise(arguments.seed, arguments.runs, shrinks=arguments.shrinks))
+        holds = check_promise(arguments.seed, arguments.runs, shrinks=arguments.shrinks, is_verbose=arguments.verbose)
+        return int(not holds)
     names = arguments.mutants or MUTANTS
     return int(not find_mutants(names, arguments.seed, arguments.runs, shrinks=arguments.shrinks))
 

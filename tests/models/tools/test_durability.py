@@ -25,9 +25,10 @@ class Quiet(DurabilitySearch):
     has_clients = False
 
 
-def test_the_promise_holds_in_a_few_random_runs() -> None:
-    outcome = search(2, 2)
+def test_the_promise_holds_in_a_few_random_runs(capsys: pytest.CaptureFixture[str]) -> None:
+    outcome = search(2, 2, is_verbose=True)
     assert (outcome.held, outcome.error) == (2, None)
+    assert capsys.readouterr().out.splitlines()[-1].startswith(f"run {outcome.next_run - 1} holds: state.reseed(")
 
 
 def test_a_learner_gets_no_vote_while_half_of_the_voters_are_down() -> None:
