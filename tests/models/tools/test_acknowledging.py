@@ -44,6 +44,22 @@ async def test_no_reply_goes_before_the_update_is_logged_in_a_covered_view(world
     assert not world.replied
 
 
+@scripted
+async def test_no_reply_goes_before_the_log_says_that_its_view_is_covered(world):
+    """After a power failure, only that shows that a restart from an older copy of a disk has lost the update."""
+    await world.start()
+    world.hold("raise")
+    await update_in_a_new_view(world, B, A)
+    world.disk.seconds = 0.1
+    world.update(b"4")  # its write begins before the view is covered, and ends afterwards
+    await world.settle()
+    await world.release("raise")
+    await world.settle(0.1)
+    assert (world.logged()[-1], world.replied) == (b"4", [])
+    await world.settle(0.1)
+    assert world.replied == [b"3", b"4"]
+
+
 @durable
 @scripted
 async def test_the_log_and_the_watermark_have_what_was_acknowledged(world):

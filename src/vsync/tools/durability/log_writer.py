@@ -19,7 +19,7 @@ from typing import Final
 
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
-from vsync.node.durability.marks import Mark
+from vsync.node.durability.marks import Mark, position
 from vsync.tools.durability.checkpoints import Checkpoints
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.logs.log import LogFile
@@ -89,8 +89,7 @@ class LogWriter:
                 await self._write_the_rest()
 
     def acknowledge(self) -> None:
-        """Send the replies that may go. Call it when a view is covered; the next write records that in the log."""
-        self._send_replies()
+        """Call this when a view is covered. The next write records that in the log, and then the replies go."""
         self._has_work.set()
 
     def begin_era(self, era: int) -> None:
@@ -143,7 +142,7 @@ class LogWriter:
                     await self._write()
                 if replies:
                     self._held.append((machine.log, replies))
-                    self._send_replies()
+                self._send_replies()
                 for request in awaiting:
                     request._finish(request.body == OLDER or WRITTEN)
                 self._member.process.outbox.send(at_once=True)
@@ -167,10 +166,15 @@ class LogWriter:
         self._member.waiters.wake()
 
     def _send_replies(self) -> None:
-        while self._held and self._machine.may_acknowledge(*self._held[0][0].reach):
+        while self._held and self._may_send(self._held[0][0]):
             mark, replies = self._held.popleft()
             self._driver.record(self._machine.acknowledge(*mark.reach))
             self._member.replies.send(replies)
+
+    def _may_send(self, mark: Mark) -> bool:
+        # The log also has to say that the view is covered. Otherwise, after a power failure, it could not show that a
+        # service which has restarted from an older copy of another disk has lost acknowledged updates.
+        return self._machine.may_acknowledge(*mark.reach) and position(mark) <= self._machine.log.covered
 
     async def _write_the_rest(self) -> None:
         """Wait until the log has the updates for which nobody has waited; not for long, since that needs a majority."""
