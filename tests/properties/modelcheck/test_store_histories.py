@@ -146,6 +146,8 @@ FAULTS = {
     "watch-goes-back": ("put a -; put b -; watch - b; watch - a", 3),
     "watch-from-the-future": ("watch - a; put a -", 0),
     "watch-repeats": ("put a -; watch - a; watch - a", 2),
+    "watch-invents-a-deletion": ("watch - -; get - -", 0),
+    "only-a-watch": ("watch - a", 0),
     "odd-text": ('append "\\é -; append %22 -; get - "\\é%22', None),
 }
 """Histories, each with the index of the first operation that is wrong."""
@@ -210,6 +212,20 @@ def test_what_tlc_cannot_check_is_refused_before_it_starts(vsync, tmp_path, monk
     assert "linearizability holds" in said
     assert advice in said
     assert "leave out --spec" in said
+
+
+@pytest.mark.slow
+@pytest.mark.java
+def test_the_verdict_on_watches_of_several_keys_is_for_each_key(vsync, tmp_path):
+    """This watch goes back in time, which no single key shows. So the history is no behavior of Store."""
+    history = History(tmp_path / "history")
+    for key in "xy":
+        history.record("client", "put", 1, key=key)
+    for key in "yx":
+        history.record("watcher", "watch", key=key, result=1)
+    history.close()
+    vsync("check", "--model", "map", "--spec", tmp_path / "history")
+    assert "it has not checked the order of watch events across keys" in unwrapped(vsync.out)
 
 
 def test_watches_are_never_skipped(vsync, tmp_path):

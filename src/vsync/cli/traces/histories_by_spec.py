@@ -100,7 +100,8 @@ def _prefix(lines: Mapping[Operation, int], last_line: int) -> dict[Operation, i
 
 
 def _result(asked: _Question, whole: StoreVerdict, calls: StoreVerdict) -> SpecResult:
-    disagreement = _disagreement(asked.python, calls if asked.calls else whole)
+    has_watches = any(each.action == WATCH for each in asked.lines)
+    disagreement = _disagreement(asked.python, calls if has_watches else whole)
     unexplained = next((f"line {n}: {each}" for each, n in asked.lines.items() if each is whole.unexplained), None)
     if unexplained:
         sentence = f"TLC rejects {asked.scope}: no behavior of Store explains {unexplained}"
@@ -108,6 +109,11 @@ def _result(asked: _Question, whole: StoreVerdict, calls: StoreVerdict) -> SpecR
         return _not_checked(whole.gave_up)
     elif whole.gave_up:
         sentence = "TLC has not checked the watches"
+    elif has_watches and len(asked.whole) > 1:
+        sentence = (
+            f"TLC accepts each key of {asked.scope} as a behavior of Store; "
+            "it has not checked the order of watch events across keys"
+        )
     else:
         sentence = f"TLC accepts {asked.scope} as a behavior of Store"
     return SpecResult(

@@ -254,7 +254,10 @@ def _trace(key: Hashable, operations: Sequence[Operation], initial: Any, values:
     watched: dict[str | None, list[str]] = {None: []}  # the first client makes the calls, and has no watch
     for each in sorted(operations, key=lambda each: each.completed):
         if each.action == WATCH:
-            watched.setdefault(each.process, []).append(values.written(each.result))
+            if each.process not in watched:  # it has seen the first write, or that could pass for a change
+                watched[each.process] = [values.written(initial)]
+                events.append((-0.5, f'<<"watch", {len(watched)}, 1>>', None))
+            watched[each.process].append(values.written(each.result))
             client = list(watched).index(each.process) + 1
             events.append((each.completed, f'<<"watch", {client}, {len(watched[each.process])}>>', each))
     events.sort(key=lambda event: event[0])
