@@ -88,8 +88,8 @@ BeginEra(s) ==
     /\ history' = Append(history, s)
     /\ DisksChange /\ UNCHANGED <<calls, replies, seen>>
 
-(* On Half. At least half of the holders have the latest version, or had it *)
-(* until they lost their logs.                                              *)
+(* On Half. At least half of the holders have the latest version, or have   *)
+(* lost their logs.                                                         *)
 OnHalf == forced \/ 2 * Cardinality(holders \cap (copies \cup lost)) >= Cardinality(holders)
 
 Step == \/ \E p \in Client, c \in CallId, kind \in Kinds, op \in Operation : Call(p, c, kind, op)
