@@ -84,6 +84,31 @@ async def test_a_node_names_the_member_that_it_cannot_reach(live: Live) -> None:
     assert waits_for(live, 3) == f"admission by {one}, which requires a connection with every member: {remedy}"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("case", ["a firewall refuses", "they were down before the partition"])
+def test_refused_connections_are_no_reason_to_advise_forcing_a_quorum(case: str) -> None:
+    """The other two nodes are a majority, and run."""
+
+    async def main(node) -> None:
+        await asyncio.Event().wait()
+
+    async def cut_off(cluster) -> None:
+        await cluster.ready()
+        if case == "a firewall refuses":
+            cluster.cut(1, reject=True)
+        else:
+            cluster.crash(2, 3)
+            await asyncio.sleep(1)
+            cluster.cut(1)
+            cluster.start(2, 3)
+        await asyncio.sleep(3)
+        await until(lambda: cluster.sites[2].status()["ready"], seconds=15)
+        assert cluster.sites[1].status()["waits_for"].endswith("follow the page Recovery of the manual")
+        cluster.crash(1, 2, 3)
+
+    simulate(main, faults=cut_off, directories=True, trust_refusals=True, seconds=30)
+
+
 @cluster_test(worlds=VIRTUAL)
 async def test_a_node_says_that_an_older_release_has_used_all_view_numbers(live: Live) -> None:
     """The limit is lowered to the view that excludes the node."""

@@ -256,6 +256,29 @@ async def test_a_node_whose_disk_hangs_before_it_joins_is_shown_after_the_time_t
     assert (world.shown, world.is_serving) == ([], True)
 
 
+@pytest.mark.parametrize("has_left_for_it", [False, True])
+@scripted
+async def test_a_node_whose_disk_hangs_is_shown_until_its_log_is_closed(world, has_left_for_it):
+    """If the member has left for that disk, there is no doubt, and so no delay."""
+    await world.start()
+    world.hold("disk")
+    if has_left_for_it:
+        world.answers[VOUCH] = lambda seconds: replies({B: True, C: True})
+        world.update(b"")
+        await world.settle(2)
+    await world.stop()
+    await world.settle(9)
+    assert world.shown == [shown("a", "slow_disk")] * has_left_for_it
+    await world.settle(2)
+    assert world.shown == [shown("a", "slow_disk")]
+    await world.release("disk")
+    assert (world.shown, world.task.done()) == ([], True)
+    world.hold("disk")
+    await world.start()
+    assert world.shown == []
+    await world.release("disk")
+
+
 @scripted
 async def test_a_probation_ends_with_its_process(world):
     world.answers["check process"] = failing(Excluded("paused"))

@@ -224,8 +224,11 @@ async def test_a_checkpoint_is_staged_in_parts_and_other_tasks_run_between_them(
 async def test_staging_stops_before_the_disk_is_full_and_counts_on_the_pages_of_an_earlier_attempt(file, monkeypatch):
     monkeypatch.setattr(log, "PART_BYTES", 1000)
     await Staging(file).add([(CHUNKS, "c", [bytes(50_000)])])
-    monkeypatch.setattr(log, "disk_space", lambda path: DiskSpace(MIB, 0))
+    monkeypatch.setattr("vsync.node.storage.database.disk_space", lambda path: DiskSpace(MIB, 0))
     staging = Staging(file)
+    with pytest.raises(DiskFullError):  # those pages are only in the write-ahead log, so the file has yet to grow
+        await Staging(file).add([(CHUNKS, "c", [bytes(20_000)])])
+    file._empty_wal()
     await staging.add([(CHUNKS, "c", [bytes(20_000)])])
     with pytest.raises(DiskFullError, match="no room for a checkpoint"):
         await staging.add([(CHUNKS, "c", [bytes(20_000)])])

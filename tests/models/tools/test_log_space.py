@@ -344,6 +344,7 @@ async def test_a_member_leaves_if_something_else_has_filled_its_disk_and_most_ot
     world.budget, world.answers[HAS_ROOM] = disk, lambda body: replies(room)
     await begin(world)
     assert isinstance(world.error(), NoRoomError) == leaves
+    assert set(world.calls[HAS_ROOM]) <= {(disk.headroom,)}
 
 
 @pytest.mark.parametrize("has_room", [False, True])
@@ -372,9 +373,21 @@ async def test_a_member_leaves_if_its_checkpoint_has_not_fitted_and_most_others_
 @watched
 async def test_a_member_measures_again_before_it_tells_another_that_it_has_room(world):
     await begin(world)
-    assert [await world.entries[HAS_ROOM](Request(sender=sender)) for sender in (A, B)] == [False, True]
+    assert [await world.entries[HAS_ROOM](Request(-1, sender)) for sender in (A, B)] == [False, True]
     world.budget = LOW
-    assert not await world.entries[HAS_ROOM](Request())
+    assert not await world.entries[HAS_ROOM](Request(-1))
+
+
+@pytest.mark.parametrize(
+    ("disk", "lacking_mib", "has_room"), [(LOW, 10, True), (LOW, 9, False), (budget(1), 30, False), (Budget(), 1, True)]
+)
+@watched
+async def test_a_member_whose_disk_is_low_has_room_only_for_one_that_is_far_worse_off(
+    world, disk, lacking_mib, has_room
+):
+    await begin(world)
+    world.budget = disk
+    assert await world.entries[HAS_ROOM](Request(-lacking_mib * MIB)) == has_room
 
 
 @pytest.mark.parametrize("backup", ["ends", "begins"])

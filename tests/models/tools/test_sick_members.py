@@ -168,6 +168,19 @@ def test_nobody_leaves_if_all_disks_are_slow_in_the_same_bursts():
     play(faults)
 
 
+@pytest.mark.parametrize(("stuttering", "remaining"), [([1], [2, 3]), ([1, 2, 3], [1, 2, 3])])
+def test_a_disk_that_is_fast_now_and_then_leaves_unless_all_are_alike(stuttering, remaining):
+    async def faults(cluster, scene):
+        for _ in range(8):
+            for latency, seconds in ((0.7, 1), (0.001, 0.3)):
+                for number in stuttering:
+                    cluster.slow_disk(number, latency)
+                await asyncio.sleep(seconds)
+        assert (scene.members, len(scene.joins)) == (remaining, 3)
+
+    play(faults)
+
+
 @pytest.mark.parametrize(("nodes", "slow", "remaining"), [(3, [1, 3], [1, 2, 3]), (5, [1, 3], [2, 4, 5])])
 def test_slow_members_leave_only_if_a_healthy_majority_remains(nodes, slow, remaining):
     """Two of five may leave at once."""
@@ -308,6 +321,21 @@ def test_a_node_that_starts_on_a_bad_disk_is_named(fault, caplog):
     play(faults, is_idle=True)
 
 
+def test_a_member_whose_disk_hangs_is_still_named_after_the_others_have_restarted():
+    async def faults(cluster, scene):
+        cluster.hang_disk(1)
+        await asyncio.sleep(3)
+        for number in (2, 3):
+            cluster.crash(number, only="application")
+            await asyncio.sleep(0.5)
+            cluster.start(number)
+            await asyncio.sleep(2)
+        assert named(cluster, 1) == named(cluster, 2) == {1: "slow_disk"}
+        assert "its disk hangs" in cluster.sites[1].status()["waits_for"]
+
+    play(faults, daemons=True)
+
+
 BESIDE_A_BROKEN_LINK = {
     "slow_disk": lambda cluster: cluster.slow_disk(1, 0.3),
     "full_disk": lambda cluster: cluster.fill_disk(1, free=3_000_000),
@@ -356,6 +384,25 @@ def test_a_stopped_process_holds_up_updates_for_4_s_at_most_is_named_and_returns
         cluster.resume(1, only="application")
         await asyncio.sleep(4)
         assert (scene.members, named(cluster, 1)) == ([1, 2, 3], {})
+
+    play(faults, daemons=True)
+
+
+@pytest.mark.parametrize(
+    ("paused", "times", "sick", "remaining"),
+    [([1], 3, {1: "hung"}, [2, 3]), ([1], 2, {}, [1, 2, 3]), ([1, 2, 3], 4, {}, [1, 2, 3])],
+    ids=["one", "two hiccups", "all alike"],
+)
+def test_the_short_hangs_of_a_process_add_up(paused, times, sick, remaining):
+    """None of them is long enough by itself."""
+
+    async def faults(cluster, scene):
+        for _ in range(times):
+            cluster.pause(*paused, only="application")
+            await asyncio.sleep(2.5)
+            cluster.resume(*paused, only="application")
+            await asyncio.sleep(0.5)
+        assert (scene.members, named(cluster, 2), len(scene.joins)) == (remaining, sick, 3)
 
     play(faults, daemons=True)
 

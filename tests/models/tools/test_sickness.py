@@ -42,6 +42,41 @@ def test_a_member_asks_once_its_writes_have_been_slow_for_a_second():
     assert member.answers_received(["b", "c"], [], ALL) == [Leave(write_seconds=0.3)]
 
 
+def stutter(member, times, seconds=0.7):
+    """Half a second of slow writes, and then a fast one."""
+    return [effect for _ in range(times) for effect in write(member, seconds, 2) + write(member, 0.001)]
+
+
+def test_a_member_asks_once_its_slow_writes_add_up_to_three_of_ten_seconds():
+    """Fast writes in between do not save it, until there has been no slow one for two seconds."""
+    member = machine()
+    assert stutter(member, 5) + write(member, 0.7) == []
+    assert stutter(member, 1) == [AskToVouch(write_seconds=0.7, wanted=2)]
+    write(member, 0.001, 6)
+    assert member.answers_received(["b", "c"], [], ALL) == [Leave(write_seconds=0.7)]
+    write(member, 0.001)
+    assert not member.is_lagging
+
+
+def test_hiccups_are_forgotten_and_count_for_no_more_than_they_take():
+    member = machine()
+    assert [stutter(member, 1) + idle(member, 1.5) for _ in range(20)] == [[]] * 20
+    assert stutter(machine(), 13, 0.1) == []
+    assert stutter(SicknessMachine("a", 8, None), 40) == []
+
+
+@pytest.mark.guarantee("AlikeStayInv")
+def test_a_stuttering_member_is_compared_by_its_usual_slow_write_and_a_steadily_slow_one_by_its_last():
+    """After a time in which all disks have taken 0.25 s, nobody would vouch against that."""
+    member = machine()
+    idle(member, 10)
+    assert stutter(member, 1, 1) + stutter(member, 4, 0.25) + write(member, 0.25) + write(member, 2) == [
+        AskToVouch(write_seconds=0.25, wanted=2)
+    ]
+    member = machine()
+    assert write(member, 0.25, 3) + write(member, 2) == [AskToVouch(write_seconds=2, wanted=2)]
+
+
 @pytest.mark.parametrize(("vouching", "nodes"), [("bd", "abcd"), ("bc", "ab")])
 def test_only_holders_count_that_still_have_a_member(vouching, nodes):
     """Node d holds no log, and c has left since it vouched."""

@@ -292,6 +292,54 @@ def test_a_member_whose_disk_something_else_has_filled_leaves_unless_it_is_neede
     run(scenario)
 
 
+@pytest.mark.slow
+def test_a_member_whose_disk_something_else_has_filled_leaves_although_the_others_warn(caplog) -> None:
+    async def scenario(world) -> None:
+        for number in range(30):
+            await world.members[1].table.put(str(number), VALUE)
+            await asyncio.sleep(0.05)
+        await asyncio.sleep(2)
+        assert caplog.text.count("the disk is filling up") == 3
+        world.cluster.fill_disk(2, free=MIB // 8)
+        await until(lambda: 2 not in world.members)
+        await world.members[1].table.put("key", b"")
+
+    run(scenario)
+
+
+@pytest.mark.slow
+def test_nobody_leaves_when_the_data_fills_disks_of_nearly_the_same_size(caplog) -> None:
+    """Something else has most of each disk, as is usual on a shared one."""
+
+    async def scenario(world) -> None:
+        for number in NODES:
+            world.cluster.fill_disk(number, free=(14 + number) * MIB // 4)
+        await fill(world.members[1].table)
+        assert world.members[1].node.status()["space_alarms"]
+        assert "the member leaves" not in caplog.text
+
+    run(scenario, size=10 * MIB)
+
+
+@pytest.mark.slow
+def test_the_write_ahead_log_does_not_fill_a_disk_that_has_shrunk_since_the_log_was_opened(caplog) -> None:
+    """What waits in that log takes its room twice when it is merged."""
+
+    async def scenario(world) -> None:
+        for number in NODES:
+            world.cluster.limit_disk(number, 12 * MIB)
+        await asyncio.sleep(6)
+        for attempt in range(3):
+            with contextlib.suppress(tools.NoSpace):
+                for number in range(200):
+                    await world.members[2].table.put(f"{attempt} {number}", bytes(100_000))
+            await asyncio.sleep(3)
+        assert world.members[1].node.status()["space_alarms"]
+        assert "the member leaves" not in caplog.text
+
+    run(scenario, size=1024 * MIB)
+
+
 # -- Starts without a second copy ---------------------------------------------------------------
 
 

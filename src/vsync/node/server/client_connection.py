@@ -119,7 +119,7 @@ class ClientConnection:
         return bool(proxy.memberships.addresses()) and (is_report_due or self.connection.is_peer_stopped())
 
     def _received(self, connection: object, call: calls.Call) -> None:
-        self._hang.silent_ticks = 0
+        self._hang.heard()
         if self._starting is None:
             if not isinstance(call, calls.Open) or not 1 <= call.version <= calls.VERSION:
                 raise RemoteProtocolError(f"the first call must be open, with a version up to {calls.VERSION}: {call}")

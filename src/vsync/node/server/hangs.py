@@ -6,6 +6,8 @@ if it has been far faster lately (``vsync.tools.durability.sickness``). Once mor
 the daemon tells them the cause, and excludes the process. So nobody is excluded when all members run the same long
 callback, nor when too few would remain; ``unread_seconds_max`` still limits those hangs.
 
+A process that *stutters* is never silent for so long, but again and again. Its shorter hangs are therefore added up.
+
 Spec: Sickness (Ask, Leave, Stay).
 """
 
@@ -16,6 +18,7 @@ import contextlib
 import math
 from collections import deque
 from collections.abc import Callable, Collection
+from statistics import median_low
 from typing import TYPE_CHECKING, Final
 
 from vsync.errors import VsyncError
@@ -36,6 +39,10 @@ REPORT_SECONDS: Final = 1
 """How often an idle process reports to its daemon. So much of a silence is no hang."""
 ANSWER_SECONDS: Final = 2
 """How long the answers to one question count."""
+STALL_SECONDS_MIN: Final = 0.25
+"""A report that is so late is a *stall*."""
+STALLS_MIN: Final = 3
+"""Fewer stalls within ``MEMORY_SECONDS`` are hiccups, and no stutter."""
 FLUSH_ID: Final = 1
 
 
@@ -45,33 +52,67 @@ def patience_seconds(settings: Settings) -> float:
 
 
 class HangWatch:
-    """Watches one process of a daemon. Its connection sets ``silent_ticks`` to 0 whenever something arrives."""
+    """Watches one process of a daemon. Its connection calls ``heard`` whenever something arrives."""
 
     def __init__(self, site: Embedded) -> None:
-        self.silent_ticks = 0
+        self._silent_ticks = 0
         self._site = site
         self._loop = asyncio.get_running_loop()
         self._ticked_at = math.inf
+        self._heard_at = self._asked_at = self._loop.time()
+        self._is_stalled = False  # at the last tick, without an excuse, and it has been silent since
+        self._stalls: deque[tuple[float, float]] = deque(maxlen=MEMORY_SECONDS)  # when each ended, and its length
         self._delays = deque([0.0], maxlen=MEMORY_SECONDS)  # by how much the daemon's own ticks were late
         self._asking: asyncio.Task[None] | None = None
+
+    def heard(self) -> None:
+        """Note that something has arrived from the process."""
+        now = self._loop.time()
+        if self._is_stalled:
+            self._stalls.append((now, self._overdue_seconds))
+        self._silent_ticks, self._heard_at, self._is_stalled = 0, now, False
 
     def tick(self, proxy: ProcessProxy, *, is_report_due: bool) -> None:
         """Count a second, and begin to ask if the process has been silent for too long."""
         before, self._ticked_at = self._ticked_at, self._loop.time()
         self._delays.append(max(0, self._ticked_at - before - 1))
-        self.silent_ticks = self.silent_ticks + 1 if is_report_due else 0
+        if is_report_due:
+            self._silent_ticks += 1
+        else:
+            self._silent_ticks, self._heard_at = 0, self._ticked_at
+        self._is_stalled = self._overdue_seconds >= STALL_SECONDS_MIN and self._holds_up(proxy)
         if (not self._asking or self._asking.done()) and self._hangs(proxy):
             self._asking = self._site.supervisor.start(self._keep_asking(proxy))
 
     @property
     def _silent_seconds(self) -> int:
-        return self.silent_ticks - 1  # the first tick may have come just after a report
+        return self._silent_ticks - 1  # the first tick may have come just after a report
+
+    @property
+    def _overdue_seconds(self) -> float:
+        return self._loop.time() - self._heard_at - REPORT_SECONDS
+
+    def _hang_seconds(self) -> float:
+        """Return how long the process has hung, or usually hangs if it stutters; 0 if that is too short to ask."""
+        patience = patience_seconds(self._site.settings)
+        # On an overloaded host the daemon has to wait for a processor as well, and the process is not to blame.
+        excused_seconds = FACTOR * max(self._delays)
+        if self._silent_seconds >= max(patience, excused_seconds):
+            return self._silent_seconds - REPORT_SECONDS
+        # Older stalls must not count, since the other members have forgotten whether they had the same.
+        stalls = [seconds for ended, seconds in self._stalls if ended > self._loop.time() - MEMORY_SECONDS]
+        if self._is_stalled:
+            stalls.append(self._overdue_seconds)
+        if len(stalls) < STALLS_MIN or sum(stalls) < patience or median_low(stalls) < excused_seconds:
+            return 0
+        return median_low(stalls)
 
     def _hangs(self, proxy: ProcessProxy) -> bool:
-        """Whether the process holds up a logged service, and has no excuse."""
-        # On an overloaded host the daemon has to wait for a processor as well, and the process is not to blame.
-        patience = max(patience_seconds(self._site.settings), FACTOR * max(self._delays))
-        if self._silent_seconds < patience or proxy.has_ended or not self._services_of(proxy):
+        return self._hang_seconds() > 0 and self._holds_up(proxy)
+
+    def _holds_up(self, proxy: ProcessProxy) -> bool:
+        """Whether a silence of the process holds up a logged service, and has no excuse."""
+        if proxy.has_ended or not self._services_of(proxy):
             return False
         # Saving or loading a state may block the event loop for long, and the other members do not do the same.
         if proxy.memberships.owes_a_state() or proxy.awaited() or proxy.services.holders.is_needed(proxy.address):
@@ -92,17 +133,24 @@ class HangWatch:
             return
         try:
             while self._hangs(proxy):
-                hang = Hang(proxy.address, self._silent_seconds - REPORT_SECONDS)
+                hang, self._asked_at = Hang(proxy.address, self._hang_seconds()), self._loop.time()
                 await deputy.ask(self._services_of(proxy), hang, lambda: self._may_exclude(proxy, deputy))
                 if self._may_exclude(proxy, deputy):
                     await self._exclude(proxy, deputy)
-                elif self._hangs(proxy):
+                elif self._hangs(proxy) and not self._can_be_spared(proxy, deputy):
                     deputy.show_lag(self._site.supervisor.roster.address_of(proxy.address.site))
         finally:
             deputy.proxy.fail("")
 
     def _may_exclude(self, proxy: ProcessProxy, deputy: _Deputy) -> bool:
-        """Whether it still hangs, and each of its logged services can do without it.  Spec: Sickness!Leave."""
+        """Whether it still hangs, and can be spared.  Spec: Sickness!Leave."""
+        # A process that has run since the question may have vouched for another member, which then leaves, too.
+        if not self._is_stalled or self._heard_at > self._asked_at:
+            return False
+        return self._hangs(proxy) and self._can_be_spared(proxy, deputy)
+
+    def _can_be_spared(self, proxy: ProcessProxy, deputy: _Deputy) -> bool:
+        """Whether each of its logged services can do without it."""
         address_of = self._site.supervisor.roster.address_of
 
         def can_spare(group: Group) -> bool:
@@ -111,14 +159,16 @@ class HangWatch:
             nodes = [address_of(member.site) for member in remaining]
             return bool(remaining) and all(is_majority(nodes, vouches[member].holders) for member in remaining)
 
-        return self._hangs(proxy) and all(map(can_spare, self._services_of(proxy)))
+        return all(map(can_spare, self._services_of(proxy)))
 
     async def _exclude(self, proxy: ProcessProxy, deputy: _Deputy) -> None:
-        services, seconds = self._services_of(proxy), self._silent_seconds
-        deputy.tell(services, Hang(proxy.address, seconds - REPORT_SECONDS, is_excluded=True))
+        services, seconds = self._services_of(proxy), self._hang_seconds()
+        deputy.tell(services, Hang(proxy.address, seconds, is_excluded=True))
+        is_one_hang = self._silent_seconds >= patience_seconds(self._site.settings)
+        how_long = f"for {self._silent_seconds} s" if is_one_hang else f"again and again for {seconds:.2g} s or more"
         # Nothing may be awaited before this: the process could wake up, and vouch for a member that then leaves, too.
         proxy.fail(
-            f"it has hung for {seconds} s, while the other members of "
+            f"it has hung {how_long}, while the other members of "
             f"{', '.join(repr(group.name) for group in services)} were well, and had to wait for it"
         )
         await deputy.flush()

@@ -21,7 +21,7 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
 from vsync.node.storage import integrity, progress
-from vsync.node.storage.disk_space import disk_space, simulated_disk
+from vsync.node.storage.disk_space import DiskSpace, disk_space, simulated_disk
 from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
 from vsync.node.storage.headroom import wal_limit_of
 from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress, recorded_progress
@@ -36,8 +36,6 @@ PRAGMAS: Final = (
     "synchronous = {sync}",
     "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps
     "journal_mode = WAL",
-    "wal_autocheckpoint = {wal_pages}",
-    "journal_size_limit = {wal_bytes}",
     "fullfsync = ON",
     "secure_delete = FAST",  # some builds would write each page that is freed
 )
@@ -121,6 +119,18 @@ class Database:
             self._connection.execute(statement, values)
             self._record(Progress(*self._progress[:3], last_row))
 
+    def measure_disk(self) -> DiskSpace:
+        """Return the size of its disk, and what is free once the write-ahead log has been merged into the file.
+
+        The limit of that log is renewed, too. One that was set before the disk or a quota shrank could fill the disk.
+        """
+        with self.statement() as sql:
+            size, free = disk_space(self.path)
+            self._limit_wal(size)
+            ((pages,),) = sql.execute("PRAGMA page_count").fetchall()
+            unmerged_bytes = max(pages * integrity.PAGE_BYTES - self.path.stat().st_size, 0)
+            return DiskSpace(size, free - unmerged_bytes)
+
     def take_as_complete(self) -> None:
         """Begin a new record of the progress, if the file ``may_be_short``. Until then, it stays so when reopened."""
         if self.may_be_short:
@@ -139,10 +149,10 @@ class Database:
 
     def _prepare(self, sql: sqlite3.Connection) -> bool:
         """Make the tables that a new file lacks, or one of an older release. Return False for either."""
-        sync, wal_limit = "OFF" if _is_simulated() else "FULL", wal_limit_of(disk_space(self.path).size)
-        wal_pages = max(wal_limit // integrity.PAGE_BYTES, 1)
+        sync = "OFF" if _is_simulated() else "FULL"
         for pragma in PRAGMAS:
-            sql.execute(f"PRAGMA {pragma}".format(sync=sync, wal_pages=wal_pages, wal_bytes=2 * wal_limit))
+            sql.execute(f"PRAGMA {pragma}".format(sync=sync))
+        self._limit_wal(disk_space(self.path).size)
         with sql, _on_simulated_disk(self.path, sql):
             sql.execute("BEGIN IMMEDIATE")
             if not (tables := integrity.tables_of(sql)):
@@ -156,6 +166,11 @@ class Database:
         if tables and not progress_of(sql, "").transactions:  # its identity must survive the write-ahead log
             sql.executescript("PRAGMA wal_checkpoint(TRUNCATE)")
         return "progress" in tables
+
+    def _limit_wal(self, disk_bytes: int) -> None:
+        limit = wal_limit_of(disk_bytes)
+        self._connection.execute(f"PRAGMA wal_autocheckpoint = {max(limit // integrity.PAGE_BYTES, 1)}").fetchall()
+        self._connection.execute(f"PRAGMA journal_size_limit = {2 * limit}").fetchall()
 
     def _record(self, reached: Progress) -> None:
         before, self._progress = self._progress, reached

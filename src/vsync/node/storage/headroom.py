@@ -70,7 +70,21 @@ class Budget(Struct, frozen=True):
 
     def is_low(self) -> bool:
         """Whether an operator should make room: the logs have taken three quarters of theirs, or little is left."""
-        return self.size > 0 and self.headroom < max(self.claimed // 3, reserve_of(self.size))
+        return self.size > 0 and self.headroom < self._ample_headroom
+
+    def has_far_more_room(self, other_headroom: int) -> bool:
+        """Whether this disk takes updates, and is far better off than a full one with the same logs.
+
+        It may be low itself. But disks that the logs fill at nearly the same time must not count: their members would
+        leave one after another, each to gain a little room, where the alarm is right.
+        """
+        if self.is_full(was_full=True):
+            return False
+        return not self.size or self.headroom - other_headroom >= self._ample_headroom
+
+    @property
+    def _ample_headroom(self) -> int:
+        return max(self.claimed // 3, reserve_of(self.size))
 
     def is_tight(self) -> bool:
         """Whether the logs should give their free pages back, because a backup or another log may need them."""

@@ -113,15 +113,13 @@ def _too_few(present: Collection[int], survivor: str, peers: Peers) -> str:
 def _last_resort(survivor: str, peers: Peers) -> str:
     """Return the advice for nodes that are gone. Forcing a quorum beside a majority that runs would split the cluster.
 
-    A silent node may be running behind a partition. So the command is named only if so many voters are known to be
-    down, or to have lost their data, that no majority is left on either side.
+    A silent node may be running behind a partition, and so may one for which a firewall refuses connections. So the
+    command is named only if so many voters say that they have lost their data that no majority is left on either side.
     """
     roster, hellos = peers.roster, {**peers.heard, peers.roster.number: peers.hello}
     voters = numbers_of(roster.listed, "voter")
-    down = {number for number, hello in hellos.items() if not (hello.view or has_been_a_site(hello))}
-    if roster.trusts_refusals:
-        down |= peers.refused
-    left = voters - down
+    empty = {number for number, hello in hellos.items() if not (hello.view or has_been_a_site(hello))}
+    left = voters - empty
     if 2 * max(len(left & hellos.keys()), len(left - {roster.number})) > len(voters):
         return "follow the page Recovery of the manual"
     return f"run `vsync force-quorum {survivor}`"

@@ -81,6 +81,7 @@ class Health:
         self._sick: list[SickMember] = []
         self._sick_changed = asyncio.Event()
         self._lags = False  # it is far slower than another member, and stays only because it is needed
+        self._has_left_slow = False  # it has left for a slow disk, and has yet to close its log
         self._member.on_views.append(self._view_changed)
         self._member.on_hangs.append(self._hang_reported)
         self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
@@ -104,7 +105,11 @@ class Health:
 
     @contextlib.asynccontextmanager
     async def naming_a_hung_disk(self) -> AsyncIterator[None]:
-        """Report this node as sick while the disk does not finish the work of the block, which may read the log."""
+        """Report this node as sick while the disk does not finish the work of the block, which may read the log.
+
+        After a member has left for its disk, that begins at once. The others name it too, but only until they restart.
+        """
+        is_known, self._has_left_slow = self._has_left_slow, False
 
         def log_bytes() -> int:
             with contextlib.suppress(OSError):
@@ -112,8 +117,9 @@ class Health:
             return 0
 
         async def report() -> None:
-            await asyncio.sleep(HUNG_SECONDS)
-            await asyncio.sleep(sampled("log size", log_bytes, 0) / COPIED_BYTES_PER_SECOND)
+            if not is_known:
+                await asyncio.sleep(HUNG_SECONDS)
+                await asyncio.sleep(sampled("log size", log_bytes, 0) / COPIED_BYTES_PER_SECOND)
             async with contextlib.AsyncExitStack() as shown:
                 await self._report_probation("slow_disk", {}, shown)
                 await asyncio.Event().wait()
@@ -245,6 +251,7 @@ class Health:
             case Leave(write_seconds=seconds):
                 limit = self._node.settings.disk_seconds_max
                 measure = "far longer than at the other members" if limit is None else f"disk_seconds_max is {limit:g}"
+                self._has_left_slow = True
                 self._leave("slow_disk", f"a write to {self._path} takes {seconds:.2g} s or more, {measure}")
             case _:
                 assert_never(effect)

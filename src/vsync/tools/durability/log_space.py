@@ -68,7 +68,7 @@ class LogSpace:
         self._alarm = member.share(SpaceAlarm)
         self._send_report = member.add_member_entry(REPORT, self._reported, "gbcast")
         member.add_entry(KNOWS_ALARMS, Entry(handler=self._asked, body=None), None)
-        member.add_entry(HAS_ROOM, Entry(handler=self._asked_for_room, body=None), None)
+        member.add_entry(HAS_ROOM, Entry(handler=self._asked_for_room, body=int), None)
         member.rollout.guard(RECOVERY, OWN + REPORT)
 
     def reset(self, file: LogFile) -> None:
@@ -243,7 +243,7 @@ class LogSpace:
             return
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
-                replies = await member.caller.ask(member.watch, HAS_ROOM, None, "cbcast", ALL, bool)
+                replies = await member.caller.ask(member.watch, HAS_ROOM, budget.headroom, "cbcast", ALL, bool)
         except (CallFailed, TimeoutError):
             return
         with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
@@ -261,13 +261,13 @@ class LogSpace:
         else:
             await shown.aclose()
 
-    async def _asked_for_room(self, request: Request[None]) -> bool:
-        """Measure again, because the same thing may have just filled the disks of all members."""
+    async def _asked_for_room(self, request: Request[int]) -> bool:
+        """Compare with the sender's headroom. Measure again: the same thing may have just filled all disks."""
         if request.sender == self._member.group.me or not self.has_looked.is_set():
             return False
         path, claim = self._file.path, self._claim()
         budget = await awaited("measure disk", partial(off_loop, lambda: measure(path.parent, (path, claim))), Budget())
-        return not budget.is_low()
+        return budget.has_far_more_room(request.body)
 
     # -- The alarm ------------------------------------------------------------------------------
 

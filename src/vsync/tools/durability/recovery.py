@@ -207,7 +207,11 @@ class Recovery:
             if not mark.starts:
                 mark = Mark(replaces_damaged=sampled("log was set aside", partial(was_set_aside, self.path), False))
             await opening.aclose()
-            yield file, mark
+            try:
+                yield file, mark
+            finally:  # closing waits for the last write, for ever if the disk hangs
+                async with self._health.naming_a_hung_disk():
+                    await opened.aclose()
 
     async def _claim(self) -> None:
         process = self.service._member.process

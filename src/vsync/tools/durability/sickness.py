@@ -7,6 +7,7 @@ been well for a time that doubles with each relapse, or at once when it is neede
 Only a member itself can tell a slow disk from a slow network or a busy process, so it decides. Once its writes have
 been slow for a while, it asks the others to *vouch* for themselves. One does so if a write that it makes now, and all
 its recent ones, were several times faster. So nobody leaves when all disks are slow, nor just after they have been.
+A disk that *stutters*, with fast writes between the slow ones, counts as slow once those add up to much of the time.
 
 A member does not vouch while it asks. Otherwise a and b, of three, could each count on the other and on c, and both
 leave. As it is, the last one to ask has found a majority of which nobody has left.
@@ -24,6 +25,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection, Sequence
+from statistics import median_low
 from typing import Final, Literal
 
 from attrs import define, frozen
@@ -36,6 +38,10 @@ TICK_SECONDS: Final = 0.25
 """The machine's unit of time. Ticks that a paused process misses are not made up for, so a pause is no lag."""
 SLOW_SECONDS: Final = 0.1
 """A write that takes less is never a reason to leave, however fast the other disks are."""
+STUTTER_SECONDS: Final = 3
+"""A disk stutters if its slow writes add up to so much of ``MEMORY_SECONDS``. A few hiccups take less."""
+CALM_TICKS: Final = 8
+"""After so many ticks without a slow write, it no longer counts as stuttering."""
 STRIKES_FOR_PROBATION: Final = 3
 """A member may be restarted twice in quick succession. The third time, it is flapping."""
 PROBATION_SECONDS_MIN, PROBATION_SECONDS_MAX = 2, 60
@@ -124,6 +130,7 @@ class SicknessMachine:
         self._write_seconds = 0.0  # of the latest write; so far, if it is still running
         self._slow_seconds = 0.0  # how long the writes since the last fast one have taken
         self._recent = deque([0.0], maxlen=round(MEMORY_SECONDS / TICK_SECONDS))  # the slowest write of each tick
+        self._lags = deque[float](maxlen=self._recent.maxlen)  # the write of each tick if it was slow, or else 0
         self._pauses = deque([0.0], maxlen=self._recent.maxlen)  # by how much each tick was late
         self._records: dict[str, _Record] = {}
 
@@ -132,7 +139,24 @@ class SicknessMachine:
     @property
     def is_lagging(self) -> bool:
         """Whether its writes have been slow for long enough to ask."""
+        return self._is_steadily_slow or self._stutters
+
+    @property
+    def _is_steadily_slow(self) -> bool:
         return self._slow_seconds >= self._lag_seconds
+
+    @property
+    def _stutters(self) -> bool:
+        lost_seconds = sum(min(seconds, TICK_SECONDS) for seconds in self._lags)
+        return lost_seconds >= max(STUTTER_SECONDS, self._lag_seconds) and any(list(self._lags)[-CALM_TICKS:])
+
+    @property
+    def _lagging_write_seconds(self) -> float:
+        """How long its writes take, while it lags."""
+        if self._is_steadily_slow:
+            return self._write_seconds
+        # Not the latest write, or one hiccup would send a member away after a time in which all disks were a bit slow.
+        return median_low(seconds for seconds in self._lags if seconds)
 
     @property
     def recent_write_seconds(self) -> float:
@@ -155,6 +179,7 @@ class SicknessMachine:
             if record.cause == "flapping" and record.seconds >= STABLE_SECONDS:
                 record.cause = None  # it has stopped for good
         self._recent.append(max(running_seconds, slowest_seconds))
+        self._lags.append(0)
         if running_seconds:
             # A write that has only just begun must not hide that the one before it was slower.
             self._write_seconds = max(running_seconds, self._write_seconds)
@@ -166,6 +191,7 @@ class SicknessMachine:
             self._slow_seconds = 0
             return []
         self._slow_seconds += min(self._write_seconds, TICK_SECONDS)
+        self._lags[-1] = self._write_seconds
         if self.is_asking or situation.nodes == (self.me,):
             return []
         if self._write_seconds_max is not None:
@@ -174,7 +200,7 @@ class SicknessMachine:
         if not self.is_lagging:
             return []
         self.is_asking = True
-        return [AskToVouch(write_seconds=self._write_seconds, wanted=self._vouchers_wanted(situation))]
+        return [AskToVouch(write_seconds=self._lagging_write_seconds, wanted=self._vouchers_wanted(situation))]
 
     def may_vouch(self, asker_seconds: float, probe_seconds: float = 0) -> bool:
         """Whether it is far ahead of a member whose writes take so long.  Spec: Sickness!MayVouch.
@@ -207,7 +233,7 @@ class SicknessMachine:
         remaining = {*vouching, *older} if self._is_hung else set(vouching)
         remaining.intersection_update(situation.holders, situation.nodes)
         if self.is_lagging and len(remaining) >= self._vouchers_wanted(situation):
-            return [Leave(write_seconds=self._write_seconds)]
+            return [Leave(write_seconds=self._lagging_write_seconds)]
         self.is_asking = False
         return []
 

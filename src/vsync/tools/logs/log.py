@@ -231,7 +231,7 @@ class LogFile:
     def _stage_if_room(self, before: int, records: list[Record], staged_bytes: int) -> None:
         if not before:
             self._drop_staged()  # what a crash has left would count as taken
-        size, free = disk_space(self.path)
+        size, free = self._database.measure_disk()
         if not has_room_to_stage(size, free + self._pages()[1] * PAGE_BYTES, staged_bytes):
             raise DiskFullError(f"the disk of {self.path} has no room for a checkpoint: free or enlarge it")
         self._stage(before, records, None)
