@@ -13,6 +13,7 @@ from rich.console import Console
 
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_directory
+from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import story_of
 from vsync.modelcheck.catalog.models import Model, load_models, models_to_verify, select
 from vsync.modelcheck.catalog.pins import update_pins
@@ -306,8 +307,32 @@ def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
     assert list(reached_in(enough.tlc.printed)) == ["FarInv"], "once in a run: a line for each state would be slow"
 
 
+@pytest.mark.slow
+@pytest.mark.java
+def test_the_runs_that_reach_a_case_are_counted(spec: Path) -> None:
+    """Each run counts once. A case that is reported again and again at the start of a run does not count more often."""
+    cases = "FarInv == x < 9\nStartInv == x > 99\nNever"
+    (spec / "MCCounter.tla").write_text(COUNTER.replace("x < 3 /\\ ", "").replace("Never", cases))
+    (spec / "MCCounter.cfg").write_text("SPECIFICATION Spec\n")
+    keys = 'runs = 3\nsteps = 20\nreaching_runs = 4\nreaches = ["FarInv", "StartInv"]'
+    model = load_models(edited(spec, "states = 4          # 0 to 3\ndepth = 4", keys))[0]
+    [result] = run_models([model], cores=1)
+    assert [reason.partition(":")[0] for reason in result.reasons] == [
+        "FarInv is false in 3 runs, not 4",
+        "StartInv is false in 0 runs, not 4",
+    ]
+    modest = attrs.evolve(model, reaching_runs=3, reaches=("FarInv",))
+    assert differences_from(modest, result.tlc) == ()
+    assert model_digests([modest], ()) != model_digests([attrs.evolve(modest, reaching_runs=4)], ())
+
+
 @pytest.mark.parametrize(
-    ("keys", "problem"), [("depth = 4\nruns = 2", "no counts to pin"), ("depth = 4\nsteps = 2", "add `runs`")]
+    ("keys", "problem"),
+    [
+        ("depth = 4\nruns = 2", "no counts to pin"),
+        ("depth = 4\nsteps = 2", "add `runs`"),
+        ("depth = 4\nreaching_runs = 2", "add `reaches`"),
+    ],
 )
 def test_keys_of_random_runs_go_together(spec: Path, keys: str, problem: str) -> None:
     """Random runs have no pinned counts, and `steps` means nothing without them."""

@@ -112,6 +112,8 @@ def _parts_of(module: Module) -> dict[str, _Part]:
 def _digest(model: Model, source: _Source) -> str:
     config = _compact(without_comments(model.config_text))
     options = model.random.options if model.random else ()
+    if model.reaching_runs > 1:
+        options = (*options, str(model.reaching_runs))
     return _hash(source, config, model.verdict, str(model.by), str(model.deadlock), *model.reaches, *options)
 
 

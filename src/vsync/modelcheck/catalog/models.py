@@ -23,6 +23,7 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     runs = 20                        # how many
     steps = 3000                     # the most steps in each; 100 if left out
     seed = 1                         # the same seed gives the same runs; 1 if left out
+    reaching_runs = 10               # how many of them must reach each case under `reaches`; 1 if left out
 
     [MCFlush_NoForward]
     module = "MCFlush_Bugs"
@@ -135,6 +136,7 @@ class Model:
     length: str
     heap_mb: int
     random: RandomRuns | None = None
+    reaching_runs: int = 1
     base: str | None = None
     new_constants: tuple[str, ...] = ()
     listed_in: Path | None = None
@@ -261,7 +263,7 @@ def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
 
 _TYPES: dict[str, tuple[type, ...]] = {
     **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length", "base"), (str,)),
-    **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed"), (int,)),
+    **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed", "reaching_runs"), (int,)),
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
     **dict.fromkeys(("reaches", "unreached"), (list,)),
@@ -322,6 +324,7 @@ class _Catalog:
             length=_length(name, table),
             heap_mb=table.get("heap_mb", HEAP_MB),
             random=random,
+            reaching_runs=table.get("reaching_runs", 1),
             fix=_fix(name, table),
             base=table.get("base"),
             new_constants=self._configurations.new_constants(name),
@@ -386,8 +389,10 @@ def _fix(name: str, table: dict[str, Any]) -> tuple[tuple[str, str], ...]:
 
 def _random_runs(name: str, table: dict[str, Any]) -> RandomRuns | None:
     """Returns the random runs that a table asks for, if any."""
+    if "reaching_runs" in table and not table.get("reaches"):
+        raise InputError(f"{name}: `reaching_runs` counts the runs that reach a case: add `reaches`, or remove it")
     if "runs" not in table:
-        if stray := sorted({"steps", "seed"} & table.keys()):
+        if stray := sorted({"steps", "seed", "reaching_runs"} & table.keys()):
             raise InputError(f"{name}: `{stray[0]}` is for random runs: add `runs`, or remove it")
         return None
     if {"states", "depth"} & table.keys() or table["kind"] == "liveness":

@@ -23,7 +23,7 @@ from vsync.modelcheck.catalog.digests import model_digests, premise_digests
 from vsync.modelcheck.catalog.models import HEAP_MB, LENGTHS, TWIN, Model, refuse_unknown_constants
 from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
-from vsync.modelcheck.tlc.reached import Premise, reached_in, watched_modules
+from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, Verdict, find_jar, find_java, run_tlc
 
@@ -177,8 +177,12 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
         reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are pinned")
     if model.depth is not None and tlc.workers == 1 and tlc.depth != model.depth:
         reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is pinned")
-    missed = [name for name in model.reaches if name not in reached_in(tlc.printed)]
-    reasons += [f"{name} is never false: the model does not reach that case" for name in missed]
+    for name in model.reaches:
+        runs = runs_reaching(name, tlc.printed)
+        if name not in reached_in(tlc.printed):
+            reasons.append(f"{name} is never false: the model does not reach that case")
+        elif model.reaching_runs > 1 and runs < model.reaching_runs:
+            reasons.append(f"{name} is false in {runs} runs, not {model.reaching_runs}: raise `runs` or `steps`")
     return tuple(reasons)
 
 

@@ -30,6 +30,7 @@ HISTORY_PREMISES: Final = "HistoryPremises"
 
 _SECTIONS: Final = {"Inv": "INVARIANT", "Step": "ACTION_CONSTRAINT"}
 _PREFIX: Final = "vsync: reached "
+_AT_START: Final = " at the start"
 
 
 @attrs.frozen(kw_only=True)
@@ -73,11 +74,13 @@ def watching(
     lines += [f"ASSUME \\A i \\in 1..{len(formulas)} : VsyncTLC!TLCSet(i, FALSE)"]
     config = []
     for number, (name, formula) in enumerate(formulas.items(), 1):
-        report = f'VsyncTLC!PrintT("{_PREFIX}{name}") /\\ VsyncTLC!TLCSet({number}, TRUE)'
+        text = f'"{_PREFIX}{name}"'
         reported = f"VsyncTLC!TLCGet({number})"
         if not once:
             cleared = f"~ VsyncTLC!TLCSet({number}, FALSE)"
             reported = f"(IF VsyncPremises!VsyncAtStart(0) THEN {cleared} ELSE {reported})"
+            text = f'IF VsyncPremises!VsyncAtStart(0) THEN "{_PREFIX}{name}{_AT_START}" ELSE {text}'
+        report = f"VsyncTLC!PrintT({text}) /\\ VsyncTLC!TLCSet({number}, TRUE)"
         lines.append(f"VsyncWatch{number} == {reported} \\/ {formula} \\/ ({report})")
         config.append(f"{kind_of(name)} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
@@ -103,7 +106,15 @@ def reached_in(printed: Sequence[str]) -> Iterator[str]:
     """Yields the formulas that a run has reported as false somewhere."""
     for value in printed:
         if value.strip('"').startswith(_PREFIX):
-            yield value.strip('"').removeprefix(_PREFIX)
+            yield value.strip('"').removeprefix(_PREFIX).removesuffix(_AT_START)
+
+
+def runs_reaching(name: str, printed: Sequence[str]) -> int:
+    """Returns in how many random runs a formula was false, at least.
+
+    Reports from the start of a run do not count. The registers are cleared there, so one run may report many times.
+    """
+    return sum(value.strip('"') == f"{_PREFIX}{name}" for value in printed)
 
 
 def _defining(name: str, module: Path, folders: Sequence[Path]) -> Path:
