@@ -50,8 +50,12 @@ def test_a_restart_after_a_change_of_the_list_counts_only_models_that_have_both(
     (behaviour,) = (each for each in evidence.specified if each.name == "Restart after the list of nodes has changed")
     texts = "".join(path.read_text(encoding="utf-8") for path in spec_directory().rglob("MCLifecycle*.tla"))
     plans = re.findall(r"(?m)^(\w+) +== <<[^>]*Relists[^>]*Invites", texts)
-    has_both = rf"MaxLists = [1-9]|Plan <- ({'|'.join(plans)})\b"
-    expected = [m.name for m in evidence.models if m.checks == "Lifecycle" and re.search(has_both, m.config_text)]
+
+    def has_both(config: str) -> bool:
+        may_change = re.search(r"MaxLists = [1-9]", config) and "Later <- Fixed" not in config
+        return bool(may_change or re.search(rf"Plan <- ({'|'.join(plans)})\b", config))
+
+    expected = [m.name for m in evidence.models if m.checks == "Lifecycle" and has_both(m.config_text)]
     assert [model.name for model in evidence._models_of(behaviour, "Lifecycle")] == expected
 
 
