@@ -9,7 +9,7 @@ import pytest
 
 from vsync.check.guarantees import GUARANTEES
 from vsync.locate import docs_directory, module_folders, spec_directory, spec_file
-from vsync.modelcheck.catalog.models import load_models
+from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tla.tla_source import modules_used, read_module
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, find_jar, find_java, run_tlc
 
@@ -51,6 +51,22 @@ def test_a_module_with_random_models_has_one_with_many_runs() -> None:
     manual = (docs_directory() / "concepts" / "verification.md").read_text(encoding="utf-8")
     admitted = {module: int(runs) for module, runs in TOO_FEW_RUNS.findall(manual)}
     assert {module: runs for module, runs in most.items() if runs < RUNS_MIN} == admitted
+
+
+def test_each_situation_of_the_lifecycle_is_reached_in_many_runs() -> None:
+    """A situation is given by the constants that are not mere bounds, and by the faults that are allowed at all."""
+
+    def situation(model: Model) -> tuple[object, ...]:
+        settings = dict(re.findall(r"^ +(\w+) (?:=|<-) (.+)$", model.config_text, re.MULTILINE))
+        nodes = [settings[name] for name in ("Node", "FirstVoters", "Forgetful", "First", "Running", "Guarded")]
+        faults = [settings[name] != "0" for name in ("MaxLosses", "MaxForces", "MaxBinds")]
+        return (*nodes, *faults, settings["Later"] != "Fixed")
+
+    random = [model for model in MODELS.values() if model.checks == "Lifecycle" and model.random]
+    with_rules = [model for model in random if model.module.stem == "MCLifecycleRandom"]
+    restarts = {situation(model) for model in with_rules if "SometimesRestartedInv" in model.reaches}
+    assert len(restarts) >= 8
+    assert restarts <= {situation(model) for model in random if model.reaching_runs >= RUNS_MIN}
 
 
 def test_the_model_of_the_service_has_each_guarantee_of_the_checker() -> None:
