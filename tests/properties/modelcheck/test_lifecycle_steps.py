@@ -162,6 +162,17 @@ def test_a_crash_loses_only_the_steps_of_the_last_input(later_ms: int, kept: int
     assert len(crashed.steps) == len(plain.steps) + kept
 
 
+def test_a_step_with_a_late_clock_stays_with_its_start() -> None:
+    """It would otherwise look like two further starts of the node."""
+    run = steps_of(lambda state: state.fail_all(then=3))
+    place = max(i for i, line in enumerate(run) if line["action"] == "Lifecycle!Start")
+    last = [line for line in run[:place] if line["node"] == run[place]["node"]][-1]
+    earlier, start, later = [line for line in run[:place] if line is not last], run[place], run[place + 1 :]
+    (in_order,) = TRACE_LIFECYCLE.steps([*earlier, last, start, *later])
+    (late,) = TRACE_LIFECYCLE.steps([*earlier, start, last, *later])
+    assert [text for _, text in late.steps] == [text for _, text in in_order.steps]
+
+
 def test_a_listed_node_that_has_never_run_needs_no_log(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nobody has heard from it."""
     monkeypatch.setattr(Scripted, "node_settings", {"steps": True, "new": True})
