@@ -3,6 +3,9 @@
 The runs are those of ``DurabilitySearch``, in batches with a seed each. TLC replays the steps of the nodes' lifecycles,
 and of the members of the logged service. The trace of a run that it rejects is kept, for ``vsync check --spec``.
 
+``Lifecycle`` assumes that a node's votes are kept or lost, and never put back to an older copy. So in a run that rolls
+back a whole data directory, only the steps of the members are checked.
+
 Spec: TraceLifecycle, TraceDurability.
 """
 
@@ -26,6 +29,7 @@ from vsync.modelcheck.validation.node_steps import as_one_run
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.node.site.recorder import NODE_STEPS
 from vsync.node.site.recording import SiteRecorder
+from vsync.testing import node_faults
 from vsync.testing.cluster import joined_by_run
 from vsync.traces.format import open_trace
 from vsync_dev.machines.durability import DurabilitySearch
@@ -38,6 +42,11 @@ class RecordedSearch(DurabilitySearch):
     """The search for a loss of durability, with the steps of its nodes recorded."""
 
     node_settings: ClassVar[Mapping[str, Any]] = {"steps": True}
+    has_rolled_back_votes = False
+
+    def _roll_back(self, fault: node_faults.LoseDisk) -> None:
+        self.has_rolled_back_votes |= fault.files == "*"
+        super()._roll_back(fault)
 
     def trace(self) -> Path:
         """Return the trace with the nodes' steps so far. It is deleted at the end of the run."""
@@ -66,14 +75,15 @@ def steps_in(trace: Path, modules: Collection[str]) -> list[dict[str, Any]]:
     return [line for _, line in as_one_run(own)]
 
 
-def record_batch(seed: int, runs: int, folder: Path) -> list[Path]:
-    """Make random runs, and return their traces, which are written into the folder."""
-    traces: list[Path] = []
+def record_batch(seed: int, runs: int, folder: Path) -> dict[Path, set[str]]:
+    """Make random runs, and write their traces into the folder. Return each with the modules that apply to it."""
+    traces: dict[Path, set[str]] = {}
 
     class Search(RecordedSearch):
         def at_end(self) -> None:
             super().at_end()
-            traces.append(shutil.copyfile(self.trace(), folder / f"{seed}-{len(traces)}.jsonl"))
+            trace = shutil.copyfile(self.trace(), folder / f"{seed}-{len(traces)}.jsonl")
+            traces[trace] = {"Durability"} if self.has_rolled_back_votes else set(MODULES)
 
     phases = [hypothesis.Phase.generate]
     settings = hypothesis.settings(max_examples=runs, stateful_step_count=12, database=None, phases=phases)
@@ -92,7 +102,9 @@ def main() -> int:
     folder = Path(tempfile.mkdtemp(prefix="vsync-lifecycle-"))
     for seed, done in enumerate(range(0, arguments.runs, BATCH_RUNS), arguments.seed):
         traces = record_batch(seed, min(BATCH_RUNS, arguments.runs - done), folder)
-        runs = [steps_in(trace, [arguments.module] if arguments.module else MODULES) for trace in traces]
+        if arguments.module:
+            traces = {trace: {arguments.module} for trace, modules in traces.items() if arguments.module in modules}
+        runs = [steps_in(trace, modules) for trace, modules in traces.items()]
         taken.update(line["action"] for run in runs for line in run)
         for trace, result in zip(traces, check_protocol_with_tlc(runs), strict=True):
             if result.accepted and result.steps:
