@@ -23,7 +23,7 @@ from vsync.tools.rpc.background import in_background
 NODES = st.sampled_from([1, 2, 3])
 TIMEOUT = 10
 SHORT, LONG = {"partition": 2, "hang": 5}, {"partition": 14, "hang": 44}
-"""A daemon excludes an application that hangs only after 30 seconds."""
+"""A daemon excludes a member that hangs after about three seconds, but any other process only after 30."""
 
 
 @dataclasses.dataclass
@@ -208,11 +208,15 @@ class MapMachine(Hosts):
         self.do(owner, lambda map: map.put("timed", task, ttl=1.5))
         renewing = self.call(owner, lambda: renew(self.clients[owner]), seconds=0.1)
         self.cluster.pause(hung, only="application")
-        self.wait(SHORT["hang"])
+        for _ in range(4 * SHORT["hang"]):
+            self.wait(0.25)
+            if renewing.done():  # the member is excluded, so the key's time runs again
+                break
         self.cluster.resume(hung, only="application")
         self.wait(0.2)
         assert owner == hung or (renewing.result() and self.do(owner, renew))
         self.wait(3)
+        self.settle()
 
     @invariant()
     def agrees_with_the_model(self) -> None:
