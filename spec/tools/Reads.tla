@@ -100,6 +100,7 @@ PlaceOf(version) ==
     LET places == {i \in DOMAIN history : history[i] = version}
     IN  IF places = {} THEN Len(history) + 1 ELSE Greatest(places)
 
+(* The call c returns, and its client has then seen that version.           *)
 Show(c, result, version) ==
     /\ c \notin DOMAIN replies /\ replies' = Store!With(replies, c, result)
     /\ seen' = [seen EXCEPT ![calls[c].client] = Larger(@, PlaceOf(version))]
