@@ -36,11 +36,11 @@ if TYPE_CHECKING:
     from vsync.node.server.embedded import Embedded
 
 REPORT_SECONDS: Final = 1
-"""How often an idle process reports to its daemon. So much of a silence is no hang."""
+"""How often an idle process reports to its daemon. A healthy process can be silent for this long."""
 ANSWER_SECONDS: Final = 2
 """How long the answers to one question count."""
 STALL_SECONDS_MIN: Final = 0.25
-"""A report that is so late is a *stall*."""
+"""A report that comes at least this late counts as a *stall*."""
 STALLS_MIN: Final = 3
 """Fewer stalls within ``MEMORY_SECONDS`` are hiccups, and no stutter."""
 FLUSH_ID: Final = 1

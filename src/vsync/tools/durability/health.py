@@ -73,9 +73,8 @@ class Health:
         self._file: LogFile | None = None  # while it is a member
         self._copy_seconds = 0.0  # what the disk may take in addition, while it copies a log
         self._questions: asyncio.Queue[AskToVouch] = asyncio.Queue()
-        self._hangs: asyncio.Queue[tuple[Hang, Address]] = (
-            asyncio.Queue()
-        )  # the questions of daemons, and their senders
+        # The questions of daemons about their processes, each with its sender.
+        self._hangs: asyncio.Queue[tuple[Hang, Address]] = asyncio.Queue()
         self._is_probe_due = asyncio.Event()
         self._tick_due = 0.0  # on the clock of the event loop
         self._sick: list[SickMember] = []
