@@ -20,7 +20,7 @@ def serving(node: vsync.Node, build, **named) -> Service:
 
 def as_released(service: Service) -> None:
     """Take away the entries that release 8f337303 does not have."""
-    for entry in (upgrades.CONFIRM, presence.RENEW):
+    for entry in (*(each.value for each in upgrades.Upgrade), presence.RENEW):
         del service._member.entries.required[entry]
 
 

@@ -25,7 +25,7 @@ from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
 from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper
-from vsync.tools.members.upgrades import NotUpgraded, UpgradedMembers, upgraded_view
+from vsync.tools.members.upgrades import NotUpgraded, Upgrade, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.envelopes import LOGGED
@@ -132,11 +132,11 @@ class Hosted(Generic[W]):
         if isinstance(self.item, Replicated):
             self.item._replica.checks.append(lambda change, sender: check(change))
 
-    def require_upgrade(self, *kinds: type) -> None:
+    def require_upgrade(self, *kinds: type, upgrade: Upgrade = Upgrade.AFTER_0_2) -> None:
         """Let each member refuse changes of these kinds unless all can apply them; see ``members.upgrades``."""
 
         def check(change: object) -> None:
-            if isinstance(change, kinds) and not upgraded.are_all():
+            if isinstance(change, kinds) and not upgraded.are_all(upgrade):
                 raise Refused("not all members are known to support this change")
 
         if self.service:
@@ -215,12 +215,14 @@ class Hosted(Generic[W]):
             self.signals.wake_all()
 
 
-async def update_if_upgraded(item: Item[Any], change: object, returns: TypeForm[R]) -> R:
+async def update_if_upgraded(
+    item: Item[Any], change: object, returns: TypeForm[R], upgrade: Upgrade = Upgrade.AFTER_0_2
+) -> R:
     """Like ``Item.update``, for a change that only upgraded members know. Raises ``NotUpgraded``."""
     failed: tuple[GroupWatch, int, EntryFailed] | None = None
     while True:
         caller, watch, _ = await item.client._resolve(item._entry)
-        if not (view := await upgraded_view(caller, watch, ask_again=bool(failed))):
+        if not (view := await upgraded_view(caller, watch, upgrade=upgrade, ask_again=bool(failed))):
             raise NotUpgraded(f"a member of {watch.name!r} runs a vsync that lacks this call: finish the upgrade first")
         if failed and failed[:2] == (watch, view):  # nobody has joined, so there was another reason
             raise failed[2]

@@ -1,9 +1,10 @@
-"""Changes that release 8f337303 does not know, in a service that may still have members of that release.
+"""Changes that an earlier release does not know, in a service that may still have members of that release.
 
 Such a member cannot decode the change, so the update raises there. If it succeeded at the others, that member would be
 excluded as diverged. So the others refuse it too, unless all members are *confirmed* to be upgraded. A caller confirms
 that with two ordered requests: all members answer the first with their view, and the second names that view. It counts
-only in that view, so a joiner is never covered, and all members decide alike on each update.
+only in that view, so a joiner is never covered, and all members decide alike on each update. Each release that adds
+changes has an entry of its own for this, an ``Upgrade``, which the members of earlier releases lack.
 
 Unlike ``rollout``, this does not shut out older members. They can join as long as they can read the state.
 """
@@ -11,7 +12,9 @@ Unlike ``rollout``, this does not shut out older members. They can join as long 
 from __future__ import annotations
 
 import asyncio
+import enum
 from collections import defaultdict
+from functools import partial
 from typing import Final
 
 from vsync.node import Refused
@@ -27,6 +30,13 @@ from vsync.types import Address
 CONFIRM: Final = OWN + "confirm upgrade"
 
 
+class Upgrade(enum.Enum):
+    """The release that all members must have left behind. The value is the entry that confirms it."""
+
+    AFTER_0_2 = CONFIRM
+    AFTER_0_3 = CONFIRM + " 2"
+
+
 class NotUpgraded(Refused):
     """A member of the service runs a release of vsync that does not know this call. Nothing has changed."""
 
@@ -36,20 +46,25 @@ class UpgradedMembers:
 
     def __init__(self, member: Member) -> None:
         self._member = member
-        self._confirmed: set[Address] = set()
-        member.add_entry(CONFIRM, Entry(handler=self._confirm, body=int), "abcast")
-        member.on_views.append(lambda view: self._confirmed.intersection_update(member.group.view.members))
+        self._confirmed: dict[Upgrade, set[Address]] = {}
+        for upgrade in Upgrade:
+            member.add_entry(upgrade.value, Entry(handler=partial(self._confirm, upgrade), body=int), "abcast")
+        member.on_views.append(lambda view: self._forget_those_who_left())
 
-    def are_all(self) -> bool:
+    def are_all(self, upgrade: Upgrade = Upgrade.AFTER_0_2) -> bool:
         """Whether that covers the current view."""
-        return self._confirmed.issuperset(self._member.group.view.members)
+        return upgrade in self._confirmed and self._confirmed[upgrade].issuperset(self._member.group.view.members)
 
-    def _confirm(self, request: Request[int]) -> tuple[int, bool]:
+    def _forget_those_who_left(self) -> None:
+        for confirmed in self._confirmed.values():
+            confirmed.intersection_update(self._member.group.view.members)
+
+    def _confirm(self, upgrade: Upgrade, request: Request[int]) -> tuple[int, bool]:
         view = self._member.group.view
         if request.body == view.number:
-            self._confirmed = set(view.members)
+            self._confirmed[upgrade] = set(view.members)
         request.rank = 0  # a successor that has no rank yet applies updates, too
-        return view.number, self.are_all()
+        return view.number, self.are_all(upgrade)
 
 
 class _Finding:
@@ -61,26 +76,28 @@ class _Finding:
         self.view = 0
 
 
-class _Findings(defaultdict[str, _Finding]):
+class _Findings(defaultdict[tuple[str, Upgrade], _Finding]):
     def __init__(self) -> None:
         super().__init__(_Finding)
 
 
-async def upgraded_view(caller: Caller, watch: GroupWatch, *, ask_again: bool = False) -> int:
+async def upgraded_view(
+    caller: Caller, watch: GroupWatch, *, upgrade: Upgrade = Upgrade.AFTER_0_2, ask_again: bool = False
+) -> int:
     """Return a recent view in which all members are confirmed, or 0 if one is older. Raises ``Unanswered``."""
-    finding = caller.share(_Findings)[watch.name]
+    finding = caller.share(_Findings)[watch.name, upgrade]
     async with finding.asking:
         if ask_again or finding.members != (watch, watch.members):
             members = watch, watch.members.copy()
-            finding.view, finding.members = await _confirm(caller, watch), members
+            finding.view, finding.members = await _confirm(caller, watch, upgrade.value), members
         return finding.view
 
 
-async def _confirm(caller: Caller, watch: GroupWatch) -> int:
+async def _confirm(caller: Caller, watch: GroupWatch, entry: str) -> int:
     view = 0
     while True:
         try:
-            replies: Replies[tuple[int, bool]] = await caller.ask(watch, CONFIRM, view, "abcast", ALL, tuple[int, bool])
+            replies: Replies[tuple[int, bool]] = await caller.ask(watch, entry, view, "abcast", ALL, tuple[int, bool])
         except EntryFailed:
             return 0
         view, is_confirmed = replies[0].body
