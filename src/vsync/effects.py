@@ -146,9 +146,9 @@ class Kill(Effect, frozen=True, kw_only=True):
 
 
 class SiteJoined(Effect, frozen=True, kw_only=True):
-    """A site with incarnation 1 has entered the view. Only the protocol simulator has such sites.
+    """A node has entered the view for the first time, after it was added to the cluster.
 
-    In a cluster of nodes, these sites are all in the first view. A node that comes later is a ``SiteRecovered``.
+    In the protocol simulator, this is a site with incarnation 1.
 
     Attributes:
         site: The new site.
@@ -160,9 +160,10 @@ class SiteJoined(Effect, frozen=True, kw_only=True):
 
 
 class SiteRecovered(Effect, frozen=True, kw_only=True):
-    """A node has entered the view: it is back as a new incarnation, or it is there for the first time.
+    """A node is back in the view, as a new incarnation.
 
-    Views do not tell these apart, because a node that enters a running cluster always gets an incarnation above 1.
+    A monitor's own node has to have seen the addition of a non-voter to know that this is new. If it was started
+    after that, it reports even the non-voter's first arrival in this way.
 
     Attributes:
         site: The new incarnation.

@@ -137,7 +137,8 @@ class Layers:
         return self.run([*self._release(self.deliveries.process_gone(process), out), *noticed], out)
 
     def view_agreed(self, view: SiteView, before: tuple[Address, ...]) -> list[Effect]:
-        """Give the next agreed site view to the failure detector and the multicast protocols."""
+        """Give the next agreed site view to the monitors, the failure detector and the multicast protocols."""
+        self.monitors.site_view_agreed(view)
         watched: list[Effect] = []
         if self.detector:
             non_voters = set(view.sites).difference(view.voters)

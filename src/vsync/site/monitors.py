@@ -5,10 +5,13 @@ sites have not agreed yet. So the same monitor reports the same sequence at all 
 site that joins, the sequence starts with its first view.
 
 A site *has failed* when a view excludes it, for whatever reason: a site that was excluded by mistake must also come
-back as a new incarnation. It has also failed when a later incarnation of it is in the view. A site *joins* with
-incarnation 1 and *recovers* with any other, after the failure of the one before, if there was one. A node that enters a
-running cluster gets the number of the next view as its incarnation, so it recovers even the first time: no view says
-who was there before, and what a site remembers of earlier views differs from site to site.
+back as a new incarnation. It has also failed when a later incarnation of it is in the view. A site *joins* if its
+node has never been in a view, and otherwise *recovers*.
+
+In the simulator, a site that joins has incarnation 1. A node that enters a running cluster gets the number of the next
+view as its incarnation, so there the list of nodes tells instead: a node is added to the list, and the first site with
+its number joins. A site that has started in between has not seen the addition. It takes an absent learner for new,
+since a node is a learner only until it has got its states.
 
 Events come in the order of the views. For one change of view, those who are gone come first, then those who are new,
 the oldest first in both cases. For one event, the monitors are notified in the order in which they were set.
@@ -25,6 +28,8 @@ Paper: Birman and Joseph 1987, sections 3.2 (pg_monitor) and 5 (site monitor).
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from vsync.effects import (
     Notify,
     ProcessEvent,
@@ -37,15 +42,15 @@ from vsync.effects import (
     SiteRecovered,
 )
 from vsync.errors import LocalProtocolError
-from vsync.types import Address, Kind, SiteView, View
+from vsync.types import COUNT_BITS, Address, Kind, NodeList, SiteView, View
 
 
-def site_events(view: SiteView, previous: SiteView) -> tuple[SiteEvent, ...]:
-    """The events of sites between two successive views, in order."""
+def site_events(view: SiteView, previous: SiteView, newcomers: Collection[Address] = ()) -> tuple[SiteEvent, ...]:
+    """The events of sites between two successive views, in order. ``newcomers`` are the first sites of added nodes."""
     before, after = _latest(previous), _latest(view)
     gone = (SiteFailed(site=site, view=view.id) for site in before if site not in after)
     new = (site for site in after if site not in before)
-    return (*gone, *(_arrival(site, view.id) for site in new))
+    return (*gone, *(_arrival(site, view.id, newcomers) for site in new))
 
 
 def process_events(group: Address, view: View, previous: View, left: frozenset[Address]) -> tuple[ProcessEvent, ...]:
@@ -68,9 +73,10 @@ def _latest(view: SiteView) -> tuple[Address, ...]:
     return tuple(site for site in view.sites if last[site.site] == site)
 
 
-def _arrival(site: Address, view: int) -> SiteEvent:
-    """Incarnation 1 joins, any other recovers. The address tells which it is, to new sites too."""
-    return SiteRecovered(site=site, view=view) if site.incarnation > 1 else SiteJoined(site=site, view=view)
+def _arrival(site: Address, view: int, newcomers: Collection[Address]) -> SiteEvent:
+    if site.incarnation == 1 or site in newcomers:
+        return SiteJoined(site=site, view=view)
+    return SiteRecovered(site=site, view=view)
 
 
 class MonitorsMachine:
@@ -84,6 +90,9 @@ class MonitorsMachine:
         self.of_groups: dict[int, tuple[Address, Address | None]] = {}
         self.owners: dict[int, Address] = {}  # the processes to which monitors belong
         self._tickets: dict[Address, dict[int, None]] = {}  # by the group that is monitored, and by owner
+        self._list_version: int | None = None  # of the list of nodes in the last agreed view
+        self._awaited: set[int] = set()  # the numbers of the added nodes that have not been in a view yet
+        self._newcomers: set[Address] = set()  # the first sites of added nodes
 
     def is_set(self, ticket: int) -> bool:
         """Whether there is a monitor with this ticket."""
@@ -136,6 +145,20 @@ class MonitorsMachine:
         for ticket in list(self._tickets.get(process, ())):
             self.cancel(ticket)
 
+    def site_view_agreed(self, view: SiteView) -> None:
+        """Note which sites are the first of their nodes. Each view is agreed before it is installed."""
+        listed = view.nodes or NodeList(version=0, nodes=())
+        if self._list_version is None:
+            # A forced quorum makes learners of the nodes that it evicts. Those were added before its era.
+            era_began = listed.era << COUNT_BITS
+            added = [node for node in listed.nodes if node.role == "learner" and node.added > era_began]
+        else:
+            added = [node for node in listed.nodes if node.added > self._list_version]
+        self._list_version = listed.version
+        self._awaited.update(node.number for node in added)
+        self._newcomers.update(site for site in view.sites if site.site in self._awaited)
+        self._awaited.difference_update(site.site for site in view.sites)
+
     def site_view_installed(self, view: SiteView, previous: SiteView) -> list[Notify]:
         """Report the changes of a new view of the sites.
 
@@ -144,7 +167,7 @@ class MonitorsMachine:
         _follows(view.id, previous.id)
         return [
             Notify(ticket=ticket, event=event)
-            for event in (site_events(view, previous) if self.of_sites else ())
+            for event in (site_events(view, previous, self._newcomers) if self.of_sites else ())
             for ticket, number in self.of_sites.items()
             if number in (None, event.site.site)
         ]

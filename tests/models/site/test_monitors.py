@@ -25,7 +25,7 @@ from vsync.site.monitors import (
     SiteJoined,
     SiteRecovered,
 )
-from vsync.types import Address, Kind, SiteView, View
+from vsync.types import COUNT_BITS, Address, Kind, ListedNode, NodeList, SiteView, View
 
 GROUP, OTHER_GROUP = (Address(1, 1, number, Kind.GROUP) for number in (1, 2))
 ALL, THIRD, MEMBERS, ONE = range(1, 5)
@@ -156,3 +156,20 @@ def test_a_machine_fails_before_it_returns(overlap: bool) -> None:
         view, previous = SiteView(id=number, sites=sites), SiteView(id=number - 1, sites=views[number - 2])
         told += [notice.event for notice in monitors.site_view_installed(view, previous)]
     assert told == [SiteFailed(site=first, view=2), SiteRecovered(site=second, view=2)]
+
+
+@pytest.mark.parametrize(("era", "kind"), [(0, SiteJoined), (1, SiteRecovered)])
+def test_a_site_that_has_missed_an_addition_takes_an_absent_learner_for_new(era: int, kind: type) -> None:
+    """Unless a forced quorum has made it a learner."""
+    nodes = (
+        ListedNode(number=1, address="a:1", machine="a"),
+        ListedNode(number=2, address="b:1", machine="b", role="learner", added=1),
+    )
+    listed = NodeList(version=(era << COUNT_BITS) + 2, nodes=nodes)
+    own, other = Address.of_site(1, 5), Address.of_site(2, 6)
+    first, second = SiteView(id=5, sites=(own,), nodes=listed), SiteView(id=6, sites=(own, other), nodes=listed)
+    monitors = MonitorsMachine()
+    monitors.monitor_sites(ALL)
+    monitors.site_view_agreed(first)
+    monitors.site_view_agreed(second)
+    assert [notice.event for notice in monitors.site_view_installed(second, first)] == [kind(site=other, view=6)]

@@ -8,6 +8,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
+from vsync.testing import Cluster, simulate
 
 
 @cluster_test(worlds=VIRTUAL)
@@ -51,3 +52,27 @@ async def test_a_name_that_no_group_can_have_is_refused(live: Live) -> None:
     """Even if the group need not exist yet."""
     with pytest.raises(vsync.Refused):
         await tools.watching(*await live.start(), 5, present=True).__aenter__()
+
+
+@pytest.mark.slow
+def test_an_added_node_joins_once_and_recovers_afterwards() -> None:
+    """Also one that does not vote, and so never changes its role."""
+    events = []
+
+    async def main(node: vsync.Node) -> None:
+        if node.number == 1:
+            async with node.monitor() as changes:
+                async for change in changes:
+                    events.append((type(change).__name__, change.site.site))
+
+    async def grow(cluster: Cluster) -> None:
+        await asyncio.sleep(0.5)
+        for voting in (True, False):
+            number = await cluster.add(voting=voting)
+            await asyncio.sleep(1)
+            cluster.crash(number)
+            cluster.start(number)
+            await asyncio.sleep(2)
+
+    simulate(main, nodes=2, faults=grow, directories=True, seconds=8)
+    assert events == [(kind, number) for number in (3, 4) for kind in ("SiteJoined", "SiteFailed", "SiteRecovered")]
