@@ -24,5 +24,5 @@ The failure detector watches sites, not processes. Suppose that a member attache
 Its socket stays open and the daemon keeps sending heartbeats, so nobody is suspected. Its unread events pile up, and
 backpressure would then stop all senders to its groups forever. So ``client_connection`` excludes a process that has
 hung for ``unread_seconds_max``, unless it is the youngest holder of a state that a joiner is waiting for; so if all
-holders hang, one of them stays.
+holders hang, one of them stays. A membership with a shorter timeout of its own, which is a session, ends sooner.
 """

@@ -106,6 +106,7 @@ class ClientConnection:
         self._full_seconds = 0 if has_read or self.connection.writable.is_set() else self._full_seconds + 1
         may_hang = self._may_hang(proxy)
         self._hang.tick(proxy, is_report_due=may_hang)
+        proxy.memberships.time_out(self._hang.frozen_seconds())
         is_due = self._reading.behind or proxy.memberships.owes_a_state() or may_hang
         self._idle_seconds = self._idle_seconds + 1 if is_due else 0
         if (seconds := max(self._full_seconds, self._idle_seconds - 1)) >= unread_ticks_max(self.site.settings):

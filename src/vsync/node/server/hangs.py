@@ -84,6 +84,13 @@ class HangWatch:
         if (not self._asking or self._asking.done()) and self._hangs(proxy):
             self._asking = self._site.supervisor.start(self._keep_asking(proxy))
 
+    def frozen_seconds(self) -> float:
+        """Return how long the process has been silent; 0 unless that would also make a node suspect."""
+        # Ticks are missed while the daemon itself does not run, and it may then have unread reports of the process.
+        seconds = min(self._loop.time() - self._heard_at, self._silent_ticks + 1)
+        excused_seconds = REPORT_SECONDS + max(STALL_SECONDS_MIN, FACTOR * max(self._delays))
+        return seconds if seconds >= max(excused_seconds, self._site.settings.failure_seconds) else 0
+
     @property
     def _silent_seconds(self) -> int:
         return self._silent_ticks - 1  # the first tick may have come just after a report

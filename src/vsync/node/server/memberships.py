@@ -7,6 +7,10 @@ and the others answer "ask again", so they need not save. The state itself follo
 (``vsync.node.site.transfers``). Only while a node with wire version 4 is in the view do all members save, and pass the
 whole state to their sites.
 
+A membership may have a timeout, as that of a session has. If the process is frozen for so long, its daemon takes it out
+of the group. Those who monitor the group cannot tell that from a failure, after which they would wait for the timeout
+once more. So the process first becomes a member of a *marker* group, which they can look up.
+
 Spec: Groups (AskToJoin, Leave), StateTransfer (the snapshot at a view), StateStream.
 Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
 """
@@ -29,7 +33,7 @@ from vsync.node.site.notices import Notices, Slot
 from vsync.node.site.site_services import SiteServices
 from vsync.node.site.transfers import Download, Uploads
 from vsync.node.values import calls
-from vsync.node.values.events import LOBBY, state_lost
+from vsync.node.values.events import LOBBY, TIMED_OUT, state_lost
 from vsync.node.values.frames import Fetch
 from vsync.protocols.groups import NO_SUCH_GROUP, WRONG_CREDENTIALS
 from vsync.types import Address, Group, View
@@ -61,6 +65,7 @@ class MemberRecord:
     saves: list[calls.Save] = Factory(list)  # sent once it has joined
     download: Download | None = None
     slot: Slot | None = None  # reserved for the answer while the node collects a state that the process cannot stream
+    marks: MemberRecord | None = None  # if this is a marker: the membership that has timed out
     has_state: bool = False
     is_given_up: bool = False
     is_leaving: bool = False
@@ -82,6 +87,7 @@ class Memberships:
         self._retrying: dict[str, int] = {}  # by group: the seconds for which a retry of the join is expected
         self.has_work = False  # whether ``advance`` may have something to do
         self._records: dict[str, MemberRecord] = {}
+        self._markers: list[MemberRecord] = []
         self._groups: dict[Address, Group] = {}  # each group as it was when the process was added
 
     def is_given_up(self, name: str) -> bool:
@@ -178,6 +184,17 @@ class Memberships:
             record.owed = {view: blocks or (ASK_AGAIN,) for view, blocks in record.owed.items()}
             self._schedule()
 
+    def time_out(self, frozen_seconds: float) -> None:
+        """End the memberships whose timeout is over. With 0, the process runs, and needs its markers no longer."""
+        if not frozen_seconds:
+            self._drop_markers()
+        # Without a lease the notice would be held back, and the process could meanwhile trust a ``Lease`` again.
+        elif self.driver.check_activity():
+            for record in list(self._records.values()):
+                timeout = record.join.timeout
+                if timeout is not None and timeout <= frozen_seconds and self.is_serving(record.join.group):
+                    self._begin_marker(record)
+
     def advance(self) -> None:
         """Pass on states, leave groups and answer calls, as far as that is due."""
         self.has_work = False
@@ -243,6 +260,29 @@ class Memberships:
             record.answers.insert(0, _ask_again(record))
             self.notices.cancel(slot, record.join.group)
 
+    def _begin_marker(self, record: MemberRecord) -> None:
+        """Tell the process at once that it has left. It really leaves when the marker exists; see ``_installed``."""
+        name = record.join.group
+        self.driver.host.log.warning("a frozen process has timed out", process=self.me, group=name)
+        self.emit(calls.Left(name))
+        self._give_up(record)
+        if TIMED_OUT + name in self._records:  # from an earlier membership, or the process has joined it itself
+            self._leave_unasked(record)
+            return
+        marker = MemberRecord(calls.Join(TIMED_OUT + name), marks=record, is_given_up=True)
+        self._records[marker.join.group] = marker
+        self._markers.append(marker)
+        self.driver.do(self.site.join_group(self.me, marker.join.group, "", create=True, with_state=False))
+
+    def _drop_markers(self) -> None:
+        markers, self._markers = self._markers, []
+        for marker in markers:
+            self._leave_unasked(marker)
+
+    def _leave_unasked(self, record: MemberRecord) -> None:
+        record.answers.append(calls.Done(0))  # this makes it leave, and an answer without an id is not sent
+        self._schedule()
+
     def _end_streams(self, record: MemberRecord) -> None:
         self.uploads.withdraw(record.join.group)
         if record.download:
@@ -281,7 +321,10 @@ class Memberships:
                 self._answer(before)
         if record.address is None:
             record.address = group
-            self._has_joined(record, group, view)
+            if record.marks:
+                self._leave_unasked(record.marks)
+            else:
+                self._has_joined(record, group, view)
             self._schedule()
         self._forward(calls.View(name, view.id, view.members))
 

@@ -21,6 +21,8 @@ VERSION: Final = 3
 """The newest version of the calls and notices. The earlier ones are also supported."""
 REPLIES_VERSION: Final = 3
 """The version that adds multicasts of the kind "reply"."""
+TIMEOUTS_VERSION: Final = 3
+"""The version that adds the ``timeout`` of a ``Join``."""
 
 Kind = Literal["cbcast", "abcast", "uniform", "gbcast", "reply"]
 
@@ -56,13 +58,17 @@ class Open(_Call, frozen=True):
 
 
 class Join(_Call, frozen=True):
-    """Join a group. ``state`` asks for a state transfer, and ``chunks`` says that the process can load chunks."""
+    """Join a group. ``state`` asks for a state transfer, and ``chunks`` says that the process can load chunks.
+
+    With a ``timeout``, a daemon takes the process out of the group once it has been silent for so many seconds.
+    """
 
     group: str
     credentials: str = ""
     create: bool = True
     state: bool = False
     chunks: bool = False
+    timeout: float | None = None
 
 
 class Leave(_Call, frozen=True):
