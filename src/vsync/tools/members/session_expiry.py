@@ -13,6 +13,8 @@ from collections.abc import Awaitable, Callable, Collection
 from typing import NamedTuple
 
 from vsync.node import Excluded, Refused
+from vsync.node.values import calls
+from vsync.node.values.events import TIMED_OUT
 from vsync.tools.members.member import Member
 from vsync.tools.members.presence import PRESENCE, RENEW, timeout_of
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
@@ -70,10 +72,14 @@ class SessionExpiry:
                 while True:
                     await (await member.caller.watches.of(PRESENCE + owner)).ended.wait()
                     member.process.raise_if_ended()
-            if (seconds := timeout_of(owner)) and self._items_of(owner):
+            if (seconds := timeout_of(owner)) and self._items_of(owner) and not await self._has_timed_out(owner):
                 self._absences.begin(owner, 0, seconds)
             else:
                 self._expire(owner)
+
+    async def _has_timed_out(self, owner: str) -> bool:
+        """Whether the holder is frozen, and its daemon has waited for the timeout already."""
+        return bool((await self._member.process.ask(calls.Lookup(TIMED_OUT + PRESENCE + owner))).members)
 
     def _renew(self, request: Request[str]) -> list[str] | None:
         """Reply with the items in which the session holds something."""

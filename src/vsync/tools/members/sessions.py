@@ -8,6 +8,9 @@ There the oldest member has been timing its absence (``session_expiry``).
 The holder counts the same timeout from the last moment at which it had a lease, which is earlier. So a block that works
 on something exclusive (``guard``) is interrupted before anybody else can get that, unless its process is paused.
 
+A process at a daemon can freeze while its node runs on. The daemon then ends the group once the process has been silent
+for the timeout, and tells both sides that the session is over (``vsync.node.server.memberships``).
+
 Each process also has a session with the timeout 0, which ends with it. It has the locks and leadership for which no
 other is given, a worker's place in line, and everything that a client of release 8f337303 holds.
 
@@ -43,6 +46,7 @@ TRUSTED_PART: Final = 0.98
 """The part of the timeout on which a holder relies, since its clock may be slower than that of a member."""
 CLOSE_SECONDS: Final = 2
 """How long a holder that ends its session waits for the members to release what it held."""
+FROZEN: Final = "its process was frozen, or blocked its event loop, for the timeout of the session"
 
 Release = Callable[[Caller, str], Awaitable[object]]
 """Has the members release what the session with this name holds in one item."""
@@ -58,6 +62,8 @@ class SessionKeeper:
         self.on_loss: Callable[[], object] = lambda: None
         self.ended_error: type[Excluded] = Excluded  # what a call raises that finds it ended
         self.unlogged: dict[str, object] = {}  # by service without a log: the system and the group that have its keys
+        # For how long its process may be frozen at a daemon; with None, until that excludes it.
+        self.frozen_seconds_max = float(timeout) if node else None
         self._node, self._timeout = node, timeout
         self._deadline = -math.inf  # no member ends the session before this
         self._has_joined = False
@@ -115,6 +121,7 @@ class SessionKeeper:
                 await interrupt()
             async with in_background(interrupt):
                 yield
+                await self._check_for_freeze(what)
 
     @contextlib.contextmanager
     def watching(self, on_loss: Callable[[], object]) -> Iterator[None]:
@@ -188,8 +195,12 @@ class SessionKeeper:
         """Keep the session until this process ends.  Spec: Ownership!Rejoin."""
         group, time = PRESENCE + self.name, asyncio.get_running_loop().time
         began = time()
-        membership = await join(process, calls.Join(group, "", True, False), None, Any, Log(process.settings.address))
+        call = calls.Join(group, timeout=self.frozen_seconds_max if process.can_time_out else None)
+        membership = await join(process, call, None, Any, Log(process.settings.address))
+        membership.on_left = self._timed_out
         try:
+            if membership.is_over and not process.ended:  # it has frozen while it joined
+                raise _Expired(FROZEN)
             await anext(membership)
             if process is not self.process:
                 await self._renew(Caller.of(process))
@@ -199,6 +210,18 @@ class SessionKeeper:
         finally:
             with contextlib.suppress(Excluded):
                 process.abandon_group(group)
+
+    def _timed_out(self) -> None:
+        if not self.ended:
+            self.end(FROZEN)
+            self.on_loss()
+
+    async def _check_for_freeze(self, what: str) -> None:
+        """A block that has blocked the event loop until its end has not read whether its session has timed out."""
+        if self.process.can_time_out and self.frozen_seconds_max is not None and self._is_overdue():
+            await self.process.line.has_lease()  # the answer comes after all earlier notices
+        if self.ended == FROZEN:
+            raise LockLost(f"this task may no longer {what}: {FROZEN}")
 
     async def _keep_trusting(self) -> None:
         process, time = self.process, asyncio.get_running_loop().time
@@ -306,8 +329,8 @@ class Session:
 
     Raises:
         LockLost: From the block: the node has been without a majority for about the timeout. This interrupts the block
-            at its next ``await``, before anything is released, unless this process is paused. Or a service without a
-            log has begun again without its keys.
+            at its next ``await``, before anything is released, unless this process is paused. Or the process has been
+            paused for the timeout. Or a service without a log has begun again without its keys.
         Refused: An argument is invalid, or the session was used before.
     """
 
