@@ -1,7 +1,8 @@
 """A worker's side of one claim on a job: it waits in line, starts the job, and reports how that ended.
 
 The place in line belongs to the worker's process, so that no job is offered to a worker that has failed. The job passes
-to a session when it starts, and so survives an interruption.
+to a session when it starts, and so survives an interruption. A process at a daemon can also freeze without failing, so
+there the place ends once it has been frozen for the timeout of that session.
 
 Spec: Ownership (Take, Begin, Settle).
 """
@@ -9,6 +10,8 @@ Spec: Ownership (Take, Begin, Settle).
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import math
 from collections import OrderedDict, defaultdict
 
 from vsync.node import Excluded, Refused
@@ -77,11 +80,28 @@ class WorkerClaim:
         hosted, owner = self._hosted, self._of_process.name
         item = hosted.item if hosted.service else hosted.item_as(self._caller)
         self.session = await hosted.session(session, is_guarded=True)
+        place = await self._owner_of_place()
         try:
-            return await update_if_upgraded(item, TakeInSession(self.ticket, owner, self.session.name), Taken | None)
+            return await update_if_upgraded(item, TakeInSession(self.ticket, place, self.session.name), Taken | None)
         except NotUpgraded:
             self.session = self._of_process
             return await item.update(Take(self.ticket, owner), returns=Taken | None)
+
+    async def _owner_of_place(self) -> str:
+        """Return the name of a session that ends with the process, and also when ``session`` would end by a freeze."""
+        process, places = self._caller.process, self._caller.share(_Places)
+        if not process.can_time_out:
+            return self._of_process.name
+        seconds = math.ceil(self.session.frozen_seconds_max or 0)
+        while True:
+            if seconds not in places or places[seconds].ended:
+                places[seconds] = SessionKeeper(process, self._hosted.client.node)
+                places[seconds].frozen_seconds_max = seconds
+            place = places[seconds]
+            with contextlib.suppress(Excluded):
+                await place.ready()
+                return place.name
+            process.raise_if_ended()
 
     async def _send(self, change: End) -> None:
         """Members of release 8f337303 know only one way in which a job that was begun comes back: failed, at once."""
@@ -90,6 +110,10 @@ class WorkerClaim:
             await (item.update(change) if isinstance(change, Settle) else update_if_upgraded(item, change, ANY))
         except NotUpgraded:
             await item.update(Settle(self.ticket, "failed"))
+
+
+class _Places(dict[int, SessionKeeper]):
+    """The sessions that own the places in line of one process at a daemon, by the seconds for which it may freeze."""
 
 
 class Returns:

@@ -288,7 +288,8 @@ class QueueData:
         """A job keeps its place, unless its worker has reported a failure: it might fail again, and block the rest."""
         if not (claim := self.claims.pop(ticket, None)):
             return
-        self._waiting.pop(ticket, None)
+        if self._waiting.pop(ticket, None):
+            self._signals.changed(ticket)  # a worker that was frozen has to get in line again
         self._disown(claim)
         if not (job := claim.job):
             return

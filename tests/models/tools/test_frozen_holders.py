@@ -1,0 +1,127 @@
+"""A process that freezes at a daemon, while its node runs on, loses its sessions after their timeouts, and is told."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+import vsync
+from vsync import tools
+from vsync.node.values.events import TIMED_OUT
+from vsync.testing import Cluster, block, simulate
+from vsync.tools.members.presence import PRESENCE
+
+pytestmark = pytest.mark.slow
+FROZEN_AT = 1.5
+
+
+def now() -> float:
+    return asyncio.get_running_loop().time()
+
+
+def build(service: tools.Client) -> tuple[tools.Map, tools.Queue, tools.Semaphores]:
+    return tools.Map(service, "m", int), tools.Queue(service, "q", str), tools.Semaphores(service)
+
+
+def run(holder, observer, *, frozen_seconds: float = 0, seconds: float) -> None:
+    """Node 1 has the service and the ``observer``. The ``holder`` is a client at node 2, and freezes."""
+
+    async def main(node: vsync.Node) -> None:
+        if node.number == 1:
+            kit = build(service := tools.Service(node, "s"))
+            async with service:
+                await observer(*kit)
+                await asyncio.Event().wait()
+        await holder(node, *build(tools.Client(node, "s", wait=True)))
+
+    async def freeze(cluster: Cluster) -> None:
+        if frozen_seconds:
+            await asyncio.sleep(FROZEN_AT - now())
+            cluster.pause(2, only="application")
+            await asyncio.sleep(frozen_seconds)
+            cluster.resume(2, only="application")
+
+    simulate(main, nodes=2, daemons=True, faults=freeze, seconds=seconds)
+
+
+@pytest.mark.parametrize("timeout", [0, 3])
+def test_all_that_a_frozen_session_holds_or_is_offered_passes_on_after_its_timeout(timeout: float) -> None:
+    """It holds a key, a lock and a job, and is first in line for another lock and job. Its process is not excluded."""
+    passed_on, told, processes, groups = {}, [], [], []
+
+    async def holder(node, map, queue, locks) -> None:
+        processes.append(await node.ready())
+        try:
+            async with tools.Session(node, timeout=timeout) as session:
+                await map.put("k", 1, ephemeral=session)
+                async with locks.hold("held", session=session), queue.take(session=session):
+                    waits = locks.hold("offered", session=session), queue.take(session=session)
+                    await asyncio.gather(*(each.__aenter__() for each in waits))
+        except tools.LockLost as error:
+            told.append(str(error))
+        processes.append(await node.ready())
+        await asyncio.sleep(1.5)
+        name = PRESENCE + session._keeper.name
+        groups.extend([await node.lookup(name), await node.lookup(TIMED_OUT + name)])
+
+    async def observer(map, queue, locks) -> None:
+        async def lock(name: str) -> None:
+            async with locks.hold(name):
+                passed_on[f"{name} lock"] = now()
+
+        async def job() -> None:
+            async with queue.take() as job:
+                passed_on[f"{job.body} job"] = now()
+
+        async def key() -> None:
+            await anext(map.watch(after=1))
+            passed_on["key"] = now()
+
+        async with locks.hold("offered"):
+            await queue.put("held")
+            await asyncio.sleep(FROZEN_AT + 0.1 - now())
+        await queue.put("offered")
+        await asyncio.gather(lock("held"), lock("offered"), job(), job(), key())
+
+    run(holder, observer, frozen_seconds=timeout + 2.5, seconds=FROZEN_AT + timeout + 4.5)
+    assert passed_on.keys() == {"held lock", "offered lock", "held job", "offered job", "key"}
+    assert all(0.95 * timeout < at - FROZEN_AT < max(timeout, 1.25) + 1.2 for at in passed_on.values()), passed_on
+    assert len(told) == 1
+    assert "frozen" in told[0]
+    assert (processes[0], groups) == (processes[1], [(), ()])
+
+
+def test_a_session_survives_pauses_that_are_each_shorter_than_its_timeout() -> None:
+    """A block that pauses for longer gets LockLost, even if it ends without another await."""
+    outcomes = []
+
+    async def holder(node, map, queue, locks) -> None:
+        for pauses in ([2.5] * 3, [4.5]):
+            await queue.put("job")
+            with contextlib.suppress(tools.LockLost):
+                async with tools.Session(node, timeout=3) as session:
+                    async with queue.take(session=session):
+                        for seconds in pauses:
+                            await asyncio.sleep(0.001)
+                            block(seconds)
+                    outcomes.append("done")
+            outcomes.append(await queue.counts())
+
+    run(holder, lambda *kit: asyncio.sleep(0), seconds=14)
+    assert outcomes == ["done", (0, 0, 0), (1, 0, 0)]
+
+
+def test_a_worker_that_was_frozen_while_it_waited_gets_in_line_again() -> None:
+    """The job that it was offered meanwhile has lost no attempt."""
+    jobs = []
+
+    async def holder(node, map, queue, locks) -> None:
+        async with queue.take() as job:
+            jobs.append((job.body, job.attempt))
+
+    async def observer(map, queue, locks) -> None:
+        await asyncio.sleep(FROZEN_AT + 1)
+        await queue.put("job")
+
+    run(holder, observer, frozen_seconds=12, seconds=15)
+    assert jobs == [("job", 1)]
