@@ -116,7 +116,7 @@ class JournalReplay(Generic[T]):
 
         self.player = player = ExactPlayer(self.reader)
         node = Node(settings, ReplayedAccess(player, uses_disk=self._uses_disk))
-        application = asyncio.create_task(served(keep_result, node))
+        application = asyncio.create_task(served(keep_result, node, lambda: player.was_cancelled))
         self._playing = playing = asyncio.create_task(player.play(application))
         try:
             await asyncio.wait((application, playing), return_when=asyncio.FIRST_COMPLETED)
