@@ -1,6 +1,7 @@
 """Searches for a run in which an application fails, and reduces that run.
 
-The members of a group are compared by the ``state`` that they pass to ``join``: at each view, and at the end.
+The members of a group are compared by the ``state`` that they pass to ``join``: at each view, and at the end. That
+includes members in spawned processes, and those that read through ``Node.events``.
 
 Spec: VSProperties (StateAtJoin). Paper: Birman and Joseph 1987, section 2.1.
 """
@@ -253,22 +254,31 @@ class _Comparison:
         self.left: list[_WatchedGroup] = []  # those that have ended their ``join`` block without an error
         self.has_compared = False
 
-    def attach(self, node: Node) -> None:
+    def attach(self, node: Node) -> Node:
+        """Watch the members of a process, and of all that it spawns."""
+        watched: dict[Group, _WatchedGroup] = {}
+
         @contextlib.asynccontextmanager
         async def join(name: str, *, state: State | None = None, **options: Any) -> AsyncIterator[Group]:
             async with Node.join(node, name, state=state, **options) as group:
                 if state is None:
                     yield group
                     return
-                self.members[member := _WatchedGroup(group, state, self)] = None
+                watched[group] = member = _WatchedGroup(group, state, self)
+                self.members[member] = None
                 try:
                     yield member
                     await member.note()
                     self.left.append(member)
                 finally:
-                    del self.members[member]
+                    del self.members[member], watched[group]
 
-        node.join = join  # type: ignore[method-assign]
+        vars(node).update(
+            join=join,
+            events=lambda messages=Any: _WatchedEvents(Node.events(node, messages), watched),
+            spawn=lambda: self.attach(Node.spawn(node)),
+        )
+        return node
 
     def at_rest(self) -> None:
         """Compare the members that have read the same events in their last view, in whichever order."""
@@ -277,6 +287,27 @@ class _Comparison:
             if not member.current_event and member.has_read:
                 point = member.address, member.view.number, member.read_in_view, member in self.members
                 compare(first.setdefault(point, member.trail), member.trail)
+
+
+class _WatchedEvents:
+    """The iterator of ``Node.events``, which reads the groups of a process without their own iterators."""
+
+    def __init__(self, events: AsyncIterator[tuple[Group | None, Event]], watched: dict[Group, _WatchedGroup]) -> None:
+        self._events, self._watched = events, watched
+
+    def __aiter__(self) -> _WatchedEvents:
+        return self
+
+    async def __anext__(self) -> tuple[Group | None, Event]:
+        for each in list(self._watched.values()):
+            if each.is_merged:  # any other may be amid an event, in its own task
+                await each.note()
+        group, event = await anext(self._events)
+        if group is None or (member := self._watched.get(group)) is None:
+            return group, event
+        member.is_merged = True
+        member.observe(event)
+        return member, event  # the application knows its group by this object
 
 
 class _WatchedGroup(Group):
@@ -289,6 +320,7 @@ class _WatchedGroup(Group):
         self.trail = Trail(str(self.me), [], differing_part if self._service else None)
         self.current_event = "joins"
         self.has_read = False
+        self.is_merged = False  # whether its last event was read through ``Node.events``
         self.read_in_view = 0  # a sum of hashes, which stands for the events
         self._has_own_state = self._membership.brought_state
 
@@ -305,10 +337,16 @@ class _WatchedGroup(Group):
     async def __anext__(self) -> Event:
         await self.note()
         event = await super().__anext__()
+        self.is_merged = False
+        self.observe(event)
+        return event
+
+    def observe(self, event: Event) -> None:
+        """Note the event that the application is about to get. At a view, compare the state that it has reached."""
         self.has_read = self._comparison.has_compared = True
         if isinstance(event, View):
             try:
-                if not self._has_own_state:
+                if not self._has_own_state and self.trail.steps:  # ``Node.events`` notes none before the first view
                     self._comparison.states.at_view(self.address, event.number, self.trail)
             except AssertionError as error:
                 self._comparison.on_difference(error)
@@ -323,4 +361,3 @@ class _WatchedGroup(Group):
                 f"reads {brief(event.body)} of {event.sender}" if isinstance(event, Message) else brief(event)
             )
             self.read_in_view += hash(self.current_event)
-        return event

@@ -9,6 +9,7 @@ import os
 import pytest
 
 import vsync
+from vsync import tools
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.learn.examples.cars import Sold
@@ -69,6 +70,35 @@ def test_members_that_return_are_compared() -> None:
     search(lambda node: sell(node, "abcast"), runs=3)
     with pytest.raises(ReplicasDiffer):
         search(lambda node: sell(node, "cbcast"), faults=0)
+
+
+async def sell_through_node_events(node, kind: str) -> None:
+    async with node.join("cars", state=(sold := Sold()), messages=int) as cars:
+        async for group, event in node.events():
+            assert group is cars
+            if isinstance(event, vsync.Message):
+                sold.append(event.body)
+            elif len(event.members) == 3:
+                await getattr(cars, kind)(node.number)
+
+
+async def sell_in_a_grandchild(node, kind: str) -> None:
+    async with node.spawn() as child, child.spawn() as grandchild:
+        await seller(kind)(grandchild)
+
+
+async def sell_in_a_launched_program(node, kind: str) -> None:
+    async with tools.Launcher(node, {"sell": seller(kind)}, always=["sell"]):
+        await asyncio.Event().wait()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sell", [sell_through_node_events, sell_in_a_grandchild, sell_in_a_launched_program])
+def test_members_are_compared_however_they_start_and_read(sell) -> None:
+    """With ABCAST they agree, also after a fault. With CBCAST they do not."""
+    search(lambda node: sell(node, "abcast"), runs=1, faults=1, seconds=0.5)
+    with pytest.raises(ReplicasDiffer):
+        search(lambda node: sell(node, "cbcast"), faults=0, seconds=0.5)
 
 
 def test_a_search_that_can_find_nothing_says_so() -> None:
