@@ -7,14 +7,15 @@ import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from itertools import count
 from pathlib import Path
-from typing import Any, Literal, TypeVar
+from typing import Any, Final, Literal, TypeVar
 
-from attrs import frozen
+from attrs import field, frozen
 
 from vsync.errors import InputError
 from vsync.node.client.attached import Attached
 from vsync.node.daemon import Daemon
 from vsync.node.host.environment import settings_of
+from vsync.node.host.log import Log
 from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.server.embedded import Embedded
@@ -31,14 +32,21 @@ Part = Literal["application", "daemon"]
 
 T = TypeVar("T")
 
+SHUTDOWN_SECONDS_MAX: Final = 30
+"""How long a process may take to exit after SIGTERM, before it is killed. That is the default of Kubernetes."""
+
 
 @frozen
 class _Running:
-    """A running process, its network attachments, and the function that stops it without telling anybody."""
+    """A running process, its network attachments, and the function that stops it without telling anybody.
+
+    ``stopping`` is set when it has been sent SIGTERM.
+    """
 
     process: VirtualProcess
     plugs: tuple[Plug, ...]
     abort: Callable[[], None]
+    stopping: asyncio.Event = field(factory=asyncio.Event)
 
 
 class NodeProcesses(Hosts):
@@ -75,12 +83,13 @@ class NodeProcesses(Hosts):
         for name in sorted(settings.keys() & {"address", "trace"}):
             warnings.warn(f"the setting {name!r} has no effect, because a simulation chooses its own", stacklevel=2)
         self._running: dict[tuple[int, Part], _Running] = {}
+        self._main_tasks: dict[tuple[int, Part], asyncio.Task[None]] = {}
         self._killed: dict[tuple[int, Part], VirtualProcess] = {}
         self._were_paused: set[int] = set()  # the nodes that were paused since their applications last tried to start
         self._disks: dict[int, VirtualDisk] = {}  # by host
         self._errors: list[BaseException] = []
         self._damaged: set[int] = set()  # the hosts at which a node may refuse to run
-        self._stopping: set[int] = set()  # the nodes that ``stop`` is closing under their applications
+        self._stopping: set[int] = set()  # the nodes that ``stop`` is shutting down
 
     def start(self, *numbers: int) -> None:
         """Start the applications and daemons of these nodes, unless they are running.
@@ -169,21 +178,23 @@ class NodeProcesses(Hosts):
         """
         return any(self._running[key].process.is_suspended for key in self._parts([number], only))
 
-    async def stop(self, *numbers: int) -> None:
-        """Stop these nodes cleanly, so that they give up their votes. Their applications end as in a crash.
+    async def stop(self, *numbers: int, only: Part | None = None) -> None:
+        """Stop these nodes cleanly, as SIGTERM does, and wait until their processes have exited.
+
+        As in ``vsync.run``, ``main`` is cancelled, and its shutdown runs while the node still works: it leaves its
+        groups, and releases what it holds. Then the node gives up its vote. A daemon is stopped after its application.
+        An exception of the shutdown fails the run. A process that has not exited after 30 seconds is killed.
 
         Args:
             *numbers: The nodes. Those that are not running are skipped.
+            only: Stop only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons.
         """
-        part: Part = "daemon" if self.has_daemons else "application"
-        running = {number: self._running[number, part] for number in numbers if number in self.sites}
-        closing = [each.process.run(asyncio.create_task, self.sites[n].close()) for n, each in running.items()]
-        if closing:
-            self._timeline.fault(running, "stops", "cleanly")
-            self._stopping.update(running)
-            await asyncio.wait(closing)
-            self._stopping.difference_update(running)
-        self._kill([number for number, each in running.items() if self._running.get((number, part)) is each])
+        self._note(numbers, only, "stops", "cleanly")
+        # A signal cannot be taken back, so the nodes stop even if this call is cancelled.
+        await asyncio.shield(asyncio.gather(*[self._stop_node(number, only) for number in dict.fromkeys(numbers)]))
 
     def directory(self, number: int) -> Path:
         """Return the data directory of a node.
@@ -233,6 +244,32 @@ class NodeProcesses(Hosts):
         """Put a fault into the timeline, for those of the nodes that are running."""
         self._timeline.fault([number for number, _ in self._parts(numbers, only)], verb, rest, only=only)
 
+    async def _stop_node(self, number: int, only: Part | None) -> None:
+        processes = {part: self._running[number, part] for _, part in self._parts([number], only)}
+        self._stopping.add(number)
+        try:
+            for part in reversed(processes):  # the application first, since its shutdown needs the daemon
+                await self._terminate(number, part, processes[part])
+        finally:
+            self._stopping.discard(number)
+
+    async def _terminate(self, number: int, part: Part, running: _Running) -> None:
+        """Send a process SIGTERM, and wait for its exit. If another fault ends it first, its successor is spared."""
+        if running.process.is_killed:
+            return
+        task, only = self._main_tasks[number, part], part if self.has_daemons else None
+        if not running.stopping.is_set():  # a second cancellation would cut the shutdown short
+            running.stopping.set()
+            running.process.run(asyncio.get_running_loop().call_soon, task.cancel)  # a paused process gets it later
+        await asyncio.wait([task], timeout=SHUTDOWN_SECONDS_MAX)
+        if running.process.is_killed:
+            return
+        if not task.done():
+            late = f"{SHUTDOWN_SECONDS_MAX} s after SIGTERM"
+            Log(self._address(number)).warning(f"killing the {part}, which has not exited {late}")
+            self._timeline.fault([number], "is", f"killed {late}", only=only)
+        self._kill([number], only=only)
+
     def _kill(self, numbers: Iterable[int], *, power: bool = True, only: Part | None = None) -> None:
         for key in self._parts(numbers, only):
             number, part = key
@@ -277,19 +314,20 @@ class NodeProcesses(Hosts):
         self._launch(number, "daemon", _Running(process, plugs, daemon.abort), serve)
 
     def _start_application(self, number: int) -> None:
-        has_started = False
+        has_started, stopping = False, asyncio.Event()
 
         async def main(node: Node) -> None:
             nonlocal has_started
             has_started = True
             self.results[number] = await self._main(node)
-            await asyncio.Event().wait()  # the others may need this node for their majority
+            if not stopping.is_set():  # else it has caught the cancellation, and its process is to exit
+                await asyncio.Event().wait()  # the others may need this node for their majority
 
         async def serve() -> None:
-            while True:
+            while not stopping.is_set():
                 self._were_paused.discard(number)
                 try:
-                    await served(main, node)
+                    await served(main, node, stopping.is_set)
                 except InputError:
                     was_silent = number not in self.sites or self.is_suspended(number) or number in self._were_paused
                     if has_started or not self.has_daemons or not was_silent:
@@ -305,7 +343,7 @@ class NodeProcesses(Hosts):
             node = Node(settings, self._timeline.watched(self.sites[number], number))
         self.nodes[number] = node
         self.results.pop(number, None)
-        self._launch(number, "application", _Running(VirtualProcess(), (plug,), node.abort), serve)
+        self._launch(number, "application", _Running(VirtualProcess(), (plug,), node.abort, stopping), serve)
 
     def _launch(self, number: int, part: Part, running: _Running, serve: Callable[[], Awaitable[None]]) -> None:
         async def report_errors() -> None:
@@ -314,8 +352,8 @@ class NodeProcesses(Hosts):
                 await serve()
             except failures as error:
                 site = self.sites.get(number)
-                is_expected = number in self._stopping or (site and site.supervisor.is_removed)
-                if running.process.is_killed or (is_expected and not is_pytest_failure(error)):
+                is_removed = site and site.supervisor.is_removed
+                if running.process.is_killed or (is_removed and not is_pytest_failure(error)):
                     return
                 if isinstance(error, StorageError) and self._hosts[number] in self._damaged:
                     self._timeline.fault([number], "refuses", "its damaged files, and exits")
@@ -326,10 +364,12 @@ class NodeProcesses(Hosts):
                     return
                 self._kill([number], only=part if self.has_daemons and part == "application" else None)
 
-        def report_pytest_failure(error: BaseException) -> None:
+        def report_pytest_failure(error: BaseException) -> bool:
             """It is no ``Exception``, so it ends a task of a tool without reaching ``main``."""
-            if is_pytest_failure(error) and not running.process.is_killed:
-                self._fail(error, f"at node {number}, ")
+            if not is_pytest_failure(error):
+                return False
+            self._fail(error, f"at node {number}, ")
+            return True
 
         if number in self.wire_versions and (part == "daemon" or not self.has_daemons):
             self.sites[number].supervisor.version_max = self.wire_versions[number]
@@ -337,4 +377,4 @@ class NodeProcesses(Hosts):
         running.process.disk = self._disk(number)
         running.process.on_block = lambda seconds: self.on_block(number, seconds)
         running.process.on_error = report_pytest_failure
-        running.process.run(asyncio.create_task, report_errors())
+        self._main_tasks[number, part] = running.process.run(asyncio.create_task, report_errors())

@@ -14,11 +14,12 @@ import asyncio
 import contextvars
 import math
 import time
+import weakref
 from collections import deque
 from collections.abc import Callable
 from heapq import heappop, heappush
 from itertools import count
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from vsync.errors import InputError
 
@@ -41,7 +42,8 @@ class VirtualProcess:
         self.is_suspended = False  # paused or blocked
         self.blocked_until = 0.0
         self.on_block: Callable[[float], object] | None = None
-        self.on_error: Callable[[BaseException], object] = lambda error: None  # what ends a task or a callback
+        # Gets each error that ends a task or a callback, and returns whether it has reported it.
+        self.on_error: Callable[[BaseException], bool] = lambda error: False
         self.backlog: list[asyncio.Handle] = []  # what has become due while it was suspended
         self.disk: Any = None  # the ``VirtualDisk`` of its host
         self._loop = loop
@@ -80,8 +82,16 @@ class VirtualProcess:
 
     def _task_ended(self, task: Any) -> None:
         del self.tasks[task]
-        if task._exception is not None:  # after exception(), asyncio would not log one that nobody retrieves
-            self.on_error(task._exception)
+        if task._exception is None:  # after exception(), asyncio would not log one that nobody retrieves
+            return
+        if self._settles(task._exception):
+            task.exception()
+        else:
+            self._loop.may_have_failed.add(task)
+
+    def _settles(self, error: BaseException) -> bool:
+        """Pass an error on, and return whether it needs no logging. A real process raises nothing after SIGKILL."""
+        return self.is_killed or self.on_error(error)
 
     def _unblock(self, when: float) -> None:
         if when == self.blocked_until:
@@ -120,6 +130,10 @@ class _Future(asyncio.Future[Any]):
     def __hash__(self) -> int:
         return self.number
 
+    def set_exception(self, exception: type | BaseException, /) -> None:
+        super().set_exception(exception)
+        cast("VirtualLoop", self.get_loop()).may_have_failed.add(self)
+
 
 class _Task(asyncio.Task[Any]):
     number: int
@@ -139,6 +153,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         super().__init__()
         self.kernel = contextvars.Context()  # for callbacks that belong to no process
         self.suspended = 0  # how many processes are
+        self.may_have_failed = weakref.WeakSet[asyncio.Future[Any]]()  # ``close`` looks at their exceptions
         self._now = self._shared_now = 0.0  # they differ for the rest of a callback that has blocked its process
         self._timers: list[tuple[float, int, asyncio.TimerHandle]] = []
         self._timer_numbers, self._numbers = count(), count(1)
@@ -181,9 +196,21 @@ class VirtualLoop(asyncio.BaseEventLoop):
         return timer
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        if "handle" in context and "exception" in context and (process := context["handle"]._context.get(PROCESS)):
-            process.on_error(context["exception"])
+        if self.is_closed():  # the garbage collector has found a task of a run that is over
+            return
+        process = context["handle"]._context.get(PROCESS) if "handle" in context else None
+        if process and "exception" in context and process._settles(context["exception"]):
+            return
         super().call_exception_handler(context)
+
+    def close(self) -> None:
+        """Log the exceptions that nobody has retrieved. asyncio would do so at their collection, in any later test."""
+        for future in sorted(self.may_have_failed, key=hash):
+            if future._log_traceback:
+                kind = "Task" if isinstance(future, asyncio.Task) else "Future"
+                message = f"{kind} exception was never retrieved"
+                self.call_exception_handler({"message": message, "exception": future.exception(), "future": future})
+        super().close()
 
     def create_future(self) -> asyncio.Future[Any]:
         future = _Future(loop=self)
@@ -212,6 +239,8 @@ class VirtualLoop(asyncio.BaseEventLoop):
         if process := PROCESS.get():
             process.tasks[task] = None
             task.add_done_callback(process._task_ended, context=self.kernel)
+        else:
+            self.may_have_failed.add(task)
         return task
 
     def _run_once(self) -> None:

@@ -400,7 +400,7 @@ class DurabilitySearch(NodesMachine):
         """Two nodes acknowledge updates. One of them is rolled back, and restarts the service with the third."""
         rolled_back, witness, absent = self.cluster.chance.sample(self._voters, 3)
         backup = self.cluster.backup(rolled_back)
-        self.stop([absent], then=0)
+        self.crash([absent], then=0)  # a member that leaves learns that the service has continued, and would wait
         self._expect_service()
         self.crash([rolled_back, witness], power=False, then=0)
         promised, self._refusals = self._promised - {SETTING}, []

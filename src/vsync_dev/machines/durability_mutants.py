@@ -178,7 +178,7 @@ def any_restart_ignores_leases(plant: Planting) -> None:
     plant.setattr(LifecycleState, "is_idle_for", lambda self, seconds: True)
 
 
-@_mutant("A restart forgets a promise", "was dropped, but takes effect")
+@_mutant("A restart forgets a promise", "has bootstrapped a second cluster")
 def proposed_list_survives(plant: Planting) -> None:
     """The list of a restarted cluster does not supersede one that was proposed before."""
     plant.setattr(discovery, "founding_list", lambda records, listed: listed)

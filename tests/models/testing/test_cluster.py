@@ -1,6 +1,7 @@
 """A simulation is repeatable, and each fault of a ``Cluster`` does what it says."""
 
 import asyncio
+import gc
 import os
 import subprocess
 import sys
@@ -210,3 +211,30 @@ def test_pytest_fail_anywhere_in_a_process_fails_the_run(where: str) -> None:
         simulate(main, nodes=1, seconds=5)
     notes = raised.value.__notes__[:2]
     assert [note.partition(",")[0] for note in notes] == ["at node 1", "in the simulation with seed=0"]
+
+
+@pytest.mark.slow
+def test_a_run_logs_its_unretrieved_exceptions_itself_and_leaves_none_for_a_later_test(caplog) -> None:
+    """Its own error is raised and not logged, and a killed process raises nothing."""
+    kept = []
+
+    async def fail(error: BaseException, seconds: float) -> None:
+        try:
+            await asyncio.sleep(seconds)
+        finally:
+            raise error
+
+    async def main(node) -> None:
+        kept.append(asyncio.create_task(fail(KeyError("in a task"), 0)))
+        kept.append(future := asyncio.get_running_loop().create_future())
+        future.set_exception(KeyError("in a future"))
+        kept.append(asyncio.create_task(fail(KeyError("after the kill"), 100)))
+        kept.append(asyncio.create_task(fail(pytest.fail.Exception("planted"), 0.1)))
+
+    with pytest.raises(pytest.fail.Exception, match="planted"):
+        simulate(main, nodes=1, faults=lambda cluster: asyncio.sleep(1), on_trace=len)
+    assert [record.exc_info[1].args for record in caplog.records] == [("in a task",), ("in a future",)]
+    caplog.clear()
+    kept.clear()
+    gc.collect()
+    assert not caplog.records

@@ -1,4 +1,4 @@
-"""The search notices each removed fix. The programs are those that `durability_runs --mutants` has printed."""
+"""The search notices each removed fix. Most programs are those that `durability_runs --mutants` has printed."""
 
 import pytest
 
@@ -9,9 +9,12 @@ pytestmark = pytest.mark.slow
 
 PROGRAMS = {
     "counts_only_the_view": [
-        "state.reseed(non_voter=False, seed=997, nodes=4, daemons=False)",
-        "state.add_node(then=0.02, voting=True)",
-        "state.fail_all(cleanly=True, damaged=[], missing=[4], then=3)",
+        "state.reseed(nodes=5)",
+        "state.crash(nodes=[5], then=1)",
+        "state.crash(nodes=[4], then=1)",
+        "state.crash(nodes=[3], then=1)",
+        "state.write()",
+        "state.swap(nodes=[1, 2])",
     ],
     "configuration_is_not_logged": ["state.crash(nodes=[3, 2])"],
     "files_are_not_checked": [
@@ -48,16 +51,7 @@ PROGRAMS = {
     ],
     "full_restart_ignores_leases": ["state.add_node(voting=False)"],
     "any_restart_ignores_leases": ["state.add_node(voting=False)"],
-    "proposed_list_survives": [
-        "state.reseed(seed=3)",
-        "state.add_node(then=0.3, voting=True)",
-        "state.replace_node(node=1, then=1)",
-        "state.stop(nodes=[2, 3, 1], then=0)",
-        "state.swap(nodes=[4], then=3)",
-        "state.wait(seconds=1)",
-        "state.start(nodes=[4], then=0.3)",
-        "state.remove_node(interrupted=True, node=3, then=1)",
-    ],
+    "proposed_list_survives": ["state.remove_node(node=1, interrupted=True)"],
     "forced_quorum_keeps_the_era": [
         "state.remove_node(node=1)",
         "state.lose_disk(node=3)",

@@ -187,7 +187,7 @@ def test_a_member_reports_the_updates_that_a_rolled_back_disk_has_lost():
 
     async def script(cluster, tills, come_back):
         snapshot = cluster.backup(1)
-        await cluster.stop(3)
+        cluster.crash(3)
         assert await tills[1].update(10) == 11
         await asyncio.sleep(0.1)
         cluster.crash(1, 2)

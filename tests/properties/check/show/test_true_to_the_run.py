@@ -80,7 +80,7 @@ def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeyp
 
     async def faults(cluster):
         await asyncio.sleep(1)
-        await cluster.stop(3)
+        cluster.crash(3)
         await asyncio.sleep(1)
         raise AssertionError("the run fails here")
 
