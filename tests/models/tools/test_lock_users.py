@@ -104,8 +104,8 @@ async def in_a_group(work) -> None:
 
 
 @cluster_test(worlds=ONE_WORLD)
-async def test_a_holder_that_awaits_a_child_task_is_in_no_deadlock(live: Live) -> None:
-    """It may stop waiting at any time. A child that waits long for its creator's semaphore is reported in the log."""
+async def test_a_holder_that_waits_a_while_for_a_child_task_is_in_no_deadlock(live: Live) -> None:
+    """Its wait ends by itself. A child that waits long for its creator's semaphore is reported in the log."""
     (a,), _ = await services(live, tools.Semaphores, 1)
     warnings = []
     live.patch.setattr(Log, "warning", lambda self, event, **fields: warnings.append(fields))

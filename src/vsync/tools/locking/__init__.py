@@ -11,6 +11,7 @@ Semaphores:
 - ``semaphores``: ``Semaphores``, and its entries at the members: holding, releasing, interrupting a holder that has
   lost its lease, and keeping fencing tokens increasing across restarts.
 - ``actors``: who holds a semaphore and waits for one: a task, or a thread of a blocking program.
+- ``blocked_holders``, ``task_graph``: a holder that awaits another task also waits for that task's semaphore.
 - ``claims``: their state machine: the queue of each semaphore, who is granted next and with which token, what becomes
   of a failed holder's permit, and the detection of deadlocks among *semaphores*.
 - ``session_permits``, ``session_entries``: a permit that belongs to a ``Session``, at its holder and at the members.

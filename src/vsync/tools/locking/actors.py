@@ -1,8 +1,8 @@
 """Actors: who holds a lock and waits for the next. That is a task, or the thread of a blocking program.
 
-An actor waits for the locks that it has requested itself, and for nothing else. Whether it also awaits another task,
-and for how long, asyncio does not tell, and a guess would report deadlocks that do not exist. What is known is which
-task was created by which, and that is enough for a warning in the log.
+An actor waits for the locks that it has requested itself, and for those of the tasks that it awaits
+(``blocked_holders``). If it waits for an event or a queue instead, nobody can tell which task will end that wait. What
+is known is which task was created by which, and that is enough for a warning in the log.
 """
 
 from __future__ import annotations
@@ -23,6 +23,38 @@ _LINEAGE: Final = ContextVar[tuple[weakref.ref[Task], ...]]("lineage", default=(
 
 class ActorNumbers(weakref.WeakKeyDictionary[object, int]):
     """The numbers by which members know the actors of one process."""
+
+
+class Releases:
+    """The releases in flight of the permits that one process has claimed, in whichever session.
+
+    A block that is interrupted does not wait for its release. Its task has to do that before its next request.
+    Otherwise the members would think that it still holds the permit, and might report a deadlock that does not exist.
+    """
+
+    def __init__(self) -> None:
+        self._tasks: dict[tuple[str, object], set[Task]] = {}  # by service and actor
+
+    def add(self, release: Task, service: str, actor: object) -> None:
+        """Note a release until it ends."""
+
+        def ended(release: Task) -> None:
+            own.remove(release)
+            if not own:
+                del self._tasks[service, actor]
+
+        own = self._tasks.setdefault((service, actor), set())
+        own.add(release)
+        release.add_done_callback(ended)
+
+    def in_flight(self, service: str, actor: object) -> bool:
+        """Whether an actor has any."""
+        return (service, actor) in self._tasks
+
+    async def wait(self, service: str, actor: object) -> None:
+        """Wait for those of one actor."""
+        if self.in_flight(service, actor):
+            await asyncio.wait(self._tasks[service, actor])
 
 
 def number_of(actor: object, caller: Caller) -> int:

@@ -25,13 +25,14 @@ from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.locking import grace_period
-from vsync.tools.locking.actors import ActorNumbers, creators, current_actor, note_as_creator, number_of
+from vsync.tools.locking.actors import ActorNumbers, Releases, creators, current_actor, note_as_creator, number_of
+from vsync.tools.locking.blocked_holders import BLOCK, BlockedHolders
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
 from vsync.tools.locking.refusals import Abandoned as Abandoned
 from vsync.tools.locking.refusals import Deadlock as Deadlock
 from vsync.tools.locking.refusals import error_of
 from vsync.tools.locking.session_entries import SessionClaim, SessionEntries
-from vsync.tools.locking.session_permits import Releases, SessionPermit, SessionPermits
+from vsync.tools.locking.session_permits import SessionPermit, SessionPermits
 from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
 from vsync.tools.members import sessions
 from vsync.tools.members.departure import LockLost
@@ -51,7 +52,7 @@ from vsync.types import Address
 TOKENS_AT_ONCE: Final = 1 << 16
 WARN_AFTER_SECONDS: Final = 10
 """A task that waits this long for a semaphore that its creator holds logs a warning."""
-P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED = (OWN + each for each in ("P", "V", "revoke", "block", "bequeath", "succeed"))
+P, V, REVOKE, BEQUEATH, SUCCEED = (OWN + each for each in ("P", "V", "revoke", "bequeath", "succeed"))
 SKIP: Final = OWN + "skip tokens"
 
 
@@ -88,14 +89,18 @@ class _Holder:
     async def wait(self, permit: _Permit) -> None:
         """Wait for the outcome of a request."""
         note_as_creator()
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(WARN_AFTER_SECONDS):
-                await permit.changed.wait()
-                return
-        if permit.task and any(self._owners.get(each) in self.permits.get(permit.name, ()) for each in creators()):
-            event = "a task waits for a semaphore that its creator holds; if that awaits the task, both wait forever"
-            Log(self.session.caller.process.settings.address).warning(event, name=permit.name)
-        await permit.changed.wait()
+        if not permit.task:  # any task may release a detached permit, so this wait is in no deadlock
+            await permit.changed.wait()
+            return
+        with BlockedHolders(self.session, permit.number, permit.task):
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(WARN_AFTER_SECONDS):
+                    await permit.changed.wait()
+                    return
+            if any(self._owners.get(each) in self.permits.get(permit.name, ()) for each in creators()):
+                event = "a task waits for a semaphore that its creator holds; if that waits for it, both wait forever"
+                Log(self.session.caller.process.settings.address).warning(event, name=permit.name)
+            await permit.changed.wait()
 
     def told(self, permit: _Permit, outcome: Any) -> None:
         """Take a token or a refusal. A client gets each from all members."""
@@ -191,7 +196,6 @@ class _Replica:
         return True
 
     def _block(self, request: Request[tuple[int, tuple[int, ...]]]) -> None:
-        """Only release 8f337303 sends this, and its members have to compute the same queues as this one."""
         self._tell(self.machine.block(request.sender, *request.body))
 
     def _bequeath(self, request: Request[tuple[list[int], Address]]) -> None:
@@ -220,7 +224,7 @@ class Semaphores:
     A semaphore is held by a task, and granted first come, first served. Each grant has a fencing token, greater than
     those of all earlier grants of that semaphore. Across a restart of all nodes, that needs a data directory at one
     that ran last, or wall clocks that differ by well under the downtime. Deadlocks among the semaphores of one service
-    are detected.
+    are detected, also where a holder awaits another task that waits.
 
     Args:
         service: A ``Service`` that has not joined yet, which then has the semaphores; or a ``Client`` of such a one.

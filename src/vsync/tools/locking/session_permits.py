@@ -23,7 +23,8 @@ from msgspec.structs import replace
 from vsync.errors import VsyncError
 from vsync.node import Excluded
 from vsync.tools.locking import grace_period
-from vsync.tools.locking.actors import current_actor, number_of
+from vsync.tools.locking.actors import Releases, current_actor, number_of
+from vsync.tools.locking.blocked_holders import BlockedHolders
 from vsync.tools.locking.claims import Refusal
 from vsync.tools.locking.refusals import error_of
 from vsync.tools.locking.session_entries import CLAIM, HOLDER, HOLDINGS, UNCLAIM, UNCONFIRMED, Holder, SessionClaim
@@ -64,27 +65,6 @@ class SessionPermits:
 _PERMITS: Final = WeakKeyDictionary[SessionKeeper, dict[str, SessionPermits]]()
 
 
-class Releases:
-    """The releases in flight of the permits that one process has claimed, in whichever session.
-
-    A block that is interrupted does not wait for its release. Its task has to do that before its next request.
-    Otherwise the members would think that it still holds the permit, and might report a deadlock that does not exist.
-    """
-
-    def __init__(self) -> None:
-        self._tasks: dict[asyncio.Task[None], tuple[str, object]] = {}  # each with the service and the actor
-
-    def add(self, release: asyncio.Task[None], service: str, actor: object) -> None:
-        """Note a release until it ends."""
-        self._tasks[release] = service, actor
-        release.add_done_callback(self._tasks.pop)
-
-    async def wait(self, service: str, actor: object) -> None:
-        """Wait for those of one actor."""
-        if own := [release for release, holder in self._tasks.items() if holder == (service, actor)]:
-            await asyncio.wait(own)
-
-
 class SessionPermit:
     """One permit. Its ``claim`` has a token from the moment at which the holder may rely on it."""
 
@@ -94,6 +74,7 @@ class SessionPermit:
         self.has_ended = False
         self._client, self._session, self._is_usable = client, session, is_usable
         self._actor, self._timeout = current_actor(), timeout_of(session.name)
+        self._task = asyncio.current_task()
         self._sender: Caller | None = None  # of the latest claim
         self._granted = self._covered = 0  # the token that the members have last confirmed, and the mark before that
         self._deadline = math.inf  # no grace period that it has missed ends before this
@@ -189,6 +170,8 @@ class SessionPermit:
         if outcome and not claim.token and not await self._is_usable(attachment, outcome):
             attachment.post(UNCLAIM, (claim.session, claim.ticket))
             return False
+        if not outcome and self._task:  # it waits, until the next claim
+            self._listening.enter_context(BlockedHolders(attachment, claim.number, self._task))
         self._granted, self._covered = outcome, covered
         return True
 

@@ -1,0 +1,78 @@
+"""Which tasks of an event loop cannot continue before another one has ended.
+
+This is the only module that reads private fields of asyncio, and ``tests/models/tools/test_task_graph.py`` fails if
+they change. Where it does not understand a wait, it finds nobody: a deadlock is then missed, but none is invented.
+
+From Python 3.14 on, asyncio's call graph says which tasks await a future. That alone is not enough, because it lists a
+task from the moment at which it calls ``gather`` or ``TaskGroup.create_task``. The task may still be running, and
+release the lock for which its child waits. So a task counts only while it is suspended at the future in question.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+from functools import partial
+from typing import Any
+
+Future = asyncio.Future[Any]
+
+
+def held_up_by(task: Future) -> list[Future]:
+    """Return the tasks and other futures that cannot end before this task, unless they are cancelled or another fails.
+
+    They await it directly, or through ``gather``, ``wait_for``, ``wait``, ``shield`` or the end of a ``TaskGroup``.
+    """
+    futures, seen = [task], {task}
+    for future in futures:
+        for each in (*_tasks_suspended_at(future), *map(_future_resolved_by, _callbacks_of(future))):
+            if each is not None and each not in seen and not each.done():
+                seen.add(each)
+                futures.append(each)
+    return futures[1:]
+
+
+def _tasks_suspended_at(future: Future) -> list[Future]:
+    candidates: list[Any] = []
+    if sys.version_info >= (3, 14):
+        with contextlib.suppress(RecursionError):  # asyncio follows a cycle in the graph until this is raised
+            graph = asyncio.capture_call_graph(future, limit=0)
+            candidates = [each.future for each in graph.awaited_by] if graph else []
+    else:
+        candidates = [getattr(callback, "__self__", None) for callback in _callbacks_of(future)]
+    return [each for each in candidates if getattr(each, "_fut_waiter", None) is future]
+
+
+def _callbacks_of(future: Future) -> list[Any]:
+    return [callback for callback, _context in getattr(future, "_callbacks", None) or ()]
+
+
+def _future_resolved_by(callback: Any) -> Future | None:
+    """Return the future that one of asyncio's own callbacks resolves, if that has to wait for this call of it."""
+    if isinstance(group := getattr(callback, "__self__", None), asyncio.TaskGroup):
+        return getattr(group, "_on_completed_fut", None)  # None until the block of the group has reached its end
+    function = callback.func if isinstance(callback, partial) else callback
+    if getattr(function, "__module__", None) != "asyncio.tasks":
+        return None
+    variables = _closure_of(function)
+    match function.__qualname__.partition(".")[0]:
+        case "gather" | "shield":
+            return variables.get("outer")
+        case "_release_waiter":  # of wait_for, in Python 3.11. Its timeout cancels the task, as asyncio.timeout would.
+            return next(iter(getattr(callback, "args", ())), None)
+        case "_wait":
+            # After a timeout of its own, or the end of another task, the caller continues beside this task.
+            ends_with_another = (
+                variables.get("return_when") == asyncio.FIRST_COMPLETED and variables.get("counter") != 1
+            )
+            return None if ends_with_another or variables.get("timeout_handle") else variables.get("waiter")
+    return None
+
+
+def _closure_of(function: Any) -> dict[str, Any]:
+    variables = {}
+    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+        with contextlib.suppress(ValueError):  # a variable that has no value yet
+            variables[name] = cell.cell_contents
+    return variables
