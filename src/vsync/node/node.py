@@ -18,7 +18,7 @@ from vsync.effects import ProcessEvent, SiteEvent
 from vsync.messages import Primitive
 from vsync.node.client.attached import Attached
 from vsync.node.client.group import Group
-from vsync.node.client.joining import join, member
+from vsync.node.client.joining import StalledLoads, join, member
 from vsync.node.client.journal import Journal, Recorder
 from vsync.node.client.merged import MergedEvents
 from vsync.node.client.monitor import monitored
@@ -98,6 +98,7 @@ class Node:
         self._process: Process | None = None
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told
+        self._stalled_loads = StalledLoads()
         self._timer: asyncio.TimerHandle | None = None
         self._sessions: Sessions | None = None
         self._restart_application: Callable[[Excluded], object] = lambda error: None  # ``vsync.run`` sets this
@@ -193,13 +194,14 @@ class Node:
             StateLost: All members that had the state are gone, and ``create`` is false. ``state`` may be partly loaded.
             StateIncomplete: The state was lost after ``state.load`` had begun, and ``create`` is true.
             Refused: The process is a member already, an argument is invalid, or the group keeps no state to transfer.
+                Or the transfer keeps failing, for instance because ``state.load`` stalls for ``unread_seconds_max``.
             Excluded: The process failed while it was joining.
             Exception: Whatever ``state.load`` raises.
         """
         replica = None if state is None else transferable(state, name)
         process = await self._running()
         call = calls.Join(name, credentials, create, replica is not None)
-        membership = await join(process, call, replica, messages, Log(self.address))
+        membership = await join(process, call, replica, messages, Log(self.address), self._stalled_loads)
         async with member(process, membership) as group:
             yield group
 

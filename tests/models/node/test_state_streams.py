@@ -369,3 +369,54 @@ def test_a_successor_whose_state_is_lost_sees_no_place_of_its_own(seed):
         cluster.crash(1)
 
     assert simulate(main, seed=seed, faults=crash_the_donor, seconds=10).results[2].me not in places
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("blocks", "daemons", "stalls"), [(False, False, 2), (False, False, 3), (True, True, 3), (True, False, 3)]
+)
+def test_a_join_raises_if_its_load_stalls_three_times(blocks: bool, daemons: bool, stalls: int) -> None:
+    """Each stall gets the process excluded, and the application is restarted. After two, it still joins."""
+    loads, outcomes = count(1), []
+
+    class Slow(Log):
+        async def load(self, data: bytes) -> None:
+            if next(loads) <= stalls:
+                block(4) if blocks else await asyncio.sleep(4)
+
+    async def main(node: vsync.Node) -> None:
+        if node.number == 1:
+            await Member(node).task
+        elif node.number == 2:
+            await asyncio.sleep(0.1)
+            try:
+                async with node.join("g", state=Slow()):
+                    outcomes.append("joined")
+            except vsync.Refused as error:
+                outcomes.append(str(error))
+
+    simulate(main, nodes=2 if daemons or not blocks else 3, daemons=daemons, unread_seconds_max=2, seconds=14)
+    assert (next(loads), len(outcomes)) == (4, 1)
+    assert ("joined" if stalls < 3 else "raise unread_seconds_max") in outcomes[0]
+
+
+@pytest.mark.slow
+@cluster_test(1, worlds=("virtual",), trace="")
+async def test_a_join_raises_if_its_donor_can_never_save(live: Live) -> None:
+    """The donor ignores the error, and stays a member."""
+    (node,) = await live.start()
+
+    class Broken(Log):
+        def save(self) -> bytes:
+            raise KeyError
+
+    async def read(group: vsync.Group) -> None:
+        while True:
+            with contextlib.suppress(KeyError):
+                await anext(group)
+
+    async with node.join("g", state=Broken()) as group, node.spawn() as joiner:
+        reading = asyncio.create_task(read(group))
+        with pytest.raises(vsync.Refused, match="has failed 10 times"):
+            await joiner.join("g", state=Log()).__aenter__()
+        reading.cancel()

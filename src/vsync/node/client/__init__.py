@@ -11,7 +11,7 @@ group, where it waits until the application reads it. Begin with ``group``, and 
 - ``process``: sends calls, matches their answers, and routes notices. It reports a reader that is far behind, which
   causes backpressure, and asks for the process's exclusion if it blocks others for too long. (A daemon excludes one
   that hangs altogether, in ``vsync.node.server.client_connection``.)
-- ``joining``: joins and leaves a group, and retries a join whose state transfer has failed.
+- ``joining``: joins and leaves a group, and retries a join whose state transfer has failed, a limited number of times.
 
 Sending:
 

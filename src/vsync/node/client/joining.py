@@ -1,5 +1,8 @@
 """Joining and leaving: a process retries until it has the state, and serves its own joiners before it leaves.
 
+A retry is for a donor that has failed, or for a passing fault. If the attempts keep failing in the same way, the join
+raises instead: a ``load`` that is too slow would otherwise be interrupted and begun again for ever.
+
 Spec: Groups (AskToJoin, Leave), StateStream (Rejoin).
 Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
 """
@@ -8,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import Counter
 from collections.abc import AsyncIterator
 from itertools import count
 from random import Random
@@ -24,15 +28,42 @@ from vsync.node.host.log import Log
 from vsync.node.values import calls
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
+from vsync.node.values.settings import unread_ticks_max
+from vsync.types import Address
 
 RETRY_SECONDS: Final = 0.2
 RETRY_SECONDS_MAX: Final = 2
 """The first and the longest delay before a joiner whose donor is gone tries again."""
 LEAVE_SECONDS: Final = 5
 """How long the end of a block waits for the leave, which then continues in the background."""
+STALLED_LOADS_MAX: Final = 3
+"""A join raises after so many attempts in a row have failed because ``load`` stalled."""
+FAILED_TRANSFERS_MAX: Final = 10
+"""A join raises after so many transfers from one donor have failed, for whatever reason."""
 
 
-async def join(process: Process, call: calls.Join, state: Transferable | None, messages: Any, log: Log) -> Membership:
+class StalledLoads(Counter[str]):
+    """By group: the attempts in a row whose ``load`` has stalled. The node counts them, as each may end its process."""
+
+    def note(self, group: str, seconds: float) -> None:
+        """Count an attempt. Raise ``Refused`` if it was the last."""
+        self[group] += 1
+        if self[group] >= STALLED_LOADS_MAX:
+            del self[group]
+            raise Refused(
+                f"cannot join {group!r}: in {STALLED_LOADS_MAX} attempts, load() of its state took too long without "
+                f"progress, last {seconds:.0f} s or more. Load it in chunks, or raise unread_seconds_max at all nodes"
+            )
+
+
+async def join(
+    process: Process,
+    call: calls.Join,
+    state: Transferable | None,
+    messages: Any,
+    log: Log,
+    stalls: StalledLoads | None = None,
+) -> Membership:
     """Wait until the process is a member and has the group's state. On failure or cancellation, it leaves again.
 
     Raises ``Refused``, ``StateLost``, ``Excluded``, or whatever the state's ``load`` raises.
@@ -44,7 +75,9 @@ async def join(process: Process, call: calls.Join, state: Transferable | None, m
     call = replace(call, chunks=bool(state and state.has_chunks and process.line.version > 1))
     process.joining[call.group] = bool(state and state.takes_turns)
     try:
-        return await _join_until_loaded(process, call, state, messages, log)
+        return await _join_until_loaded(
+            process, call, state, messages, log, StalledLoads() if stalls is None else stalls
+        )
     except asyncio.CancelledError:
         with contextlib.suppress(Excluded):
             process.abandon_group(call.group)
@@ -74,11 +107,12 @@ async def member(process: Process, membership: Membership) -> AsyncIterator[Grou
 
 
 async def _join_until_loaded(
-    process: Process, call: calls.Join, state: Transferable | None, messages: Any, log: Log
+    process: Process, call: calls.Join, state: Transferable | None, messages: Any, log: Log, stalls: StalledLoads
 ) -> Membership:
     """Retry the join. A failed attempt leaves the group; if all members do so, the group and its state are lost."""
     lineage = ""  # of the state that the first attempt was for
     random = Random(str(process.address))  # jitter, so that two joiners do not keep choosing each other as donor
+    failures = Counter[Address | None]()  # by donor
     for attempt in count(1):
         try:
             membership: Membership = await process.answer(process.send(call))
@@ -95,12 +129,35 @@ async def _join_until_loaded(
                 _accept_loss(call, membership, state, log)
             with contextlib.suppress(TransferFailed):
                 await process.until(lambda joined=membership: joined.view)  # type: ignore[misc]
-                with stray_cancellation_as_error():
-                    await membership.load(state)
+                await _load(process, membership, state, stalls)
                 return membership
             process.abandon_group(call.group)
+            failures[membership.donor] += 1
+            if failures[membership.donor] >= FAILED_TRANSFERS_MAX:
+                raise Refused(
+                    f"cannot join {call.group!r}: the transfer of its state from {membership.donor} has failed "
+                    f"{FAILED_TRANSFERS_MAX} times. Check its save(), its log, and the connection to its node"
+                )
         await asyncio.sleep(random.uniform(RETRY_SECONDS, min(attempt * RETRY_SECONDS, RETRY_SECONDS_MAX)))
     raise AssertionError("there is no last attempt")
+
+
+async def _load(process: Process, membership: Membership, state: Transferable | None, stalls: StalledLoads) -> None:
+    """Load the state, and count the attempt if it fails after a stall."""
+
+    def has_stalled() -> bool:
+        return membership.stall_seconds >= unread_ticks_max(process.settings) - 1  # the first tick may come at once
+
+    try:
+        with stray_cancellation_as_error():
+            await membership.load(state)
+        if has_stalled():  # a load that has blocked the event loop has not heard yet that it was excluded for that
+            await process.confirm()
+    except (TransferFailed, Excluded):
+        if has_stalled():
+            stalls.note(membership.name, membership.stall_seconds)
+        raise
+    del stalls[membership.name]
 
 
 def _accept_loss(call: calls.Join, membership: Membership, state: Transferable | None, log: Log) -> None:

@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import inspect
 import io
+import math
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from functools import partial
@@ -253,6 +254,9 @@ class Receiver:
         self._pieces: deque[calls.Piece] = deque()
         self._has_failed = self._is_complete = False
         self._loaded = 0
+        self.stall_seconds = 0.0  # the longest time that ``load`` has spent on one chunk
+        self._time = clock()
+        self._chunk_began = math.inf  # when it got the chunk on which it works
         self._waiters = Waiters()
 
     def received(self, piece: calls.Piece | None) -> None:
@@ -284,6 +288,7 @@ class Receiver:
                 raise TransferFailed from None
             finally:
                 self._interruption = None
+                self._end_chunk()
             async for _ in chunks:  # what ``load`` has not asked for
                 pass
         if not self._is_complete:
@@ -304,11 +309,18 @@ class Receiver:
                         break
                     chunk, begun = begun.getvalue(), None
                 self._on_chunk()
+                self._chunk_began = self._time()
                 yield chunk
+                self._end_chunk()
             self._loaded, self._is_complete = self._loaded + 1, piece.last
             if not piece.last:
                 self._line.submit(calls.Loaded(self._group, self._loaded))
                 await asyncio.sleep(0)
+        self._chunk_began = self._time()  # a plain function gets all chunks at once, so its work begins only now
+
+    def _end_chunk(self) -> None:
+        self.stall_seconds = max(self.stall_seconds, self._time() - self._chunk_began)
+        self._chunk_began = math.inf
 
     async def _wait_for_piece(self) -> None:
         self.is_waiting = True
