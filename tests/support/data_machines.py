@@ -135,6 +135,7 @@ class MapMachine(Hosts):
         super().__init__()
         self.values, self.owners = {}, {}
         self.copy, self.cursor = {}, 0
+        self.states = [{}]  # all that the keys under a/ have had
 
     def tool(self, client: tools.Client, kind) -> tools.Map:
         return tools.Map(client, "m", kind, history=4)
@@ -148,6 +149,7 @@ class MapMachine(Hosts):
         self.values |= {key: plain_at(node, plain) for key, plain in new.items()}
         self.values = {key: plain for key, plain in self.values.items() if plain is not None}
         self.owners |= {key: ephemeral and plain is not None and node for key, plain in new.items()}
+        self.states.append({key: plain for key, plain in self.values.items() if key.startswith("a/")})
 
     @rule(node=NODES, key=KEYS, plain=VALUES, ephemeral=st.booleans())
     def put(self, node: int, key: str, plain, ephemeral: bool) -> None:
@@ -176,7 +178,9 @@ class MapMachine(Hosts):
         old = self.values[key]
         assert self.do(node, edit) == (None if isinstance(old, str) and node != 3 else True)
         if node == 3 or not isinstance(old, str):
+            owner = self.owners[key]
             self.write(node, {key: old if isinstance(old, str) else (3 - old[0], old[1])}, False)
+            self.owners[key] = owner
 
     @rule(
         node=NODES,
@@ -224,9 +228,11 @@ class MapMachine(Hosts):
             changes = map.watch("a/", after=self.cursor)
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(0.15):
-                    async for key, value, revision in changes:
-                        assert revision > self.cursor
-                        self.copy[key], self.cursor = plain_of(value), revision
+                    async for change in changes:
+                        assert change.revision > self.cursor
+                        self.copy[change.key], self.cursor = plain_of(change.value), change.revision
+                        copy = {key: plain for key, plain in self.copy.items() if plain}
+                        assert copy in self.states or not change.ends_transaction
             self.cursor = changes.revision
             return {key: plain_of(value) for key, value in (await map.scan()).items()}
 
@@ -246,6 +252,8 @@ class Job:
     place: float
     attempts: int = 0
     token: int = 0
+    given_back: int = 0
+    error: str = ""  # a part of it
 
 
 @dataclasses.dataclass
@@ -271,15 +279,16 @@ class QueueMachine(Hosts):
         for worker in [each for each in self.workers if each.node == node]:
             assert is_told or worker.task.done()
             self.workers.remove(worker)
-            self.come_back(worker.job, delay=0)
+            self.come_back(worker.job, "crash", keeps_place=worker.job.attempts <= 5)
 
-    def come_back(self, job: Job, delay: float) -> None:
+    def come_back(self, job: Job, error: str, keeps_place: bool = False) -> None:
+        job.error = error
         if job.attempts == job.attempts_max:
             self.failed.append(job)
-        elif delay:
-            self.append(job, delay)
-        else:
+        elif keeps_place:
             self.ready.append(job)
+        else:
+            self.append(job, min(2 ** (job.attempts - 1), 300))
 
     def append(self, job: Job, delay: float) -> None:
         async def take_none(queue: tools.Queue) -> None:
@@ -311,9 +320,9 @@ class QueueMachine(Hosts):
         id = self.do(node, lambda queue: queue.put(value_at(node, plain), **options))
         last = self.last_with_key.get(key)
         if same := self.has_key(key) or (key and last and last.body == plain_at(node, plain) and last):
-            assert id == same.id
+            assert (id, id.added) == (same.id, False)
         else:
-            assert id > self.last_id
+            assert (id > self.last_id, id.added) == (True, True)
             self.last_id, self.last_with_key[key] = id, Job(id, plain_at(node, plain), priority, attempts, key, 0)
             self.append(self.last_with_key[key], delay)
 
@@ -341,7 +350,7 @@ class QueueMachine(Hosts):
         job.attempts += 1
         if isinstance(job.body, str) and node != 3:
             assert not taken
-            self.come_back(job, 2 ** (job.attempts - 1))
+            self.come_back(job, "another type")
             return
         assert (plain_of(taken[0].body), *taken[0][1:]) == (job.body, job.id, job.attempts)
         assert taken[0].token > job.token
@@ -368,20 +377,38 @@ class QueueMachine(Hosts):
 
         self.do(worker.node, end)
         if how == "raise":
-            self.come_back(worker.job, 2 ** (worker.job.attempts - 1))
+            self.come_back(worker.job, "ConnectionError")
+        elif how == "cancel" and worker.job.given_back == 5:
+            self.come_back(worker.job, "given back")
         elif how == "cancel":
             worker.job.attempts -= 1
+            worker.job.given_back += 1
             self.ready.append(worker.job)
+
+    @precondition(lambda self: self.last_id)
+    @rule(node=NODES, index=st.integers(0, 3))
+    def cancel(self, node: int, index: int) -> None:
+        """Only a job that is ready can be cancelled. Its key is then forgotten."""
+        jobs = [*self.ready, *(each.job for each in self.workers), *self.failed]
+        job = jobs[index] if index < len(jobs) else Job(self.last_id + 1000, None, 0, None, "", 0)
+        assert self.do(node, lambda queue: queue.cancel(job.id)) == (job in self.ready)
+        if job in self.ready:
+            self.ready.remove(job)
+            if self.last_with_key.get(job.key) is job:
+                del self.last_with_key[job.key]
 
     @precondition(lambda self: self.failed)
     @rule(node=NODES)
     def retry(self, node: int) -> None:
         job = self.failed.pop()
         assert self.do(node, lambda queue: queue.retry(job.id))
-        job.attempts, job.key = 0, "" if self.has_key(job.key) else job.key
+        job.attempts, job.given_back, job.key = 0, 0, "" if self.has_key(job.key) else job.key
         self.append(job, 0)
 
     @invariant()
     def agrees_with_the_model(self) -> None:
         assert self.do(3, lambda queue: queue.counts()) == (len(self.ready), len(self.workers), len(self.failed))
         assert not any(each.task.done() for each in self.workers)
+        if self.failed:
+            errors = {job.id: job.error for job in self.do(3, lambda queue: queue.failed())}
+            assert all(job.error in errors[job.id] for job in self.failed)

@@ -20,6 +20,7 @@ from vsync.errors import InputError
 from vsync.node.host.environment import SettingsArguments, settings_of
 from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools import LockLost
+from vsync.tools.data.queue_outcomes import RaisedInThread, is_interruption
 from vsync.tools.data.queues import GIVE_BACK_SECONDS
 
 Read = Callable[[], Awaitable[T]]
@@ -146,14 +147,16 @@ class Node:
                 raise TimeoutError(f"nothing was granted within {timeout} s")
             try:
                 yield entered.result(), lost
-            except Exception:
-                if not holding.is_inherited:
-                    finished.fail(Refused("the block of the thread has raised"))
-                    wait_for_any([holding], self._timeout)  # so that the thread's next call comes after that
-                raise
             except (SystemExit, KeyboardInterrupt):
                 holding.cancel()
                 wait_for_any([holding], GIVE_BACK_SECONDS)  # the node's thread ends with the interpreter
+                raise
+            except BaseException as error:
+                # A generator that is collected or a greenlet that is killed must not wait, and is cancelled below.
+                may_wait = isinstance(error, Exception) or not is_interruption(error)
+                if may_wait and not holding.is_inherited:
+                    finished.fail(RaisedInThread(error))
+                    wait_for_any([holding], self._timeout)  # so that the thread's next call comes after that
                 raise
             if holding.is_inherited:
                 raise LockLost(FORKED)

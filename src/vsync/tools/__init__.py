@@ -1,14 +1,19 @@
 """The ISIS toolkit: building blocks for replicated services on nodes.
 
 A ``Service`` is a member of a group that serves requests, and a ``Client`` calls it. Add the same tools to the service
-at every member before it joins:
+at every member before it joins. For each task there is one default:
 
-- ``Map``, ``Counter`` and ``Queue`` are ready-made linearizable structures, for members and clients. A
-  ``Session`` owns ephemeral keys and taken jobs.
-- ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold replicated data; ``Recovery`` makes them
-  durable. ``backup`` copies them from a running cluster, and ``restore`` starts a new one from that.
+- ``Map`` stores data, and ``Recovery`` makes it durable.
+- ``Session`` owns ephemeral keys, taken jobs, locks and leadership.
+- ``Semaphores`` lock, with fencing tokens.
+- ``Election`` elects a leader.
+- ``Queue`` hands out work.
+
+The other tools are for what those cannot do:
+
+- ``Counter``, ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold other kinds of replicated data.
+  ``backup`` copies the data from a running cluster, and ``restore`` starts a new one from that.
 - ``coordinated`` and ``external`` let one member act, with failover.
-- ``Semaphores`` are distributed locks with fencing tokens.
 - ``Clock``, ``Sensors``, ``Migration``, ``check_joins`` and ``check_senders`` add time, migration and access control.
 
 ``Election``, ``News``, ``watching``, ``Launcher`` and ``launch`` need no service of yours.
@@ -47,7 +52,7 @@ from vsync.tools.data.boards import Board
 from vsync.tools.data.counters import Counter
 from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.maps import Compacted, Map, Record, ScanResult
-from vsync.tools.data.queues import Job, JobCounts, Queue
+from vsync.tools.data.queues import Job, JobCounts, JobId, Queue
 from vsync.tools.data.replicated import Data, Item, ReadableData, Replicated
 from vsync.tools.durability.backups import Contents, backup
 from vsync.tools.durability.recovery import Recovery, force_recovery
@@ -91,6 +96,7 @@ __all__ = [
     "Item",
     "Job",
     "JobCounts",
+    "JobId",
     "Launched",
     "Launcher",
     "Leader",

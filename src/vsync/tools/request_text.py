@@ -27,7 +27,7 @@ CHARACTERS_MAX: Final = 200
 """A value is cut after so many characters, unless the caller asks for all of it."""
 
 _USERS_GROUP: Final = re.compile(rf"{re.escape(OWN)}((?:election|news) .*)", re.DOTALL)
-_MAP_CHANGE: Final = map_data.Put | map_data.Transact | map_data.DeletePrefix
+_MAP_CHANGE: Final = map_data.Put | map_data.Transact | map_data.EditingTransact | map_data.DeletePrefix
 _MAP_QUERY: Final = map_data.Get | map_data.Scan
 
 
@@ -228,11 +228,14 @@ def _queue_update(name: str, change: queue_data.Change) -> Call | None:
         case queue_data.Put():
             delay = change.delay if isinstance(change, queue_data.TimedPut) else 0
             keywords = _given(priority=change.priority, attempts=change.attempts_max, key=change.key, delay=delay)
-            return Call(f"{name}.put", (Encoded(change.body),), keywords)
+            call = Call(f"{name}.put", (Encoded(change.body),), keywords)
+            return attrs.evolve(call, result_of=_job_id) if isinstance(change, queue_data.ReportingPut) else call
         case queue_data.Take():
             return Call(f"{name}.take", result_of=job)
         case queue_data.Retry():
             return Call(f"{name}.retry", (change.id,), result_of=_is_not_none)
+        case queue_data.Cancel():
+            return Call(f"{name}.cancel", (change.id,), result_of=_is_not_none)
         case queue_data.Discard():
             return Call(f"{name}.discard", (change.id,), result_of=_is_not_none)
         # No method makes the next three. They are the ways in which the block of `take` ends.
@@ -325,6 +328,11 @@ def _values(table: dict[str, bytes | None]) -> dict[str, object]:
 def _table(data: bytes) -> dict[str, bytes | None]:
     table: dict[str, bytes | None] = decoder_of(dict[str, bytes | None])(data)
     return table
+
+
+def _job_id(reply: bytes) -> object:
+    id, added = decoder_of(tuple[int, bool])(reply)
+    return id if added else _Source(f"{id} (not added)")
 
 
 def _is_true(reply: bytes) -> bool:

@@ -6,7 +6,7 @@ import pytest
 from support.data_machines import MapMachine, QueueMachine
 from vsync import tools
 from vsync.testing.failures import without_warnings
-from vsync.tools.data import maps, queue_claims, queue_data, queues
+from vsync.tools.data import map_watches, maps, queue_claims, queue_data, queue_outcomes
 from vsync.tools.data.values import decoded
 from vsync.tools.members import service_clock, sessions
 
@@ -55,10 +55,10 @@ WITHOUT_FIX = {
         [("put", 1, "a/1", TASK, False), ("edit", 1, 0)],
     ),
     "members check types": (members_check_types, MapMachine, [("put", 3, "a/1", "text", False)]),
-    "a cursor passes no other key": (
-        setting(tools.Watch, "revision", property(lambda self: self._returned)),
+    "each change ends a transaction": (
+        setting(map_watches, "_are_apart", lambda *_: True),
         MapMachine,
-        [("put", 1, "b/1", TASK, False)] * 5,
+        [("transact", 1, {}, {"a/1": TASK, "a/2": TASK}, False)],
     ),
     "time counts while a member hangs": (
         setting(service_clock, "PATIENCE_SECONDS", 1000),
@@ -81,7 +81,7 @@ WITHOUT_FIX = {
         [JOB, ("take", 1), ("interrupt", 1, "partition", False)],
     ),
     "a cancelled job has failed": (a_cancelled_job_has_failed, QueueMachine, [JOB, ("take", 1, "cancel"), ("take", 1)]),
-    "no backoff": (setting(queues, "_delay", lambda *_: 0), QueueMachine, [JOB, ("take", 1, "raise")]),
+    "no backoff": (setting(queue_outcomes, "backoff_after", lambda *_: 0), QueueMachine, [JOB, ("take", 1, "raise")]),
     "a key is forgotten with its job": (
         setting(queue_data.QueueData, "_remember", lambda *_: None),
         QueueMachine,

@@ -174,7 +174,7 @@ async def test_delays_double_and_pass_to_a_joiner(live: Live) -> None:
     joiner = serving(await client.node.spawn().__aenter__(), build)
     await until(lambda: joiner.is_open)
     old.stop()
-    assert (again := await finish(queue), again.token) == (("mail", id, 1), job.token + 1)
+    assert (again := await finish(queue), again.token > job.token) == (("mail", id, 1), True)
     assert (await queue.put("third", key="k"), (await finish(queue)).body) == (id + 7, "other")
     assert await queue.put("mail", key="k") == id
     await asyncio.sleep(15)

@@ -87,9 +87,11 @@ def _decoder_of(messages: Any) -> Callable[[Any], Any]:
 def _write(value: object) -> object:
     if isinstance(value, SymbolTable):
         return msgspec.msgpack.Ext(TABLE_CODE, msgspec.msgpack.encode(value.encodable, enc_hook=_write))
-    if not isinstance(value, Address):
-        raise TypeError(f"msgspec cannot encode the type {type(value).__name__}")
-    return str(value)
+    if isinstance(value, Address):
+        return str(value)
+    if isinstance(value, int):  # a subclass, such as the id that a queue returns
+        return int(value)
+    raise TypeError(f"msgspec cannot encode the type {type(value).__name__}")
 
 
 def _read(kind: type, value: Any) -> Address | SymbolTable:

@@ -11,15 +11,18 @@ its transactions are in ``vsync.tools.locking``.
 - ``hosted``: what maps, queues and the scheduler add to an item: waiting for a change, which for a client is a long
   poll; releasing what a session held; the size of pages.
 - ``lifetimes``: how the members end a key with a ``ttl``, or the delay of a job.
+- ``countdown``: how such a lifetime continues after a restart of the service.
 - ``values``: values are stored as bytes: what callers and members check, and when two values are equal.
 - ``maps``: the handle ``Map``: put, compare-and-set, transactions and paged scans.
 - ``map_watches``: ``Watch``. It keeps its revision at the reader, and resumes from it, or raises ``Compacted``.
 - ``map_data``: the map's state machine: revisions, the comparison of a compare-and-set, and the deletion of keys that
   have expired or lost their owner.
-- ``map_upkeep``: when the history is trimmed.
+- ``map_upkeep``: when the history is trimmed, and what else members do as time passes.
 - ``map_history``: the recent changes that watches read, and how many of them are kept.
+- ``map_backlogs``: the older changes that a member keeps for the watches that are reading from it.
 - ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
-- ``queues``: the handle ``Queue``, and how the block of a worker ends: as done, failed or given back.
+- ``queues``: the handle ``Queue``, and the block of a worker.
+- ``queue_outcomes``: whether a job whose block was interrupted is given back, or has failed.
 - ``queue_claims``: a worker's messages: it waits in line, starts a job in its session, and reports the end.
 - ``queue_data``: the queue's state machine: which job goes to which worker, how attempts count, and where a failed job
   goes: back into the queue after a delay, or after its last attempt to the dead letters.

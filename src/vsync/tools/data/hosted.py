@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, cast
 
 from vsync.node import Refused
@@ -81,6 +81,10 @@ class Signals:
         for prefix in self._waiting:
             self.changed(prefix, revision)
 
+    def is_awaited(self, prefix: str) -> bool:
+        """Whether somebody waits for exactly this prefix."""
+        return prefix in self._waiting
+
     async def wait(self, prefix: str, seconds: float | None) -> int | None:
         """Return the revision before the next change under this prefix, or None if there is none in time."""
         woken: asyncio.Future[int] = asyncio.get_running_loop().create_future()
@@ -136,7 +140,7 @@ class Hosted(Generic[W]):
         """Let each member refuse changes of these kinds unless all can apply them; see ``members.upgrades``."""
 
         def check(change: object) -> None:
-            if isinstance(change, kinds) and not upgraded.are_all(upgrade):
+            if type(change) in kinds and not upgraded.are_all(upgrade):
                 raise Refused("not all members are known to support this change")
 
         if self.service:
@@ -148,14 +152,24 @@ class Hosted(Generic[W]):
         if self.service:
             LifetimeKeeper(self.service, self.name, lambda: cast("Deadlines", deadlines(self.data)), expire)
 
-    def reap(self, owners: Callable[[W], Collection[str]], change: Callable[[str], object]) -> None:
+    def reap(
+        self,
+        owners: Callable[[W], Collection[str]],
+        change: Callable[[str], object],
+        *,
+        before_expiry: Callable[[str], Awaitable[object]] | None = None,
+    ) -> None:
         """Have a change sent for each session that ends. The data announces new owners to ``signals.on_owner``."""
+
+        async def release(owner: str) -> None:
+            if before_expiry:
+                await before_expiry(owner)
+            await self.item.update(change(owner))
+
         self._reaping = change
         if self.service:
             expiry = self.service._member.share(SessionExpiry)
-            expiry.holdings[self.name] = Holdings(
-                lambda: owners(self.data), lambda owner: self.item.update(change(owner))
-            )
+            expiry.holdings[self.name] = Holdings(lambda: owners(self.data), release)
             self.signals.on_owner = expiry.note
 
     async def session(self, given: Session | None, *, is_guarded: bool) -> SessionKeeper:

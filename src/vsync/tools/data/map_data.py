@@ -3,6 +3,10 @@
 Each change of a key has the next revision. The data knows only how long a key may live. Members measure that time on
 their own clocks, and the oldest ends the key by an update, so it ends at the same revision everywhere.
 
+All changes that one update makes are a *transaction*: the map has no state in between. Where a transaction ends, and
+the ``countdown`` of long lifetimes, decide no change. They are stored and sent as further fields at the end of a row,
+which earlier releases skip, so the format is the same for all.
+
 Spec: Ownership (Reap).
 """
 
@@ -13,10 +17,12 @@ from itertools import chain, takewhile
 from typing import Any, Final, assert_never
 
 from msgspec import Raw, Struct
+from msgspec.structs import replace
 from sortedcontainers import SortedDict
 
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.eras import first_count
+from vsync.tools.data.countdown import Countdown
 from vsync.tools.data.hosted import ROW_BYTES, Signals, chunks_of, page_of
 from vsync.tools.data.lifetimes import Lifetimes
 from vsync.tools.data.map_history import HISTORY_BYTES_MAX, History
@@ -26,6 +32,8 @@ from vsync.tools.members.replica import Snapshot
 FORMAT: Final = "vsync map 1"
 TURNOVER_MAX: Final = 0.25
 """Quiet watches move on after so much of the history, so that another member can continue them if theirs fails."""
+RENEWAL_SECONDS: Final = 60
+"""After a restart of the service, a key has this long to be renewed, or its whole lifetime if that is shorter."""
 
 
 class Row(Struct, frozen=True, array_like=True, gc=False):
@@ -36,6 +44,8 @@ class Row(Struct, frozen=True, array_like=True, gc=False):
     revision: int
     owner: str = ""
     ttl: float = 0
+    following: int | None = None  # how many further changes its transaction has made; an older release does not say
+    passed_ms: int | None = None  # only in a checkpoint: how much of a long ``ttl`` has passed
 
     @property
     def size(self) -> int:
@@ -56,9 +66,10 @@ class Put(Struct, array_like=True, gc=False, tag=0):
 
 
 class Expire(Struct, array_like=True, tag=1):
-    """Delete the keys that still have these revisions."""
+    """Delete the keys that still have these revisions. Or advance the ``countdown``."""
 
     keys: list[tuple[str, int]]
+    elapsed_ms: int | None = None
 
 
 class Reap(Struct, array_like=True, tag=2):
@@ -97,6 +108,15 @@ class DeletePrefix(Struct, array_like=True, tag=5):
     prefix: str
 
 
+class EditingTransact(Transact, tag=6):
+    """Like ``Transact``, but these keys keep their owners and the lengths of their lifetimes."""
+
+    edited: list[str]
+
+
+Change = Put | Expire | Reap | Trim | Transact | DeletePrefix | EditingTransact
+
+
 class Get(Struct, array_like=True, gc=False, tag=0):
     """Read one key."""
 
@@ -132,7 +152,7 @@ class Page(Struct, array_like=True):
 
 
 class MapData:
-    """Its ``lifetimes`` are not replicated."""
+    """Its ``lifetimes``, and the backlogs of its history, are not replicated."""
 
     def __init__(self, signals: Signals, history: int, lifetimes: Lifetimes) -> None:
         self.rows: dict[str, Row] = SortedDict()
@@ -140,10 +160,11 @@ class MapData:
         self.revision = 0
         self.epoch: float | None = None
         self.history = History(history)
+        self.countdown = Countdown()  # of the lifetimes that are longer than the time for a renewal
         self._turnover = 0.0  # the part of the history that is new since all watches were last woken
         self._signals, self.lifetimes = signals, lifetimes
 
-    def update(self, change: Put | Expire | Reap | Trim | Transact | DeletePrefix) -> int:
+    def update(self, change: Change) -> int:
         """Return the revision of a ``Put``, or 0 if it has changed nothing.
 
         For ``Transact``, return 1 if its conditions held; and for ``DeletePrefix``, the number of keys.
@@ -156,30 +177,27 @@ class MapData:
                     return 0
                 self.epoch = nonce if self.epoch is None else self.epoch
                 self._change(key, value, owner, ttl)
-            case Transact(conditions, values, owner, ttl, nonce):
+            case Transact(conditions):
                 if not all(holds(each, self.rows.get(each.key)) for each in conditions):
                     return 0
-                for key, value in values.items():
-                    self.update(Put(key, value, None, owner, ttl, nonce))
+                self._transact(change)
                 return 1
             case DeletePrefix(prefix):
-                for key in (matching := list(self._keys(prefix))):
-                    self._change(key, None)
+                self._delete(matching := list(self._keys(prefix)))
                 return len(matching)
-            case Expire(keys):
-                for key, revision in keys:
-                    if self.is_current(key, revision):
-                        self._change(key, None)
+            case Expire(keys, elapsed_ms):
+                self._delete(list(dict.fromkeys(key for key, revision in keys if self.is_current(key, revision))))
+                if elapsed_ms is not None:
+                    self.countdown.advance(elapsed_ms)
             case Reap(owner):
-                for key in sorted(self.owners.get(owner, ())):
-                    self._change(key, None)
+                self._delete(sorted(self.owners.get(owner, ())))
             case Trim(revision):
                 self.history.trim(revision)
             case _:
                 assert_never(change)
         return self.revision
 
-    def adds_nothing(self, change: Put | Expire | Reap | Trim | Transact | DeletePrefix) -> bool:
+    def adds_nothing(self, change: Change) -> bool:
         """Whether a change is taken during a space alarm: it sets no value."""
         if isinstance(change, Transact):
             return all(value is None for value in change.values.values())
@@ -198,15 +216,19 @@ class MapData:
             case Get(key):
                 rows = [self.rows[key]] if key in self.rows else []
             case Scan(prefix, after):
+                self._note_reader(prefix, self.revision)  # its next pages need the changes since, and so may a watch
                 rows, is_last = page_of(map(self.rows.__getitem__, self._keys(prefix, after)), _size)
+            case Since(prefix, None):
+                self._note_reader(prefix, self.revision)
             case Since(prefix, int(revision)):
-                if not self._keeps(revision):
+                if not self._keeps(prefix, revision):
                     return Page(None, True, self.revision, self.epoch)
+                self._note_reader(prefix, revision)
                 rows, is_last = page_of(self.history.since(prefix, revision), _size)
         return Page(rows, is_last, self.revision, self.epoch)
 
     def has_changed(self, topic: str, since: int) -> bool:
-        return not self._keeps(since) or any(self.history.since(topic, since))
+        return not self._keeps(topic, since) or any(self.history.since(topic, since))
 
     def is_current(self, key: str, revision: int) -> bool:
         """Whether this is still the last change of a key that exists."""
@@ -214,8 +236,10 @@ class MapData:
 
     def checkpoint(self) -> Snapshot:
         rows, history = list(dict.values(self.rows)), list(self.history.rows.values())  # unsorted is much faster
+        passed_ms = {key: self.countdown.passed_ms(key) for key in self.countdown.seconds}
+        saved = (replace(row, passed_ms=passed_ms[row.key]) if row.key in passed_ms else row for row in rows)
         head = encoded((FORMAT, self.revision, self.epoch))
-        return Snapshot(chain([head], chunks_of("rows", rows, _size), chunks_of("history", history, _size)))
+        return Snapshot(chain([head], chunks_of("rows", saved, _size), chunks_of("history", history, _size)))
 
     async def restore(self, chunks: AsyncIterator[bytes]) -> None:
         name, self.revision, self.epoch = decoder_of(tuple[str, int, float | None])(await anext(chunks))
@@ -224,17 +248,38 @@ class MapData:
         async for chunk in chunks:
             kind, rows = decoder_of(tuple[str, Raw])(chunk)
             for row in decoder_of(list[Row])(rows):
-                (self._insert if kind == "rows" else self.history.add)(row)
+                if kind == "rows":
+                    self._insert(row)
+                elif row.following is None:  # of an older release: the only state that is known to be whole is the last
+                    self.history.add(replace(row, following=self.revision - row.revision))
+                else:
+                    self.history.add(row)
 
-    def _change(self, key: str, value: bytes | None, owner: str = "", ttl: float = 0) -> None:
+    def _transact(self, change: Transact) -> None:
+        edited = set(change.edited) if isinstance(change, EditingTransact) else set()
+        values = {key: value for key, value in change.values.items() if value is not None or key in self.rows}
+        if values and self.epoch is None:
+            self.epoch = change.nonce
+        for number, (key, value) in enumerate(values.items(), 1):
+            owner, ttl = change.owner, change.ttl
+            if key in edited and (old := self.rows.get(key)):
+                owner, ttl = old.owner, old.ttl
+            self._change(key, value, owner, ttl, following=len(values) - number)
+
+    def _delete(self, keys: list[str]) -> None:
+        for number, key in enumerate(keys, 1):
+            self._change(key, None, following=len(keys) - number)
+
+    def _change(self, key: str, value: bytes | None, owner: str = "", ttl: float = 0, *, following: int = 0) -> None:
         if (old := self.rows.get(key)) and old.owner:
             self.owners[old.owner].remove(key)
             if not self.owners[old.owner]:
                 del self.owners[old.owner]
         if old and old.ttl:
             self.lifetimes.end(key)
+            self.countdown.end(key)
         self.revision += 1
-        row = Row(key, value, self.revision, owner, ttl)
+        row = Row(key, value, self.revision, owner, ttl, following)
         if value is None:
             del self.rows[key]
         else:
@@ -248,20 +293,28 @@ class MapData:
             self._signals.wake_all(self.revision - 1)
 
     def _insert(self, row: Row) -> None:
-        self.rows[row.key] = row
+        self.rows[row.key] = row if row.passed_ms is None else replace(row, passed_ms=None)
         if row.owner:
             self.owners.setdefault(row.owner, set()).add(row.key)
             self._signals.on_owner(row.owner)
         if row.ttl:
             self.lifetimes.begin(row.key, row.revision, row.ttl)
+        if row.ttl > RENEWAL_SECONDS:
+            self.countdown.begin(row.key, row.ttl, row.passed_ms)
 
     def _keys(self, prefix: str, after: str | None = None) -> Iterator[str]:
         sorted_rows: Any = self.rows
         keys = sorted_rows.irange(prefix if after is None else after, inclusive=(after is None, True))
         return takewhile(lambda key: key.startswith(prefix), keys)
 
-    def _keeps(self, revision: int) -> bool:
-        return self.revision - len(self.history.rows) <= revision <= self.revision
+    def _keeps(self, prefix: str, revision: int) -> bool:
+        """Whether it has all changes of a prefix after a revision."""
+        if revision < self.revision - len(self.history.rows):
+            return self.history.backlogs.covering(prefix, revision) is not None
+        return revision <= self.revision
+
+    def _note_reader(self, prefix: str, revision: int) -> None:
+        self.history.backlogs.note(prefix, revision, dropped=self.revision - len(self.history.rows))
 
 
 def holds(condition: Condition, row: Row | None) -> bool:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from sortedcontainers import SortedList
 
 from vsync.tools.data.hosted import ROW_BYTES
+from vsync.tools.data.map_backlogs import Backlogs
 
 if TYPE_CHECKING:
     from vsync.tools.data.map_data import Row
@@ -25,6 +27,7 @@ class History:
 
     def __init__(self, length_max: int) -> None:
         self.rows: dict[int, Row] = {}
+        self.backlogs = Backlogs()  # what has been dropped, as far as readers need it
         self.size = 0
         self.length_max = length_max
         self._last = 0
@@ -32,10 +35,18 @@ class History:
         self._indexed = range(0)
 
     def add(self, row: Row) -> None:
-        """Add the next change, and drop the oldest ones beyond the limits."""
+        """Add the next change, and drop the oldest ones beyond the limits.
+
+        A transaction counts as one change until the others have replaced it. Otherwise a large one would push its own
+        beginning out, and no watch could read it.
+        """
         self.rows[row.revision], self._last = row, row.revision
         self.size += row.size + ROW_BYTES
         while len(self.rows) > self.length_max or self.size > HISTORY_BYTES_MAX:
+            oldest = self.rows[self._last + 1 - len(self.rows)]
+            later = self._last - oldest.revision - (oldest.following or 0)  # the changes after its transaction
+            if later <= 0 or (later < self.length_max and self.size <= HISTORY_BYTES_MAX):
+                break
             self._drop_oldest()
 
     def can_trim(self, revision: int) -> bool:
@@ -48,13 +59,19 @@ class History:
             self._drop_oldest()
 
     def since(self, prefix: str, revision: int) -> Iterator[Row]:
-        """The changes of the keys with a prefix after a revision. The history must reach back to that."""
-        later = range(revision + 1, self._last + 1)
+        """The changes of the keys with a prefix after a revision. The history or a backlog must reach back to that."""
+        dropped = self._last - len(self.rows)
+        later = range(max(revision, dropped) + 1, self._last + 1)
         rows = map(self.rows.__getitem__, self._narrowed(later, prefix))
-        return (row for row in rows if row.key.startswith(prefix))
+        matching = (row for row in rows if row.key.startswith(prefix))
+        if revision < dropped and (backlog := self.backlogs.covering(prefix, revision)):
+            return chain(backlog.since(prefix, revision), matching)
+        return matching
 
     def _drop_oldest(self) -> None:
-        self.size -= self.rows.pop(self._last + 1 - len(self.rows)).size + ROW_BYTES
+        row = self.rows.pop(self._last + 1 - len(self.rows))
+        self.size -= row.size + ROW_BYTES
+        self.backlogs.offer(row)
 
     def _narrowed(self, revisions: range, prefix: str) -> Iterable[int]:
         """Leave out the revisions of other prefixes, if that is less work than to read them."""

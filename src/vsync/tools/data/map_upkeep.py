@@ -1,14 +1,16 @@
-"""What the members of a map do as time passes, besides ending keys: they drop old changes."""
+"""What the members of a map do as time passes, besides ending keys: they drop old changes, and count time."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-from typing import Final
+from typing import Final, cast
 
+from vsync.tools.data.countdown import keep_recording, resume
 from vsync.tools.data.hosted import Hosted
-from vsync.tools.data.map_data import MapData, Trim
+from vsync.tools.data.map_data import RENEWAL_SECONDS, Expire, MapData, Trim
 from vsync.tools.members.service import Service
+from vsync.tools.members.service_clock import Deadlines
 from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.rpc.replies import CallFailed
 
@@ -16,6 +18,8 @@ OLD_SECONDS: Final = 300
 """A change becomes old after at least this long, and about twice that at most."""
 ALARM_SECONDS: Final = 1
 """The same during a space alarm, since a deleted value takes its room in the logs until it has left the history."""
+READER_SECONDS: Final = 30
+"""A member keeps the backlog of a watch for at least this long after its last request, and twice that at most."""
 
 
 async def keep_trimming(service: Service, hosted: Hosted[MapData], alarm: SpaceAlarm) -> None:
@@ -29,3 +33,17 @@ async def keep_trimming(service: Service, hosted: Hosted[MapData], alarm: SpaceA
         if service.group.view.rank == 0 and hosted.data.history.can_trim(revision):
             with contextlib.suppress(CallFailed):
                 await hosted.item.update(Trim(revision))
+
+
+async def keep_forgetting_readers(hosted: Hosted[MapData]) -> None:
+    """Each member does this by itself, since its backlogs are its own."""
+    while True:
+        await asyncio.sleep(READER_SECONDS)
+        hosted.data.history.backlogs.end_period(hosted.data.revision, hosted.signals.is_awaited)
+
+
+async def keep_counting_down(service: Service, hosted: Hosted[MapData]) -> None:
+    """Let long lifetimes continue where they were when the service stopped."""
+    data = hosted.data
+    resume(cast(Deadlines, data.lifetimes), data.countdown, RENEWAL_SECONDS)
+    await keep_recording(service, data.countdown, lambda ms: hosted.item.update(Expire([], ms)))

@@ -1,7 +1,10 @@
 """The reader's side of a watch of a ``Map``.
 
-A watch keeps nothing at the members. It reads the changes after its revision from the map's history, and waits when
+A watch keeps its position at the reader. It reads the changes after its revision from the map's history, and waits when
 there are none. So it continues without a gap when members fail, or restart from their logs.
+
+A watch sees only the changes under its prefix, so the last change of a transaction that it returns need not be the
+transaction's last. It is the one whose successor belongs to a later transaction, or after which there is none yet.
 """
 
 from __future__ import annotations
@@ -47,15 +50,25 @@ class Watch(Generic[T]):
 
     async def __anext__(self) -> Record[T | None]:
         async with self._reading:
-            while not self._unread:
+            while not self._has_next():
                 try:
                     await reconnecting(self._map._hosted.client, self._fetch)
                 except Unanswered:
                     await asyncio.sleep(RETRY_SECONDS)
             row = self._unread.popleft()
+            ends_transaction = not self._unread or _are_apart(row, self._unread[0])
         self._returned = row.revision
         self._map._epochs.note_revision(self._prefix, row.revision, self._page.epoch)
-        return self._map._record(row)  # type: ignore[return-value]
+        record = self._map._record(row)
+        if not ends_transaction:
+            record.ends_transaction = False
+        return record  # type: ignore[return-value]
+
+    def _has_next(self) -> bool:
+        """The last change of a page that is cut short waits for the next page: its transaction may continue."""
+        if len(self._unread) == 1:
+            return self._page.is_last or self._unread[0].following == 0
+        return bool(self._unread)
 
     async def _fetch(self, caller: Caller) -> None:
         """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
@@ -70,6 +83,11 @@ class Watch(Generic[T]):
             self._page = self._map._same_map(self._page, page)
             self._fetched = page.reached
             self._unread += page.rows or ()
-            if not page.rows:
+            if not self._unread:
                 self._skipped = page.reached
                 self._map._epochs.note_revision(self._prefix, page.reached, page.epoch)
+
+
+def _are_apart(row: Row, later: Row) -> bool:
+    """Whether two changes are known to be of different transactions. A member of an older release does not say."""
+    return row.following is not None and later.revision > row.revision + row.following

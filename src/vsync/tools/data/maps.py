@@ -18,6 +18,7 @@ from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
 from vsync.tools.data.map_data import (
     Condition,
     DeletePrefix,
+    EditingTransact,
     Expire,
     Get,
     MapData,
@@ -31,11 +32,12 @@ from vsync.tools.data.map_data import (
     holds,
 )
 from vsync.tools.data.map_epochs import Epochs
-from vsync.tools.data.map_upkeep import keep_trimming
+from vsync.tools.data.map_upkeep import keep_counting_down, keep_forgetting_readers, keep_trimming
 from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.values import check_encoded, checked_value, decoded, is_plain, reads_as
 from vsync.tools.members.sessions import Session
 from vsync.tools.members.space_alarm import SpaceAlarm
+from vsync.tools.members.upgrades import Upgrade
 from vsync.tools.rpc.client import ANY, Client
 
 if TYPE_CHECKING:
@@ -61,11 +63,20 @@ class Record(_RecordFields[T]):
         key: The key.
         value: Its value. In a watch, None says that the key was deleted or has ended.
         revision: The number of that change among all changes of the map.
+        owner: The name of the session with which the key ends; empty if it is not ephemeral.
+        ttl: The lifetime in seconds that the change has given it; None if it has none.
+        ends_transaction: In a watch, False if further changes under the prefix were made in the same step: by
+            ``transact``, ``delete_prefix``, or the end of a session or of lifetimes. A copy that follows the watch has
+            a state that the map had whenever this is True. If a member of vsync 0.3.0 or earlier has supplied the
+            changes, several transactions may count as one.
     """
 
     key: str
     value: T
     revision: int
+    owner: str = ""
+    ttl: float | None = None
+    ends_transaction: bool = True
     _stored: bytes | None = None  # the value as it was read
 
 
@@ -90,8 +101,8 @@ class Map(Generic[T]):
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
         name: The name of the map, unique among those of the service.
         values: The type of the values that this handle writes and reads. An encoded value may have 512 KiB.
-        history: How many changes this member keeps for watches; but at most 32 MiB of them, and those that are over
-            five minutes old only within 2 MiB.
+        history: How many changes this member keeps for watches that begin in the past, or have been away; but at most
+            32 MiB of them, and those that are over five minutes old only within 2 MiB.
 
     Raises:
         Refused: The name is taken, the service has joined, or ``history`` is not positive.
@@ -109,19 +120,25 @@ class Map(Generic[T]):
         hosted.expire(lambda data: data.lifetimes, lambda keys: hosted.item.update(Expire(keys)))
         hosted.check_updates(_check)
         hosted.require_upgrade(Transact, DeletePrefix)
+        hosted.require_upgrade(EditingTransact, upgrade=Upgrade.AFTER_0_3)
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
             alarm = service._member.share(SpaceAlarm)
-            service._member.background.append(lambda: keep_trimming(service, hosted, alarm))
+            service._member.background += (
+                lambda: keep_trimming(service, hosted, alarm),
+                lambda: keep_forgetting_readers(hosted),
+                lambda: keep_counting_down(service, hosted),
+            )
 
     async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool | Session = False) -> int:
-        """Set the value of a key. That also replaces its lifetime and its owner.
+        """Set the value of a key. That also replaces its lifetime and its owner; ``compare_and_set`` can keep them.
 
         Args:
             key: The key, of at most 1,024 characters.
             value: The value.
             ttl: The key is deleted after so many seconds, and never earlier, unless it is set again. Time does not
-                count while the service cannot complete a write.
+                count while the service cannot complete a write. After a restart of the service, the count continues,
+                but leaves a minute for a renewal, or the whole ``ttl`` if that is shorter.
             ephemeral: The key is deleted when this ``Session`` ends. True stands for one with a timeout of 10 seconds,
                 which lasts as long as the node. If that one is lost, ``vsync.run`` restarts the application.
 
@@ -134,7 +151,9 @@ class Map(Generic[T]):
         """
         if value is None:
             raise Refused(f"the value for {key!r} is None, which stands for an absent key: call delete()")
-        self._epochs.note_revision(key, revision := await self._put(key, self._encoded(key, value), ttl, ephemeral))
+        data, seconds = self._encoded(_checked_key(key), value), _checked_ttl(ttl)
+        revision = await self._put(key, data, await self._owner(ephemeral), seconds)
+        self._epochs.note_revision(key, revision)
         return revision
 
     async def delete(self, key: str) -> bool:
@@ -146,7 +165,7 @@ class Map(Generic[T]):
         Returns:
             Whether it existed.
         """
-        return bool(await self._put(key, None, None, False))
+        return bool(await self._put(_checked_key(key), None, "", 0))
 
     async def delete_prefix(self, prefix: str) -> int:
         """Delete all keys that begin with a prefix, atomically. A watch gets a deletion for each.
@@ -169,9 +188,12 @@ class Map(Generic[T]):
         new: T | None,
         *,
         ttl: float | None = None,
-        ephemeral: bool | Session = False,
+        ephemeral: bool | Session | None = None,
     ) -> bool:
         """Set or delete a key, if it is as expected.
+
+        If you expect a ``Record``, and pass neither ``ttl`` nor ``ephemeral``, this is an *edit*: the key keeps its
+        owner, and its ``ttl`` begins again. Otherwise both are replaced, as by ``put``.
 
         Args:
             key: The key.
@@ -179,7 +201,7 @@ class Map(Generic[T]):
                 changed since, even to an equal value.
             new: The new value; None deletes the key.
             ttl: As for ``put``.
-            ephemeral: As for ``put``.
+            ephemeral: As for ``put``. Pass False to make the key of a ``Record`` permanent.
 
         Returns:
             Whether the key was as expected.
@@ -190,7 +212,12 @@ class Map(Generic[T]):
         condition, data = self._condition(key, expected), self._encoded(key, new)
         if condition.revision == 0 and condition.value is None and data is None:
             return await self._row(key) is None
-        return await self._send_if([condition], lambda conditions: self._put(key, data, ttl, ephemeral, *conditions))
+        if ttl is None and ephemeral is None and data is not None:
+            owner, seconds = await self._owner_and_ttl(key, expected)  # the condition makes sure that they still hold
+        else:
+            seconds = _checked_ttl(ttl)
+            owner = await self._owner(ephemeral)
+        return await self._send_if([condition], lambda conditions: self._put(key, data, owner, seconds, *conditions))
 
     async def transact(
         self,
@@ -198,11 +225,13 @@ class Map(Generic[T]):
         new: Mapping[str, T | None],
         *,
         ttl: float | None = None,
-        ephemeral: bool | Session = False,
+        ephemeral: bool | Session | None = None,
     ) -> bool:
         """Set or delete several keys atomically, if several keys are as expected.
 
-        No read or scan sees a part of it. A watch gets its changes in the order of ``new``, with consecutive revisions.
+        No read or scan sees a part of it. A watch gets its changes in the order of ``new``, with consecutive revisions,
+        and ``Record.ends_transaction`` marks the last. As with ``compare_and_set``, a key whose ``Record`` you expect
+        keeps its owner and its ``ttl``, unless you pass ``ttl`` or ``ephemeral``.
 
         Args:
             expected: By key, what ``compare_and_set`` takes: a value, None, or a ``Record``.
@@ -221,10 +250,18 @@ class Map(Generic[T]):
         conditions = [self._condition(key, each) for key, each in expected.items()]
         values = {_checked_key(key): self._encoded(key, value) for key, value in new.items()}
 
+        edited = []
+        if ttl is None and ephemeral is None:
+            for key, each in expected.items():
+                if values.get(key) is not None and any(await self._owner_and_ttl(key, each)):
+                    edited.append(key)
+
         async def send(conditions: list[Condition]) -> int:
-            seconds, now = _checked_ttl(ttl), asyncio.get_running_loop().time()
-            change = Transact(conditions, values, await self._owner(ephemeral), seconds, now)
-            return await update_if_upgraded(self._hosted.item, change, int)
+            item, seconds, now = self._hosted.item, _checked_ttl(ttl), asyncio.get_running_loop().time()
+            fields = conditions, values, await self._owner(ephemeral), seconds, now
+            if edited:
+                return await update_if_upgraded(item, EditingTransact(*fields, edited), int, Upgrade.AFTER_0_3)
+            return await update_if_upgraded(item, Transact(*fields), int)
 
         return await self._send_if(conditions, send)
 
@@ -267,7 +304,7 @@ class Map(Generic[T]):
             The values by key, with that revision.
 
         Raises:
-            Compacted: The map has had more changes during the scan than its history keeps.
+            Compacted: The scan has fallen as far behind the changes as a watch may.
         """
         first = page = await self._read(Scan(_checked_key(prefix), None), linearizable)
         if not first.is_last and not linearizable:  # the next page must not come from a member that lags
@@ -291,7 +328,10 @@ class Map(Generic[T]):
 
         Each change comes once, in the order of the revisions, and only when all members have applied and logged it. A
         client's watch waits while the service has no members, or its node is excluded. Cancelling a read loses no
-        change.
+        change. The changes of a transaction come one by one, so use a copy only after one that ``ends_transaction``.
+
+        A watch that keeps reading is not compacted by a large transaction, a burst, or the changes of other keys. Its
+        member keeps up to about 28 MiB for it beyond the history, until it has not asked for 30 seconds.
 
         Args:
             prefix: The prefix.
@@ -320,6 +360,8 @@ class Map(Generic[T]):
         value: Any = None if row.value is None else self._value(row.key, row.value)
         record: Record[T] = Record(row.key, value, row.revision)
         record._stored = row.value
+        if row.value is not None and (row.owner or row.ttl):
+            record.owner, record.ttl = row.owner, row.ttl or None
         return record
 
     def _condition(self, key: str, expected: T | Record[T] | None) -> Condition:
@@ -352,21 +394,22 @@ class Map(Generic[T]):
         return True
 
     async def _put(
-        self,
-        key: str,
-        data: bytes | None,
-        ttl: float | None,
-        ephemeral: bool | Session,
-        condition: Condition | None = None,
+        self, key: str, data: bytes | None, owner: str, ttl: float, condition: Condition | None = None
     ) -> int:
         revision, present = (condition.revision, condition.value) if condition else (None, None)
-        change = Put(
-            _checked_key(key), data, revision, "", _checked_ttl(ttl), asyncio.get_running_loop().time(), present
-        )
-        change.owner = await self._owner(ephemeral)
+        change = Put(key, data, revision, owner, ttl, asyncio.get_running_loop().time(), present)
         return await self._hosted.item.update(change, returns=int)
 
-    async def _owner(self, ephemeral: bool | Session) -> str:
+    async def _owner_and_ttl(self, key: str, expected: T | Record[T] | None) -> tuple[str, float]:
+        """Return what a key keeps in an edit; nothing unless its record is expected."""
+        if not isinstance(expected, Record) or expected.value is None:
+            return "", 0
+        if expected._stored:
+            return expected.owner, expected.ttl or 0
+        row = await self._row(key)  # the application has made this record, as from a revision that it had stored
+        return (row.owner, row.ttl) if row else ("", 0)
+
+    async def _owner(self, ephemeral: bool | Session | None) -> str:
         if not ephemeral:
             return ""
         given = ephemeral if not isinstance(ephemeral, int) else None

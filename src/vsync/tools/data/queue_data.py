@@ -4,8 +4,13 @@ A worker claims the next job under a ticket of its own. If there is none, the cl
 later; the worker then repeats its ``Take``. Only a ``Take`` starts an attempt, so a worker that fails while it waits
 uses up none. All changes of workers are idempotent, and can be repeated after a restart of the service.
 
-``Put``, ``Take``, ``Settle``, ``Reap`` and ``Discard`` do what they did in release 8f337303. Only the others make
-delays, remembered keys and uncounted attempts. Without those, a checkpoint has the format of that release.
+Members of different releases must agree on what a change does, so a released kind of change keeps its effect, and a new
+effect gets a new kind (``members.upgrades``). ``Put``, ``Take``, ``Settle``, ``Reap`` and ``Discard`` are those of
+release 8f337303. Only the others make delays, remembered keys and uncounted attempts. Without those, a checkpoint has
+the format of that release.
+
+The errors of failed jobs and the ``countdown`` of delays decide no change. They are stored and sent as further fields
+at the end of a row, which earlier releases skip. So a member of release dad1e19e can always load a checkpoint.
 
 Spec: Ownership (Take, Settle, Reap).
 """
@@ -13,18 +18,19 @@ Spec: Ownership (Take, Settle, Reap).
 from __future__ import annotations
 
 import hashlib
-import heapq
-from collections import Counter, OrderedDict
+from collections import OrderedDict
 from collections.abc import AsyncIterator, Callable
 from copy import copy
 from itertools import chain
-from typing import Any, Literal, assert_never
+from typing import Any, Final, Literal, assert_never
 
 from msgspec import Raw, Struct
 from msgspec.structs import astuple, replace
+from sortedcontainers import SortedDict, SortedList
 
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.node.values.eras import first_count
+from vsync.tools.data.countdown import Countdown
 from vsync.tools.data.hosted import Signals, chunks_of, page_of
 from vsync.tools.data.lifetimes import Lifetimes
 from vsync.tools.members.replica import Snapshot
@@ -33,6 +39,12 @@ from vsync.types import COUNT_BITS
 FIRST_FORMAT, FORMAT = "vsync queue 1", "vsync queue 2"
 JOB, KEY = "job ", "key "
 """The prefixes of the two kinds of lifetimes. The version of each is the id of a job, or its place."""
+
+WORKER_LOST: Final = "the session of its worker has ended, as by a crash"
+"""The error of a job that has lost its last attempt in that way."""
+TOKENS_PER_RETRY: Final = 8
+"""A retry rounds the uncounted attempts of a job up to a multiple of this. So the remainder says how often the job has
+been given back since, without a further field that older members would lack."""
 
 Outcome = Literal["done", "failed", "unused"]
 
@@ -54,6 +66,20 @@ class Taken(Stored, frozen=True):
 
     token: int = 0
 
+    @property
+    def times_given_back(self) -> int:
+        """How often the job has been given back since it was put or retried."""
+        if not self.token:
+            return 0
+        uncounted = self.token % (1 << COUNT_BITS) - self.attempts
+        return uncounted % TOKENS_PER_RETRY
+
+
+class Failed(Stored, frozen=True):
+    """A job that has used up its attempts, with the ``error`` of the last. An older release leaves that empty."""
+
+    error: str = ""
+
 
 class Claim(Struct, array_like=True, gc=False):
     """A worker's wish for one job. It waits while ``job`` is None."""
@@ -69,6 +95,7 @@ class Delayed(Struct, frozen=True, array_like=True, gc=False):
 
     job: Stored
     seconds: float
+    passed_ms: int | None = None  # as of the checkpoint that has this row
 
 
 class Remembered(Struct, frozen=True, array_like=True, gc=False):
@@ -78,6 +105,7 @@ class Remembered(Struct, frozen=True, array_like=True, gc=False):
     id: int
     digest: bytes
     seconds: float
+    passed_ms: int | None = None  # as of the checkpoint that has this row
 
 
 class Put(Struct, array_like=True, gc=False, tag=0):
@@ -133,6 +161,7 @@ class Fail(Struct, array_like=True, gc=False, tag=7):
 
     ticket: str
     delay: float
+    error: str = ""
 
 
 class Retry(Struct, array_like=True, tag=8):
@@ -142,9 +171,10 @@ class Retry(Struct, array_like=True, tag=8):
 
 
 class Expire(Struct, array_like=True, tag=9):
-    """End the delays, and forget the keys, that still have these versions."""
+    """End the delays, and forget the keys, that still have these versions. Or advance the ``countdown``."""
 
     keys: list[tuple[str, int]]
+    elapsed_ms: int | None = None
 
 
 class TakeInSession(Take, tag=10):
@@ -153,7 +183,23 @@ class TakeInSession(Take, tag=10):
     session: str
 
 
-Change = Put | Take | Settle | Reap | Discard | TimedPut | GiveBack | Fail | Retry | Expire | TakeInSession
+class ReportingPut(TimedPut, tag=11):
+    """Like ``TimedPut``, but the result also says whether the job was added."""
+
+
+class Cancel(Struct, array_like=True, gc=False, tag=12):
+    """Forget a job that is ready or delayed, and its key."""
+
+    id: int
+
+
+class RetryAfresh(Retry, tag=13):
+    """Like ``Retry``, and the job counts as never given back."""
+
+
+ChangeOfPut = Put | TimedPut | ReportingPut
+ChangeOfWorker = Take | TakeInSession | Settle | GiveBack | Fail
+Change = ChangeOfPut | ChangeOfWorker | Reap | Discard | Retry | RetryAfresh | Cancel | Expire
 
 
 class QueueData:
@@ -162,46 +208,53 @@ class QueueData:
     revision = 0
 
     def __init__(self, signals: Signals, lifetimes: Lifetimes) -> None:
-        self.ready: list[tuple[int, int, Stored]] = []  # a heap
+        self.ready: dict[int, Stored] = {}
         self.delayed: dict[int, Delayed] = {}
         self.claims: dict[str, Claim] = {}
-        self.failed: dict[int, Stored] = {}
+        self.failed: dict[int, Failed] = SortedDict()
         self.remembered: dict[str, Remembered] = {}
         self.uncounted: dict[int, int] = {}  # by job: the attempts that have had a token, but do not count
         self.owners: dict[str, dict[str, None]] = {}  # their tickets
+        self.countdown = Countdown()
         self._waiting: OrderedDict[str, Claim] = OrderedDict()
         self._keys: dict[str, int] = {}  # of the jobs that are ready, delayed or claimed
-        self._priorities = Counter[int]()  # of the jobs that are ready
+        self._line = SortedList()  # the ``_position`` of each job that is ready
         self._last = 0  # the last id or place
         self._signals, self.lifetimes = signals, lifetimes
 
-    def update(self, change: Change) -> Stored | int | None:
-        """Return the id for a put, the job for ``Take`` if it has one, and the id of a failed job if it was there."""
-        result = None
+    def update(self, change: Change) -> Stored | int | tuple[int, bool] | None:
+        """Return the id for a put, the job for ``Take`` if it has one, and the id of a named job if it was there."""
+        result: int | tuple[int, bool] | None = None
         match change:
-            case Put():
+            case ReportingPut():
                 result = self._put(change)
+            case Put():
+                result, _ = self._put(change)
             case Take(ticket, owner):
                 return self._take(ticket, owner, change.session if isinstance(change, TakeInSession) else "")
             case Settle(ticket, outcome):
                 self._settle(ticket, outcome)
             case GiveBack(ticket):
                 self._settle(ticket, "given back")
-            case Fail(ticket, delay):
-                self._settle(ticket, "failed", delay)
+            case Fail(ticket, delay, error):
+                self._settle(ticket, "failed", delay, error)
             case Reap(owner):
                 for ticket in list(self.owners.get(owner, ())):
-                    self._settle(ticket, None)
+                    self._settle(ticket, None, 0, WORKER_LOST)
             case Discard(id):
                 if self.failed.pop(id, None):
                     self.uncounted.pop(result := id, None)
             case Retry(id):
                 if job := self.failed.pop(id, None):
                     result = id
-                    self._retry(job)
-            case Expire(keys):
+                    self._retry(job, is_afresh=isinstance(change, RetryAfresh))
+            case Cancel(id):
+                result = id if self._cancel(id) else None
+            case Expire(keys, elapsed_ms):
                 for key, version in keys:
                     self._expire(key, version)
+                if elapsed_ms is not None:
+                    self.countdown.advance(elapsed_ms)
             case _:
                 assert_never(change)
         self._offer()
@@ -215,24 +268,27 @@ class QueueData:
         """Skip the ids that lost jobs may have had, and with them the tokens of lost attempts."""
         self._last = max(self._last, first_count(era))
 
-    def read(self, query: int | None) -> tuple[int, int, int] | tuple[list[Stored], bool]:
+    def read(self, query: int | None) -> tuple[int, int, int] | tuple[list[Failed], bool]:
         """Count the jobs; or return a page of the failed ones after an id."""
         if query is None:
             return len(self.ready) + len(self.delayed), len(self.claims) - len(self._waiting), len(self.failed)
-        failed = (self.failed[id] for id in sorted(self.failed) if id > query)
-        return page_of(failed, _size)
+        by_id: Any = self.failed
+        return page_of((self.failed[id] for id in by_id.irange(query + 1)), _size)
 
     def has_changed(self, topic: str, since: int) -> bool:
         return topic not in self._waiting
 
     def checkpoint(self) -> Snapshot:
-        ready = chunks_of("ready", (job for _, _, job in self.ready.copy()), _size)
+        ready = chunks_of("ready", list(self.ready.values()), _size)
         claims = chunks_of("claims", list(map(copy, self.claims.values())), lambda claim: _size(claim.job))
         failed = chunks_of("failed", list(self.failed.values()), _size)
         if not (self.delayed or self.remembered or self.uncounted):
             return Snapshot(chain([encoded((FIRST_FORMAT, self._last))], ready, claims, failed))
-        delayed = chunks_of("delayed", list(self.delayed.values()), lambda each: _size(each.job))
-        remembered = chunks_of("remembered", list(self.remembered.values()), lambda each: len(each.key.encode()))
+        passed_ms = self.countdown.passed_ms
+        delays = [replace(each, passed_ms=passed_ms(f"{JOB}{id}")) for id, each in self.delayed.items()]
+        keys = [replace(each, passed_ms=passed_ms(KEY + key)) for key, each in self.remembered.items()]
+        delayed = chunks_of("delayed", delays, lambda each: _size(each.job))
+        remembered = chunks_of("remembered", keys, lambda each: len(each.key.encode()))
         uncounted = chunks_of("uncounted", list(self.uncounted.items()), lambda _: 0)
         return Snapshot(chain([encoded((FORMAT, self._last))], ready, claims, failed, delayed, remembered, uncounted))
 
@@ -243,7 +299,7 @@ class QueueData:
         loaders: dict[str, tuple[Any, Callable[[Any], object]]] = {
             "ready": (list[Stored], self._make_ready),
             "claims": (list[Claim], self._add_claim),
-            "failed": (list[Stored], lambda job: self.failed.update({job.id: job})),
+            "failed": (list[Failed], lambda job: self.failed.update({job.id: job})),
             "delayed": (list[Delayed], self._delay),
             "remembered": (list[Remembered], self._remember),
             "uncounted": (list[tuple[int, int]], lambda pair: self.uncounted.update([pair])),
@@ -254,18 +310,19 @@ class QueueData:
             for row in decoder_of(kind_of_rows)(rows):
                 load(row)
 
-    def _put(self, put: Put) -> int:
+    def _put(self, put: Put) -> tuple[int, bool]:
+        """Return the id of the job, or of the one that has its key; and whether it was added."""
         if put.key in self._keys:
-            return self._keys[put.key]
+            return self._keys[put.key], False
         if (earlier := self.remembered.get(put.key)) and earlier.digest == _digest(put.body):
-            return earlier.id
+            return earlier.id, False
         self._last += 1
         job = Stored(self._last, put.body, put.priority, put.attempts_max, put.key, self._last)
         delay, remember = (put.delay, put.remember) if isinstance(put, TimedPut) else (0, 0)
         if remember:
             self._remember(Remembered(put.key, job.id, _digest(put.body), remember))
         self._add(job, delay)
-        return job.id
+        return job.id, True
 
     def _take(self, ticket: str, owner: str, session: str) -> Taken | None:
         if ticket not in self.claims:
@@ -284,7 +341,9 @@ class QueueData:
         begun = claim.job.attempts + self.uncounted.get(claim.job.id, 0)
         return replace(Taken(*astuple(claim.job)), token=first_count(self._last >> COUNT_BITS) + begun)
 
-    def _settle(self, ticket: str, outcome: Outcome | Literal["given back"] | None, delay: float = 0) -> None:
+    def _settle(
+        self, ticket: str, outcome: Outcome | Literal["given back"] | None, delay: float = 0, error: str = ""
+    ) -> None:
         """A job keeps its place, unless its worker has reported a failure: it might fail again, and block the rest."""
         if not (claim := self.claims.pop(ticket, None)):
             return
@@ -301,18 +360,37 @@ class QueueData:
             job = replace(job, attempts=job.attempts - claim.is_started)
         elif outcome == "given back":
             job = self._uncount(job, claim.is_started)
-        elif outcome == "failed":  # one that is delayed blocks nobody, so it may keep its priority
+        elif outcome == "failed":
             self._last += 1
-            job = replace(job, place=self._last, priority=min([job.priority, *(() if delay else self._priorities)]))
+            job = replace(job, place=self._last)
+            if self._line and not delay:  # one that is delayed blocks nobody, so it may keep its priority
+                _, _, last_in_line = self._line[-1]
+                job = replace(job, priority=min(job.priority, self.ready[last_in_line].priority))
         if 0 < job.attempts_max <= job.attempts:
-            self.failed[job.id] = job
+            self.failed[job.id] = replace(Failed(*astuple(job)), error=error)
         else:
             self._add(job, delay)
 
-    def _retry(self, job: Stored) -> None:
+    def _retry(self, failed: Failed, *, is_afresh: bool) -> None:
         self._last += 1
-        key = "" if job.key in self._keys else job.key  # a later job may have it by now
-        self._make_ready(replace(self._uncount(job, job.attempts), place=self._last, key=key))
+        key = "" if failed.key in self._keys else failed.key  # a later job may have it by now
+        job = Stored(failed.id, failed.body, failed.priority, failed.attempts_max, key, self._last, failed.attempts)
+        self._make_ready(self._uncount(job, job.attempts))
+        if is_afresh:
+            self.uncounted[job.id] += -self.uncounted[job.id] % TOKENS_PER_RETRY
+
+    def _cancel(self, id: int) -> bool:
+        if job := self.ready.pop(id, None):
+            self._line.remove(_position(job))
+        elif delayed := self.delayed.pop(id, None):
+            job = delayed.job
+            self._end_lifetime(f"{JOB}{id}")
+        else:
+            return False
+        self._keys.pop(job.key, None)
+        self.uncounted.pop(id, None)
+        self._expire(KEY + job.key, id)  # else a later put of the same job would be dropped, although this never ran
+        return True
 
     def _uncount(self, job: Stored, attempts: int) -> Stored:
         if attempts:
@@ -323,10 +401,10 @@ class QueueData:
         if name.startswith(KEY):
             if (remembered := self.remembered.get(name.removeprefix(KEY))) and remembered.id == version:
                 del self.remembered[remembered.key]
-                self.lifetimes.end(name)
+                self._end_lifetime(name)
         elif (delayed := self.delayed.get(int(name.removeprefix(JOB)))) and delayed.job.place == version:
             del self.delayed[delayed.job.id]
-            self.lifetimes.end(name)
+            self._end_lifetime(name)
             self._last += 1
             self._make_ready(replace(delayed.job, place=self._last))
 
@@ -339,26 +417,32 @@ class QueueData:
     def _delay(self, delayed: Delayed) -> None:
         job = delayed.job
         self.delayed[job.id] = delayed
-        self.lifetimes.begin(f"{JOB}{job.id}", job.place, delayed.seconds)
+        self._begin_lifetime(f"{JOB}{job.id}", job.place, delayed)
         if job.key:
             self._keys[job.key] = job.id
 
     def _remember(self, remembered: Remembered) -> None:
         self.remembered[remembered.key] = remembered
-        self.lifetimes.begin(KEY + remembered.key, remembered.id, remembered.seconds)
+        self._begin_lifetime(KEY + remembered.key, remembered.id, remembered)
+
+    def _begin_lifetime(self, name: str, version: int, of: Delayed | Remembered) -> None:
+        self.lifetimes.begin(name, version, of.seconds)
+        self.countdown.begin(name, of.seconds, of.passed_ms)
+
+    def _end_lifetime(self, name: str) -> None:
+        self.lifetimes.end(name)
+        self.countdown.end(name)
 
     def _offer(self) -> None:
         while self.ready and self._waiting:
             ticket, claim = self._waiting.popitem(last=False)
-            claim.job = job = heapq.heappop(self.ready)[2]
-            self._priorities[job.priority] -= 1
-            if not self._priorities[job.priority]:
-                del self._priorities[job.priority]
+            _, _, first_in_line = self._line.pop(0)
+            claim.job = self.ready.pop(first_in_line)
             self._signals.changed(ticket)
 
     def _make_ready(self, job: Stored) -> None:
-        heapq.heappush(self.ready, (-job.priority, job.place, job))
-        self._priorities[job.priority] += 1
+        self.ready[job.id] = job
+        self._line.add(_position(job))
         if job.key:
             self._keys[job.key] = job.id
 
@@ -377,9 +461,16 @@ class QueueData:
         self._signals.on_owner(claim.owner)
 
 
+def _position(job: Stored) -> tuple[int, int, int]:
+    return -job.priority, job.place, job.id
+
+
 def _digest(body: bytes) -> bytes:
     return hashlib.blake2b(body, digest_size=16).digest()
 
 
 def _size(job: Stored | None) -> int:
-    return len(job.body) + len(job.key.encode()) if job else 0
+    if job is None:
+        return 0
+    error = job.error if isinstance(job, Failed) else ""
+    return len(job.body) + len(job.key.encode()) + len(error.encode())

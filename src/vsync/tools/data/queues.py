@@ -9,40 +9,48 @@ import asyncio
 import contextlib
 import math
 from collections.abc import AsyncIterator, Callable
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, cast, overload
 
-from vsync.node import Excluded, Refused
+from vsync.node import Refused
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
+from vsync.tools.data.countdown import keep_recording, resume
 from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
 from vsync.tools.data.queue_claims import End, WorkerClaim, returns_of
 from vsync.tools.data.queue_data import (
+    Cancel,
     Discard,
     Expire,
     Fail,
+    Failed,
     GiveBack,
     Put,
     QueueData,
     Reap,
+    ReportingPut,
     Retry,
+    RetryAfresh,
     Settle,
     Stored,
     TakeInSession,
     Taken,
     TimedPut,
 )
+from vsync.tools.data.queue_outcomes import end_after_error, end_after_loss
 from vsync.tools.data.values import check_encoded, checked_value, decoded
 from vsync.tools.members.reconnecting import reconnecting
+from vsync.tools.members.service import Service
 from vsync.tools.members.sessions import Session
-from vsync.tools.members.upgrades import NotUpgraded
+from vsync.tools.members.upgrades import NotUpgraded, Upgrade
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
+    from vsync.tools.members.service_clock import Deadlines
+
 KEY_CHARACTERS_MAX: Final = 1024
-BACKOFF_SECONDS_MAX: Final = 300
 GIVE_BACK_SECONDS: Final = 2
 """How long a worker that is cancelled waits for the members to take its job back, since its process may end next."""
 
@@ -62,6 +70,8 @@ class Job(_JobFields[T]):
         attempt: The number of this attempt, from 1. One that was given back does not count.
         token: The fencing token among the attempts of this job, which only grows. It is 0 in the result of ``failed``.
         key: The ``key`` that was passed to ``put``.
+        error: In the result of ``failed``, why the last attempt has failed: the type and message of its exception, up
+            to 1,000 characters. It is empty if a worker or member of vsync 0.3.0 or earlier has dropped it.
     """
 
     body: T
@@ -69,6 +79,23 @@ class Job(_JobFields[T]):
     attempt: int
     token: int = 0
     key: str = ""
+    error: str = ""
+
+
+class JobId(int):
+    """The result of ``Queue.put`` with a key: the id of a job, as an ``int`` that also says whether the job is new.
+
+    Attributes:
+        added: True if this call has added the job; False if it has added nothing, and this is the id of an earlier job
+            with the key. None while a member runs vsync 0.3.0 or earlier, which does not tell.
+    """
+
+    added: bool | None
+
+    def __new__(cls, id: int, added: bool | None = None) -> Self:
+        self = super().__new__(cls, id)
+        self.added = added
+        return self
 
 
 class JobCounts(NamedTuple):
@@ -109,8 +136,35 @@ class Queue(Generic[T]):
         )
         hosted.check_updates(_check)
         hosted.require_upgrade(TimedPut, GiveBack, Fail, Retry, Expire, TakeInSession)
+        hosted.require_upgrade(ReportingPut, Cancel, RetryAfresh, upgrade=Upgrade.AFTER_0_3)
         hosted.expire(lambda data: data.lifetimes, lambda keys: update_if_upgraded(hosted.item, Expire(keys), ANY))
-        hosted.reap(lambda data: data.owners, Reap)
+        hosted.reap(lambda data: data.owners, Reap, before_expiry=self._fail_lost_jobs)
+        if service := hosted.service:
+            service._member.background.append(lambda: self._keep_counting_down(service))
+
+    @overload
+    async def put(
+        self,
+        job: T,
+        *,
+        priority: int = ...,
+        attempts: int | None = ...,
+        key: str,
+        delay: float = ...,
+        remember: float = ...,
+    ) -> JobId: ...
+
+    @overload
+    async def put(
+        self,
+        job: T,
+        *,
+        priority: int = ...,
+        attempts: int | None = ...,
+        key: str | None = ...,
+        delay: float = ...,
+        remember: float = ...,
+    ) -> int: ...
 
     async def put(
         self,
@@ -118,7 +172,7 @@ class Queue(Generic[T]):
         *,
         priority: int = 0,
         attempts: int | None = None,
-        key: str = "",
+        key: str | None = None,
         delay: float = 0,
         remember: float = 300,
     ) -> int:
@@ -129,12 +183,13 @@ class Queue(Generic[T]):
             priority: Jobs with a greater one come first.
             attempts: After so many attempts have failed, the job is set aside; see ``failed``. By default it never is.
             key: If a job with this key is ready or taken, nothing is added. Pass one to retry after ``CallFailed``.
-            delay: No worker gets the job before so many seconds have passed.
+            delay: No worker gets the job before so many seconds have passed. The count continues after a restart of
+                the service, but stands still while that cannot complete a write.
             remember: For so many seconds, a put of the same job with the same key adds nothing even if that has ended.
-                Only a key's last job is remembered.
+                Only a key's last job is remembered. With 0, a key only keeps a job from being queued twice at a time.
 
         Returns:
-            The id of the job, or of the one that has the key.
+            The id of the job, or of the one that has the key. With a key, it is a ``JobId``, and says which.
 
         Raises:
             Refused: Nothing was sent: an argument is invalid, the service has no such queue, or there is a ``delay``
@@ -142,16 +197,18 @@ class Queue(Generic[T]):
         """
         if type(priority) is not int or not (attempts is None or (type(attempts) is int and attempts > 0)):
             raise Refused(f"priority={priority!r} or attempts={attempts!r} is invalid: pass integers, attempts from 1")
-        fields = checked_value("the job", job, self._decode), priority, attempts or 0, key
+        fields = checked_value("the job", job, self._decode), priority, attempts or 0, "" if key is None else key
         _check(timed := TimedPut(*fields, delay, remember if key else 0))
         await self._after_settling()
-        if timed.delay or timed.remember:
-            try:
-                return await update_if_upgraded(self._hosted.item, timed, int)
-            except NotUpgraded:
-                if delay:
-                    raise
-        return await self._hosted.item.update(Put(*fields), returns=int)
+        if key:
+            with contextlib.suppress(NotUpgraded):
+                reporting = ReportingPut(*fields, delay, remember)
+                id, added = await update_if_upgraded(self._hosted.item, reporting, tuple[int, bool], Upgrade.AFTER_0_3)
+                return JobId(id, added)
+        id = await self._put_without_report(timed)
+        if key is None:
+            return id  # a plain int, since some encoders take no subclass
+        return JobId(id, None if key else True)
 
     @contextlib.asynccontextmanager
     async def take(self, *, backoff: float = 1, session: Session | None = None) -> AsyncIterator[Job[T]]:
@@ -160,6 +217,9 @@ class Queue(Generic[T]):
         If the block ends without an error, the job is *done*; the end waits until the members know that. If it raises,
         the attempt has *failed*. If it is cancelled, or ends with ``Excluded``, the job is *given back*: that costs it
         neither an attempt nor its place. If its session is lost, the job loses an attempt, but keeps its place.
+
+        So that no job can block the others, it can be given back only five times, and after its fifth attempt it
+        keeps its place no longer when a session is lost. Further interruptions count as failed attempts.
 
         Workers are served in the order in which they came. A client continues to wait or to work while the service
         has no members, and through an interruption that its session survives.
@@ -186,16 +246,14 @@ class Queue(Generic[T]):
         is_finished = False
         try:
             async with claim.session.guard(f"work on the job {stored.id} of {self.name!r}"):
-                end = GiveBack(claim.ticket)
                 try:
                     job = self._job(stored)
                     job.token = stored.token or stored.attempts
                     yield job
-                except Exception as error:
-                    if not _is_exclusion(error):
-                        end = Fail(claim.ticket, _delay(backoff, stored.attempts))
+                except BaseException as error:
+                    end = end_after_error(claim.ticket, stored, backoff, error)
                     raise
-                is_finished = True
+                end, is_finished = GiveBack(claim.ticket), True
         except BaseException as error:
             is_cancelled = isinstance(error, asyncio.CancelledError)
             ending = claim.end(Settle(claim.ticket, "done") if is_finished and is_cancelled else end)
@@ -220,16 +278,32 @@ class Queue(Generic[T]):
         A long list is read in pages, each of which is linearizable.
 
         Returns:
-            The jobs, by id.
+            The jobs, by id, each with the ``error`` of its last attempt.
         """
         jobs: list[Job[T]] = []
         is_last = False
         await self._after_settling()
         while not is_last:
             after = jobs[-1].id if jobs else 0
-            page, is_last = await self._hosted.item.read(after, returns=tuple[list[Stored], bool], linearizable=True)
+            page, is_last = await self._hosted.item.read(after, returns=tuple[list[Failed], bool], linearizable=True)
             jobs += map(self._job, page)
         return jobs
+
+    async def cancel(self, id: int) -> bool:
+        """Withdraw a job that waits for a worker, or for the end of a delay. Its key is free again at once.
+
+        Args:
+            id: The id of the job.
+
+        Returns:
+            True if no worker will get the job any more. False if a worker has it now, or it is done, failed or unknown.
+
+        Raises:
+            Refused: The id is not an integer, or a member's release of vsync lacks this call.
+        """
+        change = Cancel(_checked_id(id))
+        await self._after_settling()
+        return await update_if_upgraded(self._hosted.item, change, ANY, Upgrade.AFTER_0_3) is not None
 
     async def retry(self, id: int) -> bool:
         """Put a job that has used up its attempts at the back of the queue. It keeps its id, and has all its attempts.
@@ -244,7 +318,11 @@ class Queue(Generic[T]):
             Refused: The id is not an integer, or a member's release of vsync lacks this call.
         """
         await self._after_settling()
-        return await update_if_upgraded(self._hosted.item, Retry(_checked_id(id)), ANY) is not None
+        item, id = self._hosted.item, _checked_id(id)
+        try:
+            return await update_if_upgraded(item, RetryAfresh(id), ANY, Upgrade.AFTER_0_3) is not None
+        except NotUpgraded:
+            return await update_if_upgraded(item, Retry(id), ANY) is not None
 
     async def discard(self, id: int) -> bool:
         """Forget a job that has used up its attempts.
@@ -260,6 +338,29 @@ class Queue(Generic[T]):
         """
         await self._after_settling()
         return await self._hosted.item.update(Discard(_checked_id(id))) is not None
+
+    async def _put_without_report(self, put: TimedPut) -> int:
+        """Send the oldest kind of change that will do, so that members of earlier releases can apply it."""
+        if put.delay or put.remember:
+            try:
+                return await update_if_upgraded(self._hosted.item, put, int)
+            except NotUpgraded:
+                if put.delay:
+                    raise
+        return await self._hosted.item.update(Put(put.body, put.priority, put.attempts_max, put.key), returns=int)
+
+    async def _keep_counting_down(self, service: Service) -> None:
+        item, data = self._hosted.item, self._hosted.data
+        resume(cast("Deadlines", data.lifetimes), data.countdown)
+        await keep_recording(service, data.countdown, lambda ms: update_if_upgraded(item, Expire([], ms), ANY))
+
+    async def _fail_lost_jobs(self, owner: str) -> None:
+        """Before ``Reap`` gives the jobs of an expired session their places back, fail those that may keep none."""
+        data = self._hosted.data
+        ends = [end_after_loss(data.claims[ticket]) for ticket in data.owners.get(owner, ())]
+        with contextlib.suppress(NotUpgraded):
+            for end in filter(None, ends):
+                await update_if_upgraded(self._hosted.item, end, ANY)
 
     async def _after_settling(self) -> None:
         await returns_of(self._hosted, await self._hosted.client._caller()).wait_for_earlier()
@@ -277,17 +378,9 @@ class Queue(Generic[T]):
         body = decoded(f"the job {stored.id} of {self.name!r}", stored.body, self._decode)
         job = Job(body, stored.id, stored.attempts)
         job.key = stored.key
+        if isinstance(stored, Failed):
+            job.error = stored.error
         return job
-
-
-def _is_exclusion(error: Exception) -> bool:
-    if isinstance(error, ExceptionGroup):
-        return all(map(_is_exclusion, error.exceptions))
-    return isinstance(error, Excluded)
-
-
-def _delay(backoff: float, attempt: int) -> float:
-    return max(backoff, min(backoff * 2.0 ** min(attempt - 1, 64), BACKOFF_SECONDS_MAX))
 
 
 def _check(change: object) -> None:
@@ -307,6 +400,6 @@ def _check_seconds(name: str, seconds: float) -> None:
 
 
 def _checked_id(id: int) -> int:
-    if type(id) is not int:
+    if type(id) not in (int, JobId):
         raise Refused(f"{id!r:.60} is not the id of a job: pass job.id")
-    return id
+    return int(id)

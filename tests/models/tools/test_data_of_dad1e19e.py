@@ -1,0 +1,85 @@
+"""Maps and queues in one service with real members and clients of release dad1e19e."""
+
+import ast
+import asyncio
+
+import pytest
+
+from models.node.dad1e19e import console
+from support.previous_release import command_of_previous_release
+from vsync.testing.local import PYTHON, LocalCluster
+
+OLD, NEW = 1, 2
+REFUSED = "finish the upgrade first"
+EDIT = "await map.transact({'own': await map.record('own')}, {'own': 3, 'c': 3})"
+SAME_REPLICAS = None
+
+STEPS = [
+    # Both are members.
+    (OLD, "map.transact({}, {'a': 1, 'b': 1})", True),
+    (OLD, "map.put('own', 1, ephemeral=True)", 3),
+    (NEW, "changes(0, 3)", "a b. own."),
+    (NEW, "await map.compare_and_set('own', await map.record('own'), 2)", True),
+    (NEW, "bool((await map.record('own')).owner)", True),
+    (NEW, EDIT, REFUSED),
+    (NEW, "(await queue.put('exits', key='k', attempts=1)).added", None),
+    (NEW, "queue.cancel(1)", REFUSED),
+    (NEW, "[await work(vsync.Excluded('')) for _ in range(6)]", [("exits", 1)] * 6),
+    (OLD, "[tuple(job) for job in await queue.failed()]", [("exits", 1, 1)]),
+    (OLD, "queue.put('later', delay=1000)", 3),
+    SAME_REPLICAS,
+    # The new one is alone, and has an old client.
+    (OLD, "leave()", None),
+    (NEW, EDIT, True),
+    (NEW, "['given back' in job.error for job in await queue.failed()]", [True]),
+    (NEW, "[(await queue.put('next', key='n', attempts=1)).added for _ in 'ab']", [True, False]),
+    (NEW, "await queue.cancel(await queue.put('never', delay=1000))", True),
+    (NEW, "queue.retry(1)", True),
+    (OLD, "work(KeyError())", ("next", 1)),
+    (OLD, "changes(0, 6)", "a b own own own c"),
+    # The old one joins again, with what the new calls have left. Then it is alone, and the new one is its client.
+    (OLD, "join()", None),
+    (NEW, "queue.cancel(3)", REFUSED),
+    (NEW, "work(KeyError('lost'))", ("exits", 1)),
+    (NEW, "asyncio.sleep(2)", None),  # for the new member to log the time of the delay
+    SAME_REPLICAS,
+    (NEW, "leave()", None),
+    (NEW, "[job.error for job in await queue.failed()]", ["", ""]),
+    (NEW, "changes(0, 6)", "a b own own own c."),
+    (NEW, "map.delete_prefix('')", 4),
+    (NEW, "join()", None),
+    SAME_REPLICAS,
+]
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_the_replicas_of_both_releases_agree_and_the_old_log_opens(tmp_path) -> None:
+    """New calls are refused only while an old member is there, and never keep it from joining."""
+    old, new = command_of_previous_release(tmp_path, console.__file__, "dad1e19e"), [*PYTHON, console.__file__]
+
+    async def run() -> None:
+        async def evaluate(number: int, line: str) -> object:
+            cluster.processes[number].stdin.write(f"{line}\n".encode())
+            return ast.literal_eval((await cluster.line())[1])
+
+        async with LocalCluster((), 2, directory=f"{tmp_path}/{{number}}", failure_seconds="10") as cluster:
+            cluster.commands = {OLD: old, NEW: new}
+            await cluster.start()
+            await asyncio.gather(evaluate(OLD, "join()"), evaluate(NEW, "join()"))
+            for step in STEPS:
+                if step is SAME_REPLICAS:
+                    assert await evaluate(OLD, "replica()") == await evaluate(NEW, "replica()")
+                else:
+                    assert await evaluate(*step[:2]) == step[2], step
+            await evaluate(NEW, "leave()")
+            await evaluate(OLD, "queue.put('only in the old log')")
+            before = await evaluate(OLD, "replica()")
+            await cluster.kill(OLD, NEW)
+            cluster.commands[OLD] = new
+            await cluster.start()
+            await asyncio.gather(evaluate(OLD, "join()"), evaluate(NEW, "join()"))
+            assert await evaluate(NEW, "replica()") == before
+            assert not any(b"Traceback" in each or b"different results" in each for each in cluster.errors.values())
+
+    asyncio.run(asyncio.wait_for(run(), 120))
