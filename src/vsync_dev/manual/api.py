@@ -19,7 +19,7 @@ SECTIONS = {
     "vsync.testing": "testing",
     "vsync.conform": "conform",
     "vsync.tools": "tools",
-    "vsync.blocking": "tools",
+    "vsync.blocking": "blocking",
     "vsync.check": "traces",
     "vsync.traces": "traces",
     "vsync.sim": "traces",
@@ -27,6 +27,16 @@ SECTIONS = {
 }
 """The section of `reference/api.md` for each public module; the first matching prefix counts."""
 
+DEFAULT_TOOLS = (
+    *("Service", "Client", "Recovery"),
+    *("Map", "Record", "ScanResult", "Watch", "Compacted"),
+    *("Session", "LockLost"),
+    *("Semaphores", "Deadlock"),
+    *("Election", "Leader"),
+    *("Queue", "Job", "JobId", "JobCounts"),
+    *("CallFailed", "Unanswered", "EntryFailed", "NoSpace"),
+)
+"""The names of `vsync.tools` that have the section `default-tools`: each default, then its results and errors."""
 
 FIRST = ("run", "Node", "Group", "Service", "Client", "simulate", "search", "Cluster", "check_file", "Application")
 """The entry points, which precede the other names of their modules."""
@@ -34,16 +44,26 @@ FIRST = ("run", "Node", "Group", "Service", "Client", "simulate", "search", "Clu
 
 def api(section: str) -> str:
     """The public names of one section. The site adds the full documentation of each name."""
-    names = public_names()
     rows: dict[tuple[str, str], tuple[str, str]] = {}
+    for module, name in _names_in(section):
+        if (found := _definition(module, name)) is None:
+            raise LookupError(f"the public name {module}.{name} has no definition with a docstring")
+        home, docstring = found  # a name that two modules export is listed once
+        rows.setdefault((home, name), (f"`{module}.{name}`", first_paragraph(docstring)))
+    return table(["Name", "Summary"], rows.values())
+
+
+def _names_in(section: str) -> list[tuple[str, str]]:
+    """Return the modules and names of one section, in their order."""
+    defaults = [("vsync.tools", name) for name in DEFAULT_TOOLS]
+    if section == "default-tools":
+        return defaults
+    names, found = public_names(), []
     for module in APPLICATIONS:
         if next(SECTIONS[prefix] for prefix in SECTIONS if module.startswith(prefix)) == section:
-            for name in sorted(names[module], key=lambda name: FIRST.index(name) if name in FIRST else len(FIRST)):
-                if (found := _definition(module, name)) is None:
-                    raise LookupError(f"the public name {module}.{name} has no definition with a docstring")
-                home, docstring = found  # a name that two modules export is listed once
-                rows.setdefault((home, name), (f"`{module}.{name}`", first_paragraph(docstring)))
-    return table(["Name", "Summary"], rows.values())
+            ordered = sorted(names[module], key=lambda name: FIRST.index(name) if name in FIRST else len(FIRST))
+            found += [(module, name) for name in ordered if (module, name) not in defaults]
+    return found
 
 
 def protocol_api() -> str:
