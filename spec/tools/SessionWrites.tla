@@ -1,0 +1,191 @@
+---------------------------- MODULE SessionWrites ----------------------------
+(* The writes of one session to one service: each takes effect exactly once *)
+(* and returns its first result, although the holder sends it again after   *)
+(* every failure. Ownership says how long the session lasts. With the       *)
+(* attempts hidden, this refines Store (see MCSessionWritesStore): there a  *)
+(* caller that repeats an update makes a second call, and here it does not. *)
+(*                                                                          *)
+(* The holder numbers its writes. The members remember the result of each   *)
+(* with the data, so that a log has both or neither, and answer a second    *)
+(* attempt from that memory. An attempt also carries the floor: the first   *)
+(* number for which the holder still waits. Results below it are forgotten, *)
+(* and so are all when the session ends, or when a new era begins. What is  *)
+(* forgotten may have been applied, so the members refuse it, and a holder  *)
+(* whose write is refused has lost its session. A service that begins again *)
+(* without a log is an era in which no write is left.                       *)
+(*                                                                          *)
+(* The data is a counter, whose results tell all orders apart. A read needs *)
+(* no rule: each attempt is a call of Store, and the last one is returned.  *)
+(*                                                                          *)
+(* Python: src/vsync/tools/members/session_calls.py and results.py          *)
+EXTENDS Integers, Sequences, FiniteSets
+
+CONSTANT Window    \* how far the number of a write may be ahead of its floor
+
+VARIABLES
+    isOver,        \* whether the session is closed or lost, as its holder sees it
+    outcomes,      \* of each write, by number: Pending, Unknown, or its result
+    attempts,      \* the attempts in flight, each with its number and a floor
+    answers,       \* those on their way to the holder: a number, and a result or Refused
+    applied,       \* the state of the members: see State
+    logged,        \* the same, in their logs
+    forced         \* whether an operator has ever given data up
+
+holder  == <<isOver, outcomes>>
+members == <<applied, logged, forced>>
+vars    == <<holder, attempts, answers, members>>
+
+Pending == 0
+Unknown == -1
+Refused == -2
+
+\* The data is `writes`: the numbers of the writes that have taken effect, in their order. The memory is the rest:
+\* whether the session is open, its floor, and the pairs of a number and a result.
+State == [writes : Seq(Nat), isOpen : BOOLEAN, floor : Nat, results : SUBSET (Nat \X Nat)]
+
+SessionWritesTypeOK ==
+    /\ isOver \in BOOLEAN /\ outcomes \in Seq(Nat \cup {Unknown}) /\ forced \in BOOLEAN
+    /\ attempts \subseteq [number : Nat, floor : Nat]
+    /\ answers \subseteq [number : Nat, result : Nat \cup {Refused}]
+    /\ applied \in State /\ logged \in State
+
+(* Decisions                                                                *)
+Waiting         == {n \in DOMAIN outcomes : outcomes[n] = Pending}
+Floor           == CHOOSE n \in Waiting : \A m \in Waiting : n <= m
+FitsWindow(n)   == n < Floor + Window
+IsKnown(n)      == applied.isOpen /\ n >= applied.floor
+IsRemembered(n) == \E r \in applied.results : r[1] = n
+Kept(rs, floor) == {r \in rs : r[1] >= floor}
+IsDurable       == applied = logged
+Forgotten(s)    == [writes |-> s.writes, isOpen |-> FALSE, floor |-> 0, results |-> {}]
+AfterEra(s)     == Forgotten(s)
+Stored(s)       == s
+Abandoned       == [n \in DOMAIN outcomes |-> IF n \in Waiting THEN Unknown ELSE outcomes[n]]
+
+(* Actions                                                                  *)
+
+(* The holder has opened the session, and the members have logged that.     *)
+SessionWritesInit ==
+    /\ isOver = FALSE /\ outcomes = <<>> /\ attempts = {} /\ answers = {} /\ forced = FALSE
+    /\ applied = [writes |-> <<>>, isOpen |-> TRUE, floor |-> 1, results |-> {}] /\ logged = applied
+
+(* The application makes write n. It need not wait for the earlier ones.    *)
+Call(n) ==
+    /\ ~ isOver /\ n = Len(outcomes) + 1 /\ outcomes' = Append(outcomes, Pending)
+    /\ UNCHANGED <<isOver, attempts, answers, members>>
+
+(* The holder sends write n, for the first time or again. It cannot tell    *)
+(* what has become of an earlier attempt.                                   *)
+Send(n) ==
+    /\ n \in Waiting /\ FitsWindow(n)
+    /\ attempts' = attempts \cup {[number |-> n, floor |-> Floor]}
+    /\ UNCHANGED <<holder, answers, members>>
+
+ResultOf(n) == IF IsRemembered(n) THEN (CHOOSE r \in applied.results : r[1] = n)[2] ELSE Len(applied.writes) + 1
+
+After(m) ==
+    [applied EXCEPT !.writes  = IF IsRemembered(m.number) THEN @ ELSE Append(@, m.number),
+                    !.floor   = IF m.floor > @ THEN m.floor ELSE @,
+                    !.results = Kept(@ \cup {<<m.number, ResultOf(m.number)>>}, m.floor)]
+
+(* The members deliver the attempt m. They apply it, answer it from their   *)
+(* memory, or refuse it.                                                    *)
+Deliver(m) ==
+    /\ m \in attempts /\ attempts' = attempts \ {m}
+    /\ applied' = IF IsKnown(m.number) THEN After(m) ELSE applied
+    /\ answers' = answers \cup {[number |-> m.number,
+                                 result |-> IF IsKnown(m.number) THEN ResultOf(m.number) ELSE Refused]}
+    /\ UNCHANGED <<holder, logged, forced>>
+
+(* The holder gets the answer a, and its write returns. A remembered result *)
+(* waits for the log like a new one, since it may not be logged yet.        *)
+Return(a) ==
+    /\ a \in answers /\ a.number \in Waiting /\ a.result # Refused /\ IsDurable
+    /\ outcomes' = [outcomes EXCEPT ![a.number] = a.result] /\ answers' = answers \ {a}
+    /\ UNCHANGED <<isOver, attempts, members>>
+
+(* The holder gets the refusal a, and has lost its session.                 *)
+Lose(a) ==
+    /\ a \in answers /\ a.number \in Waiting /\ a.result = Refused
+    /\ isOver' = TRUE /\ outcomes' = Abandoned
+    /\ UNCHANGED <<attempts, answers, members>>
+
+(* The application cancels write n. An attempt may still be in flight.      *)
+Cancel(n) ==
+    /\ n \in Waiting /\ outcomes' = [outcomes EXCEPT ![n] = Unknown]
+    /\ UNCHANGED <<isOver, attempts, answers, members>>
+
+(* The holder is excluded, and only the attempts in `left` still arrive.    *)
+Blip(left) ==
+    /\ attempts' = left /\ answers' = {}
+    /\ UNCHANGED <<holder, members>>
+
+(* The session ends at its holder: it is closed, or its timeout is over.    *)
+End ==
+    /\ isOver' = TRUE /\ outcomes' = Abandoned
+    /\ UNCHANGED <<attempts, answers, members>>
+
+(* The members forget a session that is over. Its holder has stopped first  *)
+(* (Ownership), but its attempts may still be in flight.                    *)
+Forget ==
+    /\ isOver /\ applied' = Forgotten(applied)
+    /\ UNCHANGED <<holder, attempts, answers, logged, forced>>
+
+(* The members log their state.                                             *)
+Write ==
+    /\ logged' = applied
+    /\ UNCHANGED <<holder, attempts, answers, applied, forced>>
+
+(* All members fail, and one restarts the service from its log.             *)
+Restart ==
+    /\ applied' = Stored(logged) /\ logged' = applied' /\ answers' = {}
+    /\ UNCHANGED <<holder, attempts, forced>>
+
+(* An era begins in which only the first k writes are left.                 *)
+BeginEra(k) ==
+    /\ applied' = AfterEra([logged EXCEPT !.writes = SubSeq(@, 1, k)]) /\ logged' = applied'
+    /\ forced' = TRUE /\ answers' = {}
+    /\ UNCHANGED <<holder, attempts>>
+
+(* Guarantees                                                               *)
+
+(* At Most Once. No write takes effect twice.                               *)
+AtMostOnceInv == \A i, j \in DOMAIN applied.writes : applied.writes[i] = applied.writes[j] => i = j
+
+(* First Result. A write that has returned is in the logs, at the place     *)
+(* that its result says, unless an operator has given data up.              *)
+FirstResultInv ==
+    \A n \in DOMAIN outcomes :
+        outcomes[n] > 0 /\ ~ forced => outcomes[n] \in DOMAIN logged.writes /\ logged.writes[outcomes[n]] = n
+
+(* Continuity. Only a new era makes the members refuse a write for which    *)
+(* the holder waits.                                                        *)
+ContinuityInv == \A a \in answers : a.number \in Waiting /\ a.result = Refused => forced
+
+(* New Era. After data was given up, no write of the session takes effect.  *)
+NewEraProp == [][forced => Len(applied'.writes) <= Len(applied.writes)]_vars
+
+(* Bounded. The members remember at most Window results.                    *)
+BoundedMemoryInv == Cardinality(applied.results) <= Window
+
+(* Completion. Each write returns, unless it is cancelled or the session    *)
+(* ends. That needs a time without failures.                                *)
+CompletionProp == []<>(Waiting = {})
+
+(* Forgetting. In the end, nothing is remembered of a session that is over. *)
+ForgettingProp == isOver ~> (~ logged.isOpen /\ logged.results = {})
+
+(* The specification                                                        *)
+Fails == Restart \/ (\E left \in SUBSET attempts : Blip(left)) \/ \E k \in 0..Len(logged.writes) : BeginEra(k)
+
+Serves ==
+    \/ Write \/ Forget \/ End \/ \E m \in attempts : Deliver(m)
+    \/ \E n \in Waiting : Send(n) \/ Cancel(n)
+    \/ \E a \in answers : Return(a) \/ Lose(a)
+
+SessionWritesNext == Call(Len(outcomes) + 1) \/ Serves \/ Fails
+
+SessionWritesSpec == SessionWritesInit /\ [][SessionWritesNext]_vars
+
+THEOREM SessionWritesSpec => [](AtMostOnceInv /\ FirstResultInv /\ ContinuityInv /\ BoundedMemoryInv) /\ NewEraProp
+=============================================================================

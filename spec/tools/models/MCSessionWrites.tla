@@ -1,0 +1,21 @@
+--------------------------- MODULE MCSessionWrites ---------------------------
+(* Bounds for model checking SessionWrites: the number of writes. Attempts  *)
+(* and failures are not bounded.                                            *)
+EXTENDS SessionWrites
+
+CONSTANT WritesMax
+
+Next == (Len(outcomes) < WritesMax /\ Call(Len(outcomes) + 1)) \/ Serves \/ Fails
+
+Spec == SessionWritesInit /\ [][Next]_vars
+
+(* Each step of the holder and the members is taken if it is possible again *)
+(* and again, so at times there is no failure for long enough.              *)
+FairSpec ==
+    /\ Spec /\ SF_vars(Write) /\ SF_vars(Forget) /\ SF_vars(\E a \in answers : Return(a) \/ Lose(a))
+    /\ \A n \in 1..WritesMax : SF_vars(Send(n)) /\ SF_vars(\E m \in attempts : m.number = n /\ Deliver(m))
+
+SometimesRepeatedInv == ~ \E m \in attempts : m.number \in Waiting /\ IsRemembered(m.number) /\ IsDurable
+
+SometimesForgetsResultInv == ~ (applied.isOpen /\ Len(applied.writes) > Cardinality(applied.results))
+=============================================================================

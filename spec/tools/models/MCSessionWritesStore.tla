@@ -1,0 +1,31 @@
+------------------------ MODULE MCSessionWritesStore -------------------------
+(* SessionWrites refines Store: each write is one call, however often it is *)
+(* sent, and it takes effect when it is logged. Store keeps more history,   *)
+(* which two further variables add. An era is left out: it ends the session *)
+(* (NewEraProp), and the disks play no part.                                *)
+EXTENDS MCSessionWrites
+
+VARIABLES oldest,    \* for each write, how many versions the history had at its call
+          seen       \* the latest version that a reply has shown
+allVars == <<vars, oldest, seen>>
+
+Versions == Len(logged.writes) + 1
+Returned == {n \in DOMAIN outcomes : outcomes[n] > 0}
+Add(data, op) == data + 1
+
+Store == INSTANCE Store WITH
+    Client <- {1}, CallId <- 1..WritesMax, Operation <- {"add"}, Initial <- 0, After <- Add, Result <- Add, Disk <- {1},
+    calls <- [n \in DOMAIN outcomes |-> [client |-> 1, kind |-> "update", op |-> "add", oldest |-> oldest[n]]],
+    replies <- [n \in Returned |-> outcomes[n]],
+    history <- [k \in 1..Versions |-> SubSeq(logged.writes, 1, k - 1)],
+    seen <- <<seen>>, holders <- {1}, copies <- {1}, lost <- {}
+
+StoreNext ==
+    /\ Next /\ ~ forced'
+    /\ oldest' = IF Len(outcomes') > Len(outcomes) THEN Append(oldest, Versions) ELSE oldest
+    /\ seen' = IF Returned' # Returned THEN Versions ELSE seen
+
+StoreSpec == SessionWritesInit /\ oldest = <<>> /\ seen = 1 /\ [][StoreNext]_allVars
+
+StoreProp == Store!Spec
+=============================================================================
