@@ -22,6 +22,7 @@ from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools import LockLost
 from vsync.tools.data.queue_outcomes import RaisedInThread, is_interruption
 from vsync.tools.data.queues import GIVE_BACK_SECONDS
+from vsync.tools.members.presence import ENCLOSING, inside
 
 Read = Callable[[], Awaitable[T]]
 Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]
@@ -119,12 +120,15 @@ class Node:
         is_in_time, entered, finished = Outcome[bool](), Outcome[T](), Outcome[None]()
         lost, timeout = Flag(), _finite(timeout)
         deadline = None if timeout is None else time.monotonic() + timeout
+        sessions = outer_sessions = ENCLOSING.get()
 
         async def hold(node: asynchronous.Node) -> None:
+            nonlocal sessions
             is_in_time.set(True)
             if is_in_time.result():
                 async with asyncio.timeout_at(deadline) as limit, block(node) as value:
                     limit.reschedule(None)
+                    sessions = ENCLOSING.get()  # if the block is that of a session, the thread's calls belong to it
                     entered.set(value)
                     try:
                         await awaited(finished)
@@ -146,7 +150,8 @@ class Node:
             if not entered.is_done:
                 raise TimeoutError(f"nothing was granted within {timeout} s")
             try:
-                yield entered.result(), lost
+                with contextlib.nullcontext() if sessions is outer_sessions else inside(sessions):
+                    yield entered.result(), lost
             except (SystemExit, KeyboardInterrupt):
                 holding.cancel()
                 wait_for_any([holding], GIVE_BACK_SECONDS)  # the node's thread ends with the interpreter

@@ -24,8 +24,8 @@ from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
-from vsync.tools.data.replicated import ON_DIFFERENT_RESULTS
 from vsync.tools.rpc.replies import Replies
+from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS
 
 T = TypeVar("T")
 

@@ -9,17 +9,20 @@ The requests come from files and from other releases. One that cannot be decoded
 
 from __future__ import annotations
 
+import contextlib
 import re
 from collections.abc import Callable
 from typing import Any, Final
 
 import attrs
+from msgspec.structs import replace
 
 from vsync.node.values.bodies import UNREADABLE, decoder_of
 from vsync.node.values.events import OWN
 from vsync.tools.data import map_data, queue_data
 from vsync.tools.locking import semaphores, session_entries, stores
 from vsync.tools.locking.sessions import ATTACH
+from vsync.tools.members import results
 from vsync.tools.rpc.client import SIGNAL
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask, is_envelope
 
@@ -101,6 +104,10 @@ def body_text(body: bytes, *, with_bodies: bool = True, characters_max: int | No
 
 def describe_request(ask: Ask) -> Call:
     """Return the call that has made a request."""
+    if ask.entry == results.WRITE:
+        with contextlib.suppress(*UNREADABLE):
+            write = decoder_of(results.Write)(ask.body)
+            ask = replace(ask, entry=write.entry, body=write.body)
     body = bytes(ask.body)
     try:
         call = _call_of_a_tool(ask.entry, body)

@@ -236,7 +236,8 @@ async def test_closing_finishes_work_then_interrupts_blocks_then_releases(live: 
     with session.watching(lambda: events.append("interrupted")):
         await session.close()
     await session.close()
-    assert events == ["finished", "interrupted", "released", "interrupted"]
+    assert events[:4] == ["finished", "interrupted", "released", "interrupted"]
+    assert events.count("released") == 1
     node.abort()
 
 

@@ -9,6 +9,7 @@ Paper: Birman and Joseph 1987, section 3.3.
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -17,7 +18,10 @@ from vsync.node.values.bodies import checked_decoder_of
 from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.replica import Replica
+from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import calls_of, repeated
+from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.client import ANY, Client
 from vsync.tools.rpc.envelopes import OWN, raw
@@ -57,6 +61,7 @@ class Configuration(Generic[T]):
             coordinated(service, name=self._get)(self._asked)
             service.states[state := f"configuration {name}"] = setting
             self._member = service._member
+            self._member.share(ResultMemory)
             self._member.logged[state] = self._replica = Replica(self._member, OWN + state, lambda: _Logged(setting))
             self._member.rollout.guard(state, OWN + self._own, self._set, self._get)
 
@@ -87,12 +92,22 @@ class Configuration(Generic[T]):
             CallFailed: The service of a client has no members.
             Excluded: This process has failed.
         """
-        if isinstance(self.service, Service):
-            await self.service.caught_up()
+        return await repeated(self.service, self._read)
+
+    async def _read(self, client: Client) -> T:
+        if isinstance(client, Service):
+            await client.caught_up()
             value: T = await self._member.gate.read(self._replica, self._setting.read)
             return value
-        self._setting.load(await self.service._call_unfiltered(self._get, None, bytes))
-        return self.value
+        data = await client._call_unfiltered(self._get, None, bytes)
+        self._note(data)
+        value = decoded("the configuration's value", data, self._setting.decode)
+        return value
+
+    def _note(self, data: bytes) -> None:
+        """Keep the last value that a client has seen. That of a member changes only with the events of its group."""
+        if not isinstance(self.service, Service):
+            self._setting.load(data)
 
     async def set(self, value: T) -> None:
         """Change the value at all members, and wait until this member has it; a client waits for all.
@@ -107,6 +122,11 @@ class Configuration(Generic[T]):
             CallFailed: The service of a client has no members, or refuses it; or this member has left meanwhile.
             Excluded: This process has failed; the outcome is unknown.
         """
+        if calls := calls_of(self.service):
+            with contextlib.suppress(NotUpgraded):
+                await calls.write(self.service, self._set, data := self._encoded(value), ANY)
+                self._note(data)
+                return
         if isinstance(self.service, Service):
             await self.service._member.rollout.usable(OWN + self._own)
             self._send(self._encoded(value))
@@ -133,9 +153,10 @@ class Configuration(Generic[T]):
         return data
 
     def _changed(self, request: Request[bytes]) -> None:
-        self._replica.apply(request.body, request)
-        if request.wants_replies and self._member.is_logged:
-            self._member.reply_when_logged(request)
+        result = self._replica.apply(request.body, request)
+        if request.wants_replies:
+            request.defer()
+            self._member.replies.add(request, result)
 
 
 class _Setting:

@@ -84,6 +84,7 @@ class Migration:
         self._requests: list[Request] = []  # to those entries; many are answered
         self._requests_max = 64
         service._member.on_copies.append(self._inherit)
+        service._member.on_rejoin.append(self._forget_membership)
 
     def resumes(self, entry: str) -> Callable[[H], H]:
         """Let the deferred requests to an entry migrate: ``@migration.resumes("wait")``.
@@ -135,6 +136,10 @@ class Migration:
             self._send_hand_over(old)
             await service.caught_up()
             yield service
+
+    def _forget_membership(self) -> None:
+        self._old = self.service._member.predecessor = None
+        self._requests = []
 
     def _has_lost_the_state(self) -> bool:
         """Whether the roster lacks the announcement: all who could have given it have failed."""

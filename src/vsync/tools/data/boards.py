@@ -20,6 +20,7 @@ from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.presence import name_of
 from vsync.tools.members.replica import ITEM, Snapshot
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import repeated
 from vsync.tools.rpc.client import ANY, Client
 from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.request import Request
@@ -180,7 +181,7 @@ class Board(Generic[T]):
         """
         if (data := stored(topic, value, self._decode)) is None:
             raise Refused(f"the posting for {topic!r} is None: pass a value")
-        caller = await self._item.client._caller()
+        caller = await repeated(self._item.client, lambda client: client._caller())
         id = f"{name_of(caller.process)}#{next(caller.tickets)}"
         await self._item.send({topic + POSTING + id: data})
         return id
@@ -208,11 +209,15 @@ class Board(Generic[T]):
 
     async def _read(self, what: Query, text: str) -> dict[str, bytes]:
         _text(text)
-        if not isinstance(table := self._item, Replicated):
-            return await table.client._call_unfiltered(self._entry, (what, text), dict[str, bytes])
-        found = await _find(table, what, text)
-        await table._durable()
-        return found
+
+        async def attempt(client: Client) -> dict[str, bytes]:
+            if not isinstance(table := self._item, Replicated) or client is not table.client:
+                return await client._call_unfiltered(self._entry, (what, text), dict[str, bytes])
+            found = await _find(table, what, text)
+            await table._durable()
+            return found
+
+        return await repeated(self._item.client, attempt)
 
     async def _asked(self, request: Request[tuple[Query, str]]) -> dict[str, bytes]:
         assert isinstance(self._item, Replicated)

@@ -19,15 +19,15 @@ from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.member import ENDING
-from vsync.tools.members.reconnecting import ClientOfProcess
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
+from vsync.tools.members.session_calls import repeated
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
 from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper
 from vsync.tools.members.upgrades import NotUpgraded, Upgrade, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.caller import Caller
-from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.client import Client, ClientOfProcess
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed
@@ -181,14 +181,34 @@ class Hosted(Generic[W]):
 
     async def session_for_keys(self, given: Session | None) -> SessionKeeper:
         """Like ``session``, for what no block guards. Without a log, the session also ends when the data is lost."""
-        while True:
-            caller, watch, _ = await self.client._resolve(f"update {self.name}")
+
+        async def prepare(client: Client) -> SessionKeeper:
+            caller, watch, _ = await client._resolve(f"update {self.name}")
             session = await self.session(given, is_guarded=False)
-            await session.notice_lost_state(caller, self.client.name)
-            if not session.ended:
-                if not self.service and LOGGED not in watch.entries:  # a member knows when its block ends
-                    session.unlogged.setdefault(self.client.name, (caller.process.system, watch.address))
-                return session
+            await session.notice_lost_state(caller, client.name)
+            ends_with_the_data = self.service and not self.service._member.rejoins  # the block of such a member does
+            if not ends_with_the_data and LOGGED not in watch.entries:
+                session.unlogged.setdefault(client.name, (caller.process.system, watch.address))
+            return session
+
+        while (session := await repeated(self.client, prepare)).ended:
+            pass  # the next round has a new default session, or raises for the given one
+        return session
+
+    async def caller(self) -> Caller:
+        """Return the caller through which this handle would call now."""
+        return await repeated(self.client, lambda client: client._caller())
+
+    def item_for(self, caller: Caller) -> Item[Any]:
+        """Return the replica if this process is a member with it, and else a handle that calls as this process only."""
+        return self.item if self._is_local(caller) else self.item_as(caller)
+
+    def _is_local(self, caller: Caller | None) -> bool:
+        if not self.service or not caller:
+            return bool(self.service)
+        member = self.service._member
+        # A service that has not joined, or has left, raises the error that says so.
+        return member.serves(caller) or not (member.is_away or member.is_excluded)
 
     def item_as(self, caller: Caller) -> Item[Any]:
         """Return a handle that calls as one process only, and also when that is no longer a member."""
@@ -197,12 +217,12 @@ class Hosted(Generic[W]):
 
     async def wait(self, topic: str, since: int = 0, *, caller: Caller | None = None) -> tuple[bool, int]:
         """Wait for a change under a topic. Return whether one came, and the revision up to which there was none."""
-        if not self.service:
+        if not self.service or not self._is_local(caller):
             client = self.item_as(caller).client if caller else self.client
             return await client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
         self.service._member.check_open()
         result = await self._wait_here(topic, since, None)
-        await self.service.until(lambda: not self._is_closed)
+        await self.service._member.until(lambda: not self._is_closed)
         return result
 
     async def _polled(self, request: Request[tuple[str, int]]) -> tuple[bool, int]:
@@ -234,9 +254,14 @@ async def update_if_upgraded(
 ) -> R:
     """Like ``Item.update``, for a change that only upgraded members know. Raises ``NotUpgraded``."""
     failed: tuple[GroupWatch, int, EntryFailed] | None = None
+
+    async def confirm(client: Client) -> tuple[GroupWatch, int]:
+        caller, watch, _ = await client._resolve(item._entry)
+        return watch, await upgraded_view(caller, watch, upgrade=upgrade, ask_again=bool(failed))
+
     while True:
-        caller, watch, _ = await item.client._resolve(item._entry)
-        if not (view := await upgraded_view(caller, watch, upgrade=upgrade, ask_again=bool(failed))):
+        watch, view = await repeated(item.client, confirm)
+        if not view:
             raise NotUpgraded(f"a member of {watch.name!r} runs a vsync that lacks this call: finish the upgrade first")
         if failed and failed[:2] == (watch, view):  # nobody has joined, so there was another reason
             raise failed[2]

@@ -73,7 +73,7 @@ class Watch(Generic[T]):
     async def _fetch(self, caller: Caller) -> None:
         """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
         hosted, revision = self._map._hosted, self._fetched
-        item = hosted.item if hosted.service else hosted.item_as(caller)
+        item = hosted.item_for(caller)
         _, group, _ = await item.client._resolve(f"read {hosted.name}")
         if self._page.is_last and revision is not None:
             _, revision = await hosted.wait(self._prefix, revision, caller=caller)

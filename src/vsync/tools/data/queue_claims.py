@@ -78,7 +78,7 @@ class WorkerClaim:
 
     async def _take(self, session: Session | None) -> Taken | None:
         hosted, owner = self._hosted, self._of_process.name
-        item = hosted.item if hosted.service else hosted.item_as(self._caller)
+        item = hosted.item_for(self._caller)
         self.session = await hosted.session(session, is_guarded=True)
         place = await self._owner_of_place()
         try:

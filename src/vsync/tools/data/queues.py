@@ -363,7 +363,7 @@ class Queue(Generic[T]):
                 await update_if_upgraded(self._hosted.item, end, ANY)
 
     async def _after_settling(self) -> None:
-        await returns_of(self._hosted, await self._hosted.client._caller()).wait_for_earlier()
+        await returns_of(self._hosted, await self._hosted.caller()).wait_for_earlier()
 
     async def _claim(self, caller: Caller, session: Session | None) -> tuple[WorkerClaim, Taken]:
         await returns_of(self._hosted, caller).wait_for_earlier()

@@ -12,31 +12,32 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
+import contextlib
 import copy
-from collections.abc import Callable, Iterable, Sequence
-from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, overload
 
 from vsync.messages import Primitive
 from vsync.node.client.inputs import current_inputs
 from vsync.node.host.log import Log
-from vsync.node.values.bodies import UNREADABLE, checked_decoder_of
-from vsync.node.values.events import Excluded
+from vsync.node.values.bodies import checked_decoder_of
 from vsync.tools.members.cohorts import coordinated
+from vsync.tools.members.presence import ENCLOSING
 from vsync.tools.members.replica import ITEM, Replica
+from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import calls_of, repeated
 from vsync.tools.members.space_alarm import SpaceAlarm
+from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import Replies, Unanswered
+from vsync.tools.rpc.replies import EntryFailed, NoSpace
 from vsync.tools.rpc.request import Request
-
-ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
-"""Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
+from vsync.tools.rpc.updates import update_everywhere
 
 A = TypeVar("A")
 T = TypeVar("T")
@@ -170,7 +171,8 @@ class Item(Generic[D]):
 
         Updates are linearizable, unless the item uses CBCAST. Once this returns, only the failure of all members can
         undo the update; with ``Recovery``, not even that. It is applied at most once. After ``CallFailed``,
-        ``Excluded`` or a cancellation, the outcome is unknown.
+        ``Excluded`` or a cancellation, the outcome is unknown. In the block of a ``Session``, it is applied exactly
+        once, whichever nodes fail.
 
         Args:
             change: The argument of the data's ``update``.
@@ -188,6 +190,9 @@ class Item(Generic[D]):
             Unanswered: The service has no members, or all failed before they replied.
             Excluded: This process has failed.
         """
+        if ENCLOSING.get() and (calls := calls_of(self.client)):
+            with contextlib.suppress(NotUpgraded):
+                return await calls.write(self.client, self._entry, change, returns, uniform=self._is_always_uniform)
         if not self._resolved or self._resolved[1].ended.is_set() or self._is_excluded():
             self._resolved = await self.client._resolve(self._entry)
         caller, watch, kind = self._resolved
@@ -206,7 +211,8 @@ class Item(Generic[D]):
     async def send(self: Item[Data[A, object]], change: A) -> None:
         """Apply a change at all members, without waiting. If this process fails, the change may be lost.
 
-        It is applied at most once, and causally before later reads of this process or of whoever hears from it.
+        It is applied at most once, and causally before later reads of this process or of whoever hears from it. In the
+        block of a ``Session``, it waits as ``update`` does, and is applied exactly once.
 
         Args:
             change: The argument of the data's ``update``.
@@ -218,6 +224,17 @@ class Item(Generic[D]):
             Unanswered: The service has no members.
             Excluded: This process has failed.
         """
+        if calls := calls_of(self.client):
+            try:
+                await calls.write(self.client, self._entry, change, ANY, uniform=self._is_always_uniform)
+                return
+            except NotUpgraded:
+                pass
+            except NoSpace:
+                raise
+            except EntryFailed as error:  # as outside a session, the error of the update itself is only logged
+                Log(self.client.node.address).warning("an update failed", item=self.name, reason=error)
+                return
         if isinstance(self, Replicated):
             self._alarm.check_unsent(self._replica, change)
         await self.client.send(f"update {self.name}", change)
@@ -262,9 +279,16 @@ class Item(Generic[D]):
             CallFailed: No member answered, or the data's ``read`` raised an error at another process.
             Excluded: This process has failed.
         """
-        if linearizable:
-            return await self._read_linearizably(query, returns)
-        return await self._read_one(query, returns)
+
+        def attempt(client: Client) -> Awaitable[Any]:
+            item = self if client is self.client else self._handle_for(client)
+            return item._read_linearizably(query, returns) if linearizable else item._read_one(query, returns)
+
+        return await repeated(self.client, attempt)
+
+    def _handle_for(self, client: Client) -> Item[Any]:
+        """Return a handle that reads through another client, with the same filters."""
+        return Item(client, self.name)
 
     async def _read_linearizably(self, query: object, returns: Any) -> Any:
         caller, watch, _ = await self.client._resolve(f"read {self.name}")
@@ -307,6 +331,7 @@ class Replicated(Item[Own]):
         self._member = service._member
         self._reads = reads
         self._alarm = self._member.share(SpaceAlarm)
+        self._member.share(ResultMemory)
         self._replica = self._own = replica = Replica(self._member, name, new)
         entry = Entry(handler=replica.update, body=replica.change_type, updates=True)
         self._member.add_entry(f"update {name}", entry, updates)
@@ -356,6 +381,9 @@ class Replicated(Item[Own]):
                     await self._durable()
                     return data
 
+    def _handle_for(self, client: Client) -> Item[Any]:
+        return _UnfilteredItem(client, self.name)
+
     async def _durable(self) -> None:
         """Wait until what the replica has now is durable. Call it directly after reading ``data``."""
         await self._member.gate.durable(self._replica.changed_at)
@@ -404,6 +432,9 @@ class Replicated(Item[Own]):
 
 
 class _UnfilteredItem(Item[Any]):
+    def _handle_for(self, client: Client) -> Item[Any]:
+        return _UnfilteredItem(client, self.name)
+
     async def _read_one(self, query: object, returns: Any) -> Any:
         return await self.client._call_unfiltered(f"read {self.name}", query, returns)
 
@@ -417,45 +448,3 @@ def item_of_tool(client: Client, name: str, new: Callable[[], Any], *, uniform: 
     item: Item[Any] = Replicated(client, name, new) if isinstance(client, Service) else _UnfilteredItem(client, name)
     item._is_always_uniform = uniform
     return item
-
-
-async def update_everywhere(
-    caller: Caller,
-    watch: GroupWatch,
-    entry: str,
-    change: object,
-    kind: Primitive,
-    returns: Any,
-    *,
-    uniform: bool = True,
-) -> Any:
-    """Send an update at once, wait until all members have applied and logged it, and return its result."""
-    decode = checked_decoder_of(returns, "the result")
-    batch = caller.batches.ask(watch, entry, change, kind, uniform=uniform)
-    await batch.waiting[index := len(batch.waiting) - 1]
-    if batch.results:
-        try:
-            return decode(batch.results[index])
-        except UNREADABLE:
-            pass  # reported below
-    if not batch.is_over:
-        raise Excluded(caller.process.ended)
-    call = batch.single(index, returns)
-    if 0 < len(call.replies.failed) < len(call.replies.members):
-        # A failed member's log could still restart the group without this update, or without what its error shows.
-        await caught_up_everywhere(caller, watch)
-    replies = call.result(f"{entry!r} of {watch.name!r}")
-    if not replies:
-        raise Unanswered(f"{entry!r} was applied, but the members failed before they sent its result", replies)
-    if kind != "cbcast" and _differ(replies):
-        name = entry.removeprefix("update ")
-        results = {str(sender): repr(body)[:200] for body, sender in replies}
-        Log(caller.process.settings.address).warning("the replicas give different results", item=name, of=results)
-        if report := ON_DIFFERENT_RESULTS.get():
-            report(name, change, replies)
-    return replies[0].body
-
-
-def _differ(replies: Replies) -> bool:
-    first = replies[0].body
-    return any(each.body != first and repr(each.body) != repr(first) for each in replies)  # NaN is not equal to itself

@@ -205,7 +205,7 @@ class Checkpoints:
             self._logged_bytes, self._taken = 0, self._taken + 1
             self._is_long.clear()
             self._tail = rest + [(what, name, some.copy()) for what, name, some in self._changes if name in kept]
-            others = {name: item for name, item in self._member.replicas.items() if name not in kept}
+            others = {name: item for name, item in self._member.replicas_in_use.items() if name not in kept}
             if kept and (others or not isinstance(staging, Extension)):
                 # The changes so far are not the group's in their order, so the tail of the log begins after them.
                 self._tail.append((CHUNKS, next(iter(kept)), []))

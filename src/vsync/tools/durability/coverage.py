@@ -38,6 +38,10 @@ class Coverage:
         self._send_era = member.add_member_entry("era", self._era_begins, "gbcast")
         member.rollout.guard(RECOVERY, OWN + "era")
         member.on_views.append(lambda view: self._changed.set())
+        member.on_rejoin.append(self._forget_membership)
+
+    def _forget_membership(self) -> None:
+        self.is_decided, self._all_know_eras = False, True
 
     async def keep_covering(self) -> None:
         """Cover each view, and the current one again when the list of nodes changes."""

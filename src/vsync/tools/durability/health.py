@@ -66,10 +66,18 @@ class Health:
     def __init__(self, service: Service, driver: MachineDriver, path: Path, checkpoints: Checkpoints) -> None:
         self._node, self._member = service.node, service._member
         self._driver, self._path, self._checkpoints = driver, path, checkpoints
-        settings = service.node.settings
-        self._machine = SicknessMachine(
-            service.node.address, max(1, settings.failure_seconds), settings.disk_seconds_max
-        )
+        self._has_left_slow = False  # it has left for a slow disk, and has yet to close its log
+        self._clear()
+        self._member.on_rejoin.append(self._clear)
+        self._member.on_views.append(self._view_changed)
+        self._member.on_hangs.append(self._hang_reported)
+        self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
+        self._member.add_entry(SICK, Entry(handler=self._sickness_announced, body=Cause), None)
+        self._member.add_entry(STANDING, Entry(handler=self._asked_for_standing, body=None), None)
+
+    def _clear(self) -> None:
+        settings = self._node.settings
+        self._machine = SicknessMachine(self._node.address, max(1, settings.failure_seconds), settings.disk_seconds_max)
         self._file: LogFile | None = None  # while it is a member
         self._copy_seconds = 0.0  # what the disk may take in addition, while it copies a log
         self._questions: asyncio.Queue[AskToVouch] = asyncio.Queue()
@@ -80,12 +88,6 @@ class Health:
         self._sick: list[SickMember] = []
         self._sick_changed = asyncio.Event()
         self._lags = False  # it is far slower than another member, and stays only because it is needed
-        self._has_left_slow = False  # it has left for a slow disk, and has yet to close its log
-        self._member.on_views.append(self._view_changed)
-        self._member.on_hangs.append(self._hang_reported)
-        self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
-        self._member.add_entry(SICK, Entry(handler=self._sickness_announced, body=Cause), None)
-        self._member.add_entry(STANDING, Entry(handler=self._asked_for_standing, body=None), None)
 
     # -- Before a join --------------------------------------------------------------------------
 

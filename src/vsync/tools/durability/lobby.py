@@ -43,7 +43,7 @@ class Lobby:
                 survey = await self._survey(lobby, waited=next(rounds) * RETRY_SECONDS >= PATIENCE_SECONDS)
                 verdict = verdict_on(survey)
                 if verdict.first == node.address:
-                    starter = await node._sending_process()
+                    starter = await node._running()
                     effects = machine.restart(survey, f"{starter.system[:12]}/{starter.address}")
                     await self._driver.carry_out(effects, process)
                     return True

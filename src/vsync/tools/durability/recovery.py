@@ -40,6 +40,7 @@ from vsync.tools.durability.retained import RetainedItems, load_item
 from vsync.tools.logs.file_thread import off_loop
 from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import has_room_for_copy, log_path, write_log
+from vsync.tools.members.replica import CHECKPOINT
 from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
@@ -156,9 +157,9 @@ class Recovery:
     @contextlib.asynccontextmanager
     async def _serving(self) -> AsyncIterator[None]:
         member, states = self.service._member, self.service._member.transferable
-        fresh = await states.save_whole()
         async with self._health.retrying_when_full(), self._opened() as (file, mark):
             self._driver.record(self._machine.open(mark))
+            fresh = await states.save_whole()  # only now, since it includes the mark of an earlier membership
             while True:
                 await self._health.pass_probation(file)
                 if restarts := await self._lobby.wait():
@@ -222,7 +223,9 @@ class Recovery:
 
     async def _reload(self, stored: Batch) -> None:
         member, mark = self.service._member, self._machine.replica
-        for name, chunks in (stored.checkpoint or {}).items():
+        # The results of sessions have no checkpoint before they are used, so their changes may stand alone.
+        unsaved = {item: [CHECKPOINT] for item, _ in stored.changes if item in member.optional}
+        for name, chunks in (unsaved | (stored.checkpoint or {})).items():
             await self._reload_item(name, chunks, [change for item, change in stored.changes if item == name])
         if mark.era == mark.starts:
             member.begin_era(mark.era)

@@ -32,12 +32,12 @@ from vsync.tools.locking.sessions import ATTACH
 from vsync.tools.locking.sessions import Session as Attachment
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.presence import timeout_of
-from vsync.tools.members.reconnecting import ClientOfProcess, reconnecting
+from vsync.tools.members.reconnecting import reconnecting
 from vsync.tools.members.sessions import CHECKS_PER_TIMEOUT, CLOSE_SECONDS, TRUSTED_PART, SessionKeeper
 from vsync.tools.members.upgrades import NotUpgraded, upgraded_view
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.caller import Caller
-from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.client import Client, ClientOfProcess
 from vsync.tools.rpc.replies import ALL, EntryFailed, Unanswered
 
 TokenCheck = Callable[[Attachment, int], Awaitable[bool]]

@@ -49,6 +49,8 @@ class Attachments:
         self._expiry = member.share(SessionExpiry)
         self._expiry.holdings["locks"] = Holdings(lambda: set(self._presences.values()) - {""}, self._release)
         member.transient["attachments"] = self
+        member.on_close.append(self._end_own_session)
+        member.on_rejoin.append(lambda: member.shared.pop(Session, None))
         member.on_views.append(lambda view: self._view_changed())
         member.add_entry(ATTACH, Entry(handler=self._attach, body=str), "abcast")
         member.add_entry(ATTACHED, Entry(handler=self._is_attached, body=None), None)
@@ -84,6 +86,10 @@ class Attachments:
 
     def load(self, data: bytes) -> None:
         self._presences = decoder_of(dict[Address, str])(data)
+
+    def _end_own_session(self) -> None:
+        if session := self._member.shared.get(Session):
+            session.end("its service has ended")
 
     def _attach(self, request: Request[str]) -> None:
         self._presences[request.sender] = "" if request.sender in self._member.group.view.members else request.body
@@ -153,7 +159,6 @@ class Session:
         member.check_open()
         if (session := member.shared.get(cls)) is None:
             session = member.shared[cls] = cls(member.caller, member.watch, member)
-            member.on_close.append(lambda: session.end("its service has ended"))
         return session
 
     def check(self) -> None:

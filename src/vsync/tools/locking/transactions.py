@@ -20,7 +20,6 @@ from vsync.node import Excluded, Refused
 from vsync.node.values.bodies import BODY_BYTES_MAX, checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.boards import stored, value_of
-from vsync.tools.data.replicated import update_everywhere
 from vsync.tools.locking.lock_table import Path
 from vsync.tools.locking.retries import Retries, Retry
 from vsync.tools.locking.semaphores import Deadlock
@@ -41,6 +40,7 @@ from vsync.tools.locking.withdrawals import Withdrawals
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.client import ANY, Client, checked_client
 from vsync.tools.rpc.replies import Unanswered
+from vsync.tools.rpc.updates import update_everywhere
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm

@@ -22,8 +22,11 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``sessions``: ``Session``, the owner of keys, jobs, locks and leadership, at its holder: how it survives an exclusion,
   and how the holder is told of its loss.
 - ``session_expiry``: how the oldest member ends the session of a holder that stays away.
+- ``session_calls``: how a call in a session's block is repeated until the session is back or lost.
+- ``results``: what the members remember, so that a write that is repeated takes effect once.
+- ``rejoining``: a member that joins again after an exclusion, while the block of its service continues.
 - ``reconnecting``: how a client's wait for a change, a leader or a job continues after an exclusion.
-- ``presence``: the names of sessions, and of their groups.
+- ``presence``: the names of sessions and of their groups, and which sessions enclose a task.
 - ``service_clock``: the clock of lifetimes and timeouts, which stands still while no renewal could be accepted.
 - ``tokens``: where the fencing tokens of semaphores and elections continue after a restart or a forced quorum.
 - ``departure``: ``LockLost``, and why a member that ends with it stays until another one has the state.

@@ -104,6 +104,7 @@ def coordinated(
         if seconds is None:
             service._member.transient[f"requests for {name or action.__name__}"] = cohort
         service.on_view(cohort.view_changed)
+        service._member.on_rejoin.append(cohort.stand_down)
         service._member.on_copies.append(cohort.copied)
         return action
 
@@ -208,6 +209,9 @@ class _Cohort:
 
     def load(self, data: bytes) -> None:
         self.lasting = {(each.sender, each.ask.number): each for each in decoder_of(list[_Lasting])(data)}
+
+    def stand_down(self) -> None:
+        self.machine, self.requests = CohortMachine(), {}
 
     def asked(self, request: Request) -> Any:
         if request._is_single:

@@ -4,7 +4,8 @@ One task reads the events of the group. It notifies the tools of each view, disp
 gives a joiner the states of all tools. The services of one process are dispatched in the order of their events.
 
 A service belongs to the process as which it joined. Once that process is excluded, each call of the service and of its
-tools raises ``Excluded``, although the node starts another process.
+tools raises ``Excluded``, although the node starts another process. The exceptions are a service that joins again
+(``rejoining``), and the calls in a session's block (``session_calls``).
 
 Spec: GroupService, StateTransfer.
 Paper: Birman and Joseph 1987, sections 3.2, 3.8 and 4.
@@ -31,6 +32,7 @@ from vsync.node.values.sick_members import Hang
 from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.members.divergence import OUTCOME, Doubts
 from vsync.tools.members.prefetch import Prefetch
+from vsync.tools.members.presence import inside
 from vsync.tools.members.read_gate import ReadGate
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.reply_batch import ReplyBatch
@@ -66,6 +68,8 @@ class Member:
         self.name = service.name
         self.members: tuple[Address, ...] = ()
         self.is_open = False
+        self.rejoins = False  # whether it is in a block that continues after an exclusion
+        self.is_away = False  # whether it rejoins, and has yet to be admitted again
         self.applied = 0  # counts the events that may have changed a replica: all but barriers
         self.log = Log(service.node.address)
         self.waiters = Waiters()
@@ -76,6 +80,7 @@ class Member:
         # Hooks that tools add to, or replace.
         self.expendable: set[str] = set()  # the states that mean nothing once all members have left
         self.transient: dict[str, TransientState] = {}  # further states, which a joiner gets unless they are empty
+        self.optional: set[str] = set()  # those of them that a joiner of an older release may ignore
         self.logged: dict[str, Replica] = {}  # by the name of a state that is no item: the replica that logs it
         self.has_log = False
         self.reply_when_logged: Callable[[Request], None] = Request.skip
@@ -88,6 +93,7 @@ class Member:
         self.on_hangs: list[Callable[[Hang, Address], object]] = []  # a daemon reports that a member hangs
         self.runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = {}  # serve many requests to an entry
         self.on_close: list[Callable[[], object]] = []  # runs when it is no longer a member
+        self.on_rejoin: list[Callable[[], object]] = []  # drops what a tool knows of the last membership
         self.on_views: list[Callable[[View], object]] = []
         self.on_era: list[Callable[[int], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
@@ -115,6 +121,11 @@ class Member:
         return hasattr(self, "group")
 
     @property
+    def is_excluded(self) -> bool:
+        """Whether it has joined, and has been excluded since."""
+        return bool(self._exclusion or (hasattr(self, "caller") and self.process.ended))
+
+    @property
     def process(self) -> Process:
         """The process as which it joined."""
         return self.caller.process
@@ -129,6 +140,12 @@ class Member:
         """The replicas that a log or a backup has, by name: those of its items, and those that are ``logged``."""
         states = self.service.states | self.logged
         return {each.name: each for each in states.values() if isinstance(each, Replica)}
+
+    @property
+    def replicas_in_use(self) -> dict[str, Replica]:
+        """Those of which a checkpoint is taken. An older release would warn of an optional one, even if it is empty."""
+        unused = {name for name in self.optional if not self.transient[name]}
+        return {name: each for name, each in self.replicas.items() if name not in unused}
 
     def share(self, kind: type[P]) -> P:
         """Return the one part of this kind; the first call makes it."""
@@ -178,6 +195,16 @@ class Member:
         await self.waiters.until(lambda: not self.is_open or self._exclusion or condition(), topic=topic, queue=queue)
         self.check_open()
 
+    async def until_even_if_away(self, condition: Callable[[], object], *, topic: Hashable = None) -> None:
+        """Like ``until``; but if this member rejoins, go on waiting in its next membership."""
+        while True:
+            try:
+                return await self.until(condition, topic=topic)
+            except Excluded:
+                if not self.rejoins:
+                    raise
+            await self.waiters.until(lambda: not self.rejoins or (self.is_open and not self.is_excluded))
+
     async def drained(self) -> None:
         """Wait until this member has served its own requests, and all that its process has received."""
         own, received, group = self.watch.last_request, self.group._event_count, self.group
@@ -199,14 +226,20 @@ class Member:
         self._exclusion = reason
         self.waiters.wake_all()
 
+    def serves(self, caller: Caller) -> bool:
+        """Whether this is a member as the process of a caller, so that its calls can use the replicas."""
+        return self.is_open and self.caller is caller and not self.is_excluded and not self.is_away
+
     def check_not_excluded(self) -> None:
         """Raise ``Excluded`` if this service has joined, and has been excluded since."""
-        if reason := self._exclusion or (hasattr(self, "caller") and self.process.ended):
-            raise Excluded(reason)
+        if self.is_excluded:
+            raise Excluded(self._exclusion or self.process.ended)
 
     def check_open(self) -> None:
         """Raise ``Excluded`` or ``Refused``, unless this is a member."""
         self.check_not_excluded()
+        if not self.is_open and self.is_away:
+            raise Excluded(f"this member of {self.name!r} was excluded, and has yet to join again")
         if not self.is_open:
             raise Refused(f"this service is not a member of {self.name!r}: make this call inside `async with service`")
 
@@ -227,18 +260,15 @@ class Member:
             self.watch = await self.caller.watches.of(self.name)
             self.watch.entries |= self.entries.required
             self._last_own_request, self.members, self.is_open = self.watch.last_request, (), True
+            self._exclusion = ""
             self.gate.replicas_replaced()
             try:
                 for initialise in self.on_create if self.group.brought_state else ():
                     await initialise()
                 self._dispatch(await anext(self.group))
-                async with in_background(self._read, lambda: self.until(lambda: False, topic=ENDING), *self.background):
-                    try:
-                        yield
-                    except Exception as error:
-                        if is_lock_loss(error) and not self.is_logged and self.service.states.keys() - self.expendable:
-                            await self._departure.wait_for_another_holder()
-                        raise
+                works = self._read, lambda: self.until(lambda: False, topic=ENDING), *self.background
+                async with in_background(*map(_outside_sessions, works)), self.keeping_the_last_state():
+                    yield
             finally:
                 self.replies.flush()
                 self.is_open = False
@@ -248,6 +278,17 @@ class Member:
                     notify()
                 self.waiters.wake_all()
                 await self.entries.cancel()
+
+    @contextlib.asynccontextmanager
+    async def keeping_the_last_state(self) -> AsyncIterator[None]:
+        """If the block ends with ``LockLost``, stay until the state would survive this member; see ``departure``."""
+        try:
+            yield
+        except Exception as error:
+            has_state = not self.is_logged and self.service.states.keys() - self.expendable
+            if is_lock_loss(error) and has_state and not self.is_away:
+                await self._departure.wait_for_another_holder()
+            raise
 
     def update_ranks(self) -> None:
         """Compute ``members`` from the view of the group, and notify the tools."""
@@ -351,3 +392,13 @@ class Member:
                 self.log.warning(
                     "ignored a message that is not a request", group=self.name, sender=sender, reason=reason
                 )
+
+
+def _outside_sessions(work: Work) -> Work:
+    """A service may be entered in a session's block. What it does for others must not end with that session."""
+
+    async def run() -> None:
+        with inside(()):
+            await work()
+
+    return run

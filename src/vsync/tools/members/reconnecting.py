@@ -4,38 +4,34 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
-from vsync.node import Excluded, Node
+from vsync.node import Excluded
 from vsync.node.values.events import T
+from vsync.tools.members.presence import inside
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import as_process, calls_of
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
 
 
-class ClientOfProcess(Client):
-    """A client that calls as one process only, and never as the node's next one."""
-
-    def __init__(self, node: Node, name: str, caller: Caller) -> None:
-        super().__init__(node, name)
-        self._own = caller
-
-    async def _caller(self) -> Caller:
-        return self._own
-
-
 async def reconnecting(client: Client, wait: Callable[[Caller], Awaitable[T]]) -> T:
-    """Repeat a wait after each exclusion, until the node closes. That of a member ends with its membership.
+    """Repeat a wait after each exclusion, until the node closes.
+
+    That of a member ends with its membership, unless the member rejoins or the wait is in a session's block. Then it
+    continues as a client's.
 
     These waits neither cause the error about lost multicasts, nor take it away from the application's next call.
     """
-    if isinstance(client, Service):
+    if isinstance(client, Service) and not client._member.rejoins and not calls_of(client):
         return await wait(await client._caller())
     sessions = NodeSessions.of(client.node)
     while True:
         caller = Caller.of(await client.node._running())
+        was_member = as_process(client, caller) is client
         try:
-            with caller.repeating():
+            with caller.repeating(), inside(()):  # a session must not repeat a part of the wait as another process
                 return await wait(caller)
         except Excluded:
-            if not caller.process.ended or sessions.is_closed:
+            has_left = was_member and as_process(client, caller) is not client
+            if not (caller.process.ended or has_left) or sessions.is_closed:
                 raise

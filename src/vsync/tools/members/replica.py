@@ -152,9 +152,10 @@ class Replica(Transferable):
         data, outcome = encoded(change) if self._keeps_changes else b"", RAISED
         try:
             result, outcome = call_synchronously(self.data.update, change), APPLIED
-            return raw(result) if request.wants_replies else NOTHING
-        except FAILURES:
-            request._post = self._member.replies.post
+            request._outcome = reply = raw(result) if request.wants_replies else NOTHING
+            return reply
+        except FAILURES as error:
+            request._outcome, request._post = error, self._member.replies.post
             raise
         finally:
             self._keep([outcome + data], request._ask, request.sender)

@@ -15,6 +15,7 @@ from vsync.node import Group, Node, Refused, View
 from vsync.node.client.user_code import synchronous
 from vsync.node.values.events import State
 from vsync.tools.members.member import ENDING, Member
+from vsync.tools.members.rejoining import rejoining
 from vsync.tools.members.rollout import APPLICATION
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import SIGNAL, Client
@@ -34,8 +35,8 @@ class Service(Client):
     be services. A tool that only some members have yet is used once all have it. The services of one process
     handle their events in one order.
 
-    A service joins once. When its process is excluded, the block ends with ``Excluded``, and every later call on the
-    service or its tools raises that too. Make a new service then, as ``vsync.run`` does by calling ``main`` again.
+    By default, a service joins once. When its process is excluded, the block ends with ``Excluded``, and later calls on
+    the service or its tools raise that too. Make a new service then, as ``vsync.run`` does by calling ``main`` again.
 
     Args:
         node: An open node.
@@ -43,17 +44,26 @@ class Service(Client):
         state: The application's own replicated state, as for ``Node.join``. Change it only in entries that are not
             ``async``, and declare them with ``updates=True``.
         credentials: What the group asks of joiners, as for ``Node.join``; see also ``check_joins``.
+        rejoin: After an exclusion, join again and let the block continue, so that a ``Session`` inside it survives.
+            The states are first reset to what they were when the block began, as in a restarted program. Meanwhile,
+            maps, queues, counters and items work as those of a ``Client`` do, and what needs a member raises
+            ``Excluded``.
 
     Attributes:
         states: The states that a joiner gets, by name. Add further ones before the service joins.
 
     Raises:
-        Excluded: From the block: this member has failed, or its replica has diverged.
+        Excluded: From the block: this member has failed or its replica has diverged, and it does not ``rejoin``.
         Refused: From entering the block: this service lacks a tool of the members, or has joined before.
     """
 
-    def __init__(self, node: Node, name: str, *, state: State | None = None, credentials: str = "") -> None:
+    def __init__(
+        self, node: Node, name: str, *, state: State | None = None, credentials: str = "", rejoin: bool = False
+    ) -> None:
+        if not isinstance(rejoin, bool):
+            raise Refused(f"rejoin={rejoin!r} is invalid: pass True or False")
         super().__init__(node, name)
+        self._rejoin = rejoin
         self.credentials = credentials
         self.states: dict[str, State] = {} if state is None else {APPLICATION: state}
         self._member = Member(self)
@@ -179,7 +189,7 @@ class Service(Client):
         self._member.check_not_excluded()
         if self._member.has_joined:
             raise Refused(f"this Service has joined {self.name!r} before, and its state is stale: make a new one")
-        await self._block.enter_async_context(self._member.enter())
+        await self._block.enter_async_context(rejoining(self._member) if self._rejoin else self._member.enter())
         return self
 
     async def __aexit__(self, *error: Any) -> None:
@@ -218,8 +228,8 @@ class Service(Client):
         Raises:
             Excluded: This member has failed.
         """
-        async with contextlib.nullcontext() if self.is_open else self:
-            await self._member.until(lambda: self._is_stopped, topic=ENDING)
+        async with contextlib.nullcontext() if self.is_open or self._member.rejoins else self:
+            await self._member.until_even_if_away(lambda: self._is_stopped, topic=ENDING)
             if self._member.entries.tasks:
                 await asyncio.wait(self._member.entries.tasks)
 
@@ -239,7 +249,7 @@ class Service(Client):
             Refused: The service is not a member, or the condition is ``async``.
             Excluded: This member has failed.
         """
-        await self._member.until(synchronous(is_so))
+        await self._member.until_even_if_away(synchronous(is_so))
 
     async def caught_up(self) -> None:
         """Wait until this member's replicas have every update that had completed before this call.
@@ -283,5 +293,7 @@ class Service(Client):
         return await super()._resolve(entry, by)
 
     async def _caller(self) -> Caller:
+        if self._member.is_away:
+            return Caller.of(await self.node._running())
         self._member.check_not_excluded()
         return self._member.caller if hasattr(self._member, "caller") else await super()._caller()

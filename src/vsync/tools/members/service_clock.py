@@ -74,6 +74,7 @@ class ServiceClock:
         self._planned = self._late = math.inf  # by the loop's clock: when this round ends, and when it counts no longer
         self._is_due_earlier = asyncio.Event()
         member.background.append(self._keep_counting)
+        member.on_rejoin.append(self._end_round)
 
     def now(self) -> float:
         """Return the reading, on the assumption that the current round will count."""
@@ -84,11 +85,14 @@ class ServiceClock:
         if deadline + self._lost_seconds < self._planned:
             self._is_due_earlier.set()
 
+    def _end_round(self) -> None:
+        self._planned = self._late = math.inf
+
     async def _keep_counting(self) -> None:
         time, member, patience = asyncio.get_running_loop().time, self._member, PATIENCE_SECONDS
         while True:
             while not any(each().in_order for each in self.deadlines):
-                self._planned = self._late = math.inf
+                self._end_round()
                 await self._sleep(None)
             began = time()
             self._planned, self._late = began + ROUND_SECONDS_MAX, began + ROUND_SECONDS_MAX + patience

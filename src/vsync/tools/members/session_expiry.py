@@ -49,6 +49,12 @@ class SessionExpiry:
         if self._is_watching and owner not in self._watched:
             self._watched[owner] = asyncio.create_task(self._notice(owner))
 
+    def renew(self, owner: str) -> None:
+        """Stop timing the absence of a session, and look for its group again."""
+        if owner in self._watched:
+            self._forget(owner).cancel()
+            self.note(owner)
+
     async def _keep_expiring(self) -> None:
         await self._member.until(lambda: self._member.group.view.rank == 0)
         self._is_watching = True
@@ -61,7 +67,7 @@ class SessionExpiry:
                     self._expire(owner)
         finally:
             self._is_watching = False
-            for task in (*self._watched.values(), *self._releasing):
+            for task in (*map(self._forget, list(self._watched)), *self._releasing):
                 task.cancel()
 
     async def _notice(self, owner: str) -> None:
@@ -88,9 +94,7 @@ class SessionExpiry:
             return None
         if owner in self._releasing.values():
             raise Refused("it has expired")
-        if owner in self._watched:
-            self._forget(owner).cancel()
-            self.note(owner)
+        self.renew(owner)
         return self._items_of(owner)
 
     def _expire(self, owner: str) -> None:

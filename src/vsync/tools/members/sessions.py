@@ -11,6 +11,9 @@ on something exclusive (``guard``) is interrupted before anybody else can get th
 A process at a daemon can freeze while its node runs on. The daemon then ends the group once the process has been silent
 for the timeout, and tells both sides that the session is over (``vsync.node.server.memberships``).
 
+The calls inside the block of a ``Session`` are repeated until it is back or lost (``session_calls``). A session that is
+closed while its node is away stays in the background, and has its holdings released as soon as the node is back.
+
 Each process also has a session with the timeout 0, which ends with it. It has the locks and leadership for which no
 other is given, a worker's place in line, and everything that a client of release 8f337303 holds.
 
@@ -23,6 +26,7 @@ import asyncio
 import contextlib
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from itertools import compress
 from typing import Any, Final, Self
 
 from vsync.errors import VsyncError
@@ -33,7 +37,8 @@ from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values import calls
 from vsync.tools.members.departure import LockLost
-from vsync.tools.members.presence import PRESENCE, RENEW, name_of, session_name
+from vsync.tools.members.presence import PRESENCE, RENEW, name_of, session_name, site_of
+from vsync.tools.members.session_calls import SessionBlock
 from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.background import RETRY_SECONDS, DetachedTasks, in_background
 from vsync.tools.rpc.caller import Caller
@@ -60,6 +65,7 @@ class SessionKeeper:
         self.process = process  # the last one whose membership all services know of
         self.ended = self._closing = ""
         self.on_loss: Callable[[], object] = lambda: None
+        self.on_end: Callable[[], object] = lambda: None
         self.ended_error: type[Excluded] = Excluded  # what a call raises that finds it ended
         self.unlogged: dict[str, object] = {}  # by service without a log: the system and the group that have its keys
         # For how long its process may be frozen at a daemon; with None, until that excludes it.
@@ -73,7 +79,11 @@ class SessionKeeper:
         self._watching_lease = contextlib.ExitStack()
         self._timer: asyncio.TimerHandle | None = None
         self._keeping: asyncio.Task[None] | None = None
+        self._releasing: asyncio.Task[None] | None = None
+        self._is_closed = False  # whether ``close`` has returned; the release may go on in the background
+        self._lacks_members = False  # whether the release waits for a service to restart
         self._tasks = DetachedTasks()
+        self._until_the_end: list[asyncio.Task[None]] = []
         self._unfinished: set[asyncio.Task[None]] = set()
         self._waiters = Waiters()
 
@@ -94,8 +104,24 @@ class SessionKeeper:
 
     async def use(self, service: str, item: str, release: Release) -> None:
         """Prepare to hold something in an item. Raises as a call does."""
+        if self._is_closed:
+            raise self.ended_error(self.ended or self._closing)
         await self._look_for_older_members(await self.ready(), service)
+        self.add_holding(service, item, release)
+
+    def add_holding(self, service: str, item: str, release: Release) -> None:
+        """Renew the session at a service from now on, and release this item when it is closed."""
         self._holdings.setdefault(service, {})[item] = release
+
+    def remove_holding(self, service: str, item: str) -> None:
+        """Leave what the session has in an item to its timeout."""
+        del self._holdings[service][item]
+        if not self._holdings[service]:
+            del self._holdings[service]
+
+    def holds_something_at(self, service: str) -> bool:
+        """Whether the session has used a service for holding anything."""
+        return service in self._holdings
 
     async def notice_lost_state(self, caller: Caller, service: str) -> None:
         """End the session if the service has begun again without its keys. Raises as a call does."""
@@ -147,24 +173,32 @@ class SessionKeeper:
         task.add_done_callback(self._unfinished.remove)
         return task
 
+    def keep_running(self, work: Coroutine[Any, Any, None]) -> None:
+        """Run work in the background until the session ends."""
+        self._until_the_end.append(self._tasks.start(work))
+
     async def close(self) -> None:
-        """End the session, and have what it holds released at once. If that fails, its timeout does it."""
+        """Have what the session holds released, and end it. If that has to wait, it goes on in the background."""
         self._closing = "the session was closed"
+        if self.ended:
+            return
+        self._releasing = self._releasing or self._tasks.start(self._release_and_end())
         try:
-            if not self.ended and not self.is_in_doubt():
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(CLOSE_SECONDS):
-                        await self._release()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(CLOSE_SECONDS):
+                    await self._waiters.until(lambda: self.ended or self.is_in_doubt() or self._lacks_members)
         finally:
-            self.end(self._closing)
+            self._is_closed = True
+            self._review()
 
     def end(self, reason: str) -> None:
         """Stop keeping the session. The members release what it holds after its timeout."""
         if not self.ended:
             self.ended = reason
-            if self._keeping:
-                self._keeping.cancel()
+            for task in filter(None, (self._keeping, self._releasing, *self._until_the_end)):
+                task.cancel()
             self._review()
+            self.on_end()
 
     # -- Keeping it -----------------------------------------------------------------------------
 
@@ -246,7 +280,7 @@ class SessionKeeper:
             while items is None and self._is_overdue():
                 await asyncio.sleep(RETRY_SECONDS)
                 items = await self._renew_at(caller, service)
-            if self._is_overdue() and self._holdings[service].keys() - (items or ()):
+            if self._is_overdue() and self._holdings.get(service, {}).keys() - (items or ()):
                 raise _Expired(f"the session has expired at {service!r}")
 
     async def _renew_at(self, caller: Caller, service: str) -> list[str] | None:
@@ -270,13 +304,38 @@ class SessionKeeper:
         else:
             self._with_older_members.add(service)
 
+    # -- Closing it -----------------------------------------------------------------------------
+
+    async def _release_and_end(self) -> None:
+        try:
+            with contextlib.suppress(TimeoutError, VsyncError):
+                if self.is_in_doubt():
+                    await self._confirm()
+                # The members do not time a session whose group exists, so it must not stay for ever.
+                async with asyncio.timeout(max(self._timeout, CLOSE_SECONDS)):
+                    await self._release()
+        finally:
+            self.end(self._closing)
+
     async def _release(self) -> None:
         if self._unfinished:
             await asyncio.wait(self._unfinished)
         self._interrupt()
-        for release in [each for items in self._holdings.values() for each in items.values()]:
-            with contextlib.suppress(VsyncError):
-                await release(Caller.of(self.process), self.name)
+        releases = [each for items in self._holdings.values() for each in items.values()]
+        while releases := list(compress(releases, await asyncio.gather(*map(self._is_left_after, releases)))):
+            self._lacks_members = True
+            self._waiters.wake()
+            await asyncio.sleep(RETRY_SECONDS)
+
+    async def _is_left_after(self, release: Release) -> bool:
+        """Try a release, and return whether it has to be tried again."""
+        caller = await self.ready()
+        try:
+            with caller.repeating():
+                await release(caller, self.name)
+        except VsyncError as error:
+            return isinstance(error, Unanswered) or bool(caller.process.ended)
+        return False
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -286,7 +345,8 @@ class SessionKeeper:
 
     def _is_overdue(self) -> bool:
         """Whether a member may have ended the session, if it has been in doubt until now."""
-        return bool(self._with_older_members) or asyncio.get_running_loop().time() + 1e-6 >= self._deadline
+        has_older_members = not self._with_older_members.isdisjoint(self._holdings)
+        return has_older_members or asyncio.get_running_loop().time() + 1e-6 >= self._deadline
 
     def _trust(self, leased: float) -> None:
         """Note that the process was in the group at this time, or later."""
@@ -297,7 +357,7 @@ class SessionKeeper:
         """Interrupt the guarded blocks if that is due, or plan it.  Spec: Ownership!LoseLease, Tick."""
         if self._timer:
             self._timer.cancel()
-        if self.ended or (self.is_in_doubt() and self._is_overdue()):
+        if self.ended or self._is_closed or (self.is_in_doubt() and self._is_overdue()):
             self._interrupt()
         elif self.is_in_doubt():
             self._timer = asyncio.get_running_loop().call_at(self._deadline, self._review)
@@ -320,8 +380,13 @@ class Session:
     """The owner of ephemeral keys, taken jobs, locks and leadership, for the duration of an ``async with`` block.
 
     A session survives an interruption, even an exclusion, if the node is back well within the timeout: allow a few
-    seconds for rejoining. The end of the block releases what it holds. If its holder fails, or has no lease then, that
-    happens after the timeout.
+    seconds for rejoining. The end of the block releases what it holds, at once or as soon as the node is back. If its
+    holder fails, that happens after the timeout.
+
+    A call of a map, counter, queue, board, configuration, schedule or item inside the block, or in a task that was
+    started there, waits until the session is back or lost. A read is repeated. A write takes effect exactly once and
+    returns its first result, even if the service restarts from its logs. Only ``LockLost`` or a cancellation leaves its
+    outcome unknown. While a member runs vsync 0.3.0 or older, a write fails as it does outside a session.
 
     Args:
         node: An open node.
@@ -330,7 +395,8 @@ class Session:
     Raises:
         LockLost: From the block: the node has been without a majority for about the timeout. This interrupts the block
             at its next ``await``, before anything is released, unless this process is paused. Or the process has been
-            paused for the timeout. Or a service without a log has begun again without its keys.
+            paused for the timeout. Or a service to which the session has written has lost its state, or has begun a
+            new era.
         Refused: An argument is invalid, or the session was used before.
     """
 
@@ -357,15 +423,16 @@ class Session:
     async def _running(self) -> AsyncIterator[None]:
         sessions = NodeSessions.of(self.node)
         self._keeper = keeper = sessions.open[self] = SessionKeeper(await self.node._running(), self.node, self.timeout)
+        keeper.on_end = lambda: sessions.open.pop(self)
         try:
             await keeper.ready()
             async with keeper.guard("rely on its session"):
                 keeper.ended_error = LockLost  # a call in the block may notice the loss before the guard interrupts it
-                yield
+                with SessionBlock(keeper, self.node).entered():
+                    yield
         finally:
             if not keeper.ended:  # it is closed, not lost
                 keeper.ended_error = Excluded
-            sessions.open.pop(self, None)
             await keeper.close()
 
 
@@ -393,7 +460,7 @@ class NodeSessions:
     async def choose(self, given: Session | None, service: str, item: str, *, is_guarded: bool) -> SessionKeeper:
         """Return the session that a caller has passed, or else the default one. Raises ``Refused``."""
         if given is not None:
-            if not isinstance(given, Session) or not given._keeper or _site_of(given.node) != _site_of(self.node):
+            if not isinstance(given, Session) or not given._keeper or site_of(given.node) != site_of(self.node):
                 raise Refused("this call needs a session of its own node: use `async with Session(node) as session`")
             return given._keeper
         process = await self.node._running()
@@ -416,14 +483,9 @@ class NodeSessions:
 
     def abort(self) -> None:
         self.is_closed = True
-        for each in self.open.values():
+        for each in list(self.open.values()):
             each.end("the node is closed")
 
     def _report(self, reason: str) -> None:
         Log(self.node.settings.address or self.node.settings.socket).warning("a session has ended", reason=reason)
         self.node._restart_application(LockLost(reason))
-
-
-def _site_of(node: Node) -> tuple[str, str]:
-    """What a node has in common with those that it spawns."""
-    return node.settings.address, node.settings.socket

@@ -1,7 +1,8 @@
 """The states of all tools of a service, as one state of its group.
 
 As a stream, it is the list of their names, and then the chunks of each, up to an empty one. A chunk that could be taken
-for that end follows an escape. Whole, for a joiner of an older release, it is a map of their bytes.
+for that end follows an escape. The ``optional`` states follow in the same form, where release 0.3.0 no longer reads.
+Whole, for a joiner of an older release, it is a map of their bytes.
 
 Spec: StateStream.
 Paper: Birman and Joseph 1987, section 3.8.
@@ -58,7 +59,10 @@ class ServiceState(Transferable):
         self._member = member
 
     async def save_whole(self) -> bytes:
-        return encoded({name: await state.save_whole() for name, state in self._states().items()})
+        states = self._states()
+        if not self._member.service._has_own_save:  # otherwise every joiner gets its state in this form
+            states = {name: state for name, state in states.items() if name not in self._member.optional}
+        return encoded({name: await state.save_whole() for name, state in states.items()})
 
     def chunks_for(self, joiner: Address) -> Chunks:
         prefetch = self._member.prefetch
@@ -68,14 +72,16 @@ class ServiceState(Transferable):
 
     async def save_chunks(self, instead: Mapping[Any, Chunks | None] = {}) -> Chunks:
         states = self._states()
-        yield encoded(list(states))
-        for state in states.values():
-            async with contextlib.aclosing(instead.get(state) or state.save_chunks()) as chunks:
-                async for chunk in chunks:
-                    if chunk in _SPECIAL:
-                        yield ESCAPE
-                    yield chunk
-            yield END
+        optional = {name: states.pop(name) for name in sorted(self._member.optional) if name in states}
+        for part in (states, optional) if optional else (states,):
+            yield encoded(list(part))
+            for state in part.values():
+                async with contextlib.aclosing(instead.get(state) or state.save_chunks()) as chunks:
+                    async for chunk in chunks:
+                        if chunk in _SPECIAL:
+                            yield ESCAPE
+                        yield chunk
+                yield END
 
     async def load_whole(self, data: bytes) -> None:
         given = decoder_of(dict[str, bytes])(data)
@@ -87,13 +93,20 @@ class ServiceState(Transferable):
             while (chunk := await anext(chunks)) != END:
                 yield await anext(chunks) if chunk == ESCAPE else chunk
 
+        async def load_next(state: Transferable | None) -> None:
+            async with contextlib.aclosing(of_one_state()) as own:
+                if state:
+                    await state.load_chunks(own)
+                async for _ in own:  # what the state did not read
+                    pass
+
         names = decoder_of(list[str])(await anext(chunks))
         states = self._states_named(names)
         for name in names:
-            async with contextlib.aclosing(of_one_state()) as own:
-                await states[name].load_chunks(own)
-                async for _ in own:  # what the state did not read
-                    pass
+            await load_next(states[name])
+        for name in decoder_of(list[str])(await anext(chunks, encoded([]))):
+            is_known = name in self._member.optional
+            await load_next(transferable(self._member.transient[name], name) if is_known else None)
 
     def confirmation(self) -> Confirm:
         return self._member.doubts.settlement()

@@ -50,6 +50,7 @@ class UpgradedMembers:
         for upgrade in Upgrade:
             member.add_entry(upgrade.value, Entry(handler=partial(self._confirm, upgrade), body=int), "abcast")
         member.on_views.append(lambda view: self._forget_those_who_left())
+        member.on_rejoin.append(self._confirmed.clear)
 
     def are_all(self, upgrade: Upgrade = Upgrade.AFTER_0_2) -> bool:
         """Whether that covers the current view."""

@@ -17,6 +17,7 @@ The calling side:
 - ``replies``: the decision that a call is complete (a number of replies, ``ALL`` or ``QUORUM``), and whether it returns
   or raises ``Unanswered`` or ``EntryFailed``.
 - ``batches``: consecutive updates that are awaited together. The member's half is ``members.reply_batch``.
+- ``updates``: one update of replicated data, which returns when all members have applied and logged it.
 - ``barriers``: a round to all members, after which they have applied and logged what the caller knows of.
 - ``filters``: ``filtering``, which screens the replies, direct messages and news that reach a process; ``filter_chain``
   holds these filters and applies them.

@@ -166,6 +166,17 @@ class Client:
         return Caller.of(await self.node._sending_process())
 
 
+class ClientOfProcess(Client):
+    """A client that calls as one process only, and never as the node's next one."""
+
+    def __init__(self, node: Node, name: str, caller: Caller) -> None:
+        super().__init__(node, name)
+        self._own = caller
+
+    async def _caller(self) -> Caller:
+        return self._own
+
+
 def checked_client(client: Client) -> Client:
     """Return the first argument of a tool, or raise ``Refused``."""
     if type(client).__module__.startswith("vsync.blocking"):

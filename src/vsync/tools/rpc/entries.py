@@ -74,6 +74,11 @@ def mismatch(entries: dict[str, Primitive | None], entry: str, kind: str) -> str
     return "" if kind in allowed else f"{entry!r} requires {' or '.join(map(str, allowed))}, not {kind}"
 
 
+def reason_of(error: BaseException) -> str:
+    """Return the text with which a member answers a request whose entry has raised this."""
+    return str(error) if isinstance(error, VsyncError) else repr(error)
+
+
 class Entries:
     """The entries, filters and tasks of one member. The tools' own entries bypass the filters.
 
@@ -192,7 +197,7 @@ class Entries:
         is_reported = request.wants_replies and not request.is_answered
         try:
             request._process.raise_if_ended()
-            request.refuse(str(error) if is_deliberate else repr(error))
+            request.refuse(reason_of(error))
         except Excluded:
             return
         if not (is_deliberate and is_reported) and not isinstance(error, Excluded):

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Generic, Literal
 
+from msgspec import Raw
+
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process, validated_route
 from vsync.node.values.events import Refused, T
@@ -33,6 +35,7 @@ class Request(Generic[T]):
 
     body: T
     _instead_of: Address | None = None  # the member from which a migration has passed it on
+    _outcome: Raw | BaseException | None = None  # the result or the error of an update, once the data has seen it
 
     def __init__(
         self, ask: Ask, sender: Address, members: tuple[Address, ...], process: Process, service: str = ""

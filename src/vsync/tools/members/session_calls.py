@@ -1,0 +1,380 @@
+"""Calls of the data tools inside a session's block: each is repeated until the session is back or lost.
+
+An attempt fails when the node is excluded, or when all members of the service have failed. The next one is made by the
+node's next process, or to the next members. A read is simply made again. A write has a number, by which the members
+recognize a repetition (``results``), so it takes effect once and returns its first result.
+
+A session that has written to a service is lost if the members no longer know it: the service has lost its state, or has
+begun a new era. The holder asks after each change of the members, before it trusts another answer of theirs.
+
+Spec: SessionWrites (Floor, FitsWindow, Call, Send, Return, Cancel, Lose).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import OrderedDict
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from itertools import count
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from vsync.messages import Primitive
+from vsync.node import Excluded, Node
+from vsync.node.host.log import Log
+from vsync.node.host.waiters import Waiters
+from vsync.node.values.bodies import checked_decoder_of
+from vsync.node.values.events import T
+from vsync.tools.members.departure import LockLost
+from vsync.tools.members.presence import ENCLOSING, inside, site_of
+from vsync.tools.members.results import CHECK, FORGET, OPEN, RESULTS, WINDOW, WRITE, Open, Refusal, Write, refusal_in
+from vsync.tools.members.service import Service
+from vsync.tools.members.upgrades import NotUpgraded
+from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.barriers import caught_up_everywhere
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.client import ANY, Client, ClientOfProcess
+from vsync.tools.rpc.envelopes import raw
+from vsync.tools.rpc.group_watches import GroupWatch
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.updates import Subject, update_everywhere
+from vsync.types import Address
+
+if TYPE_CHECKING:
+    from vsync.tools.members.sessions import SessionKeeper
+
+CHECK_SECONDS: Final = 1
+"""How often an idle holder looks whether the members of a service have changed. That sends no message."""
+WARN_SECONDS: Final = 10
+"""A call that has waited so long for members says so in the log."""
+
+Attempt = Callable[[Client], Awaitable[T]]
+"""Makes a call once, through the client that it is given."""
+Roster = tuple[GroupWatch, tuple[Address, ...]]
+"""A group as one process watches it, and its members at some time."""
+
+
+async def repeated(client: Client, attempt: Attempt[T]) -> T:
+    """Make a call that does no harm if it is made twice. Inside a session's block, repeat it until it is answered."""
+    if calls := calls_of(client):
+        return await calls.read(client, attempt)
+    if isinstance(client, Service) and client._member.is_away:
+        return await attempt(as_process(client, await client._caller()))
+    return await attempt(client)
+
+
+def calls_of(client: Client) -> ServiceCalls | None:
+    """Return the calls to a client's service in the innermost enclosing session of its node, if there is one."""
+    if not isinstance(client, ClientOfProcess):  # whoever has chosen a process does its own repeating
+        for block in reversed(ENCLOSING.get()):
+            if block.covers(client.node):
+                return block.calls_to(client.name)
+    return None
+
+
+def as_process(client: Client, caller: Caller) -> Client:
+    """Return a client that calls as this process only: the service itself, if that is a member as this process."""
+    if isinstance(client, Service) and client._member.serves(caller):
+        return client
+    return ClientOfProcess(client.node, client.name, caller)
+
+
+class SessionBlock:
+    """The block of one ``Session``, as the calls inside it see it."""
+
+    def __init__(self, session: SessionKeeper, node: Node) -> None:
+        self.session = session
+        self._site, self._loop = site_of(node), asyncio.get_running_loop()
+        self._services: dict[str, ServiceCalls] = {}
+        self._limits: dict[asyncio.Timeout, None] = {}  # of the calls in progress
+        self._loss = ""  # why the session is lost
+        self._has_ended = False
+        self._writes = 0  # how many are in progress
+        self._waiters = Waiters()
+
+    @contextlib.contextmanager
+    def entered(self) -> Iterator[None]:
+        """Let the calls of this task, and of the tasks that it starts, belong to the session."""
+        try:
+            with self.session.watching(self._note_loss), inside((*ENCLOSING.get(), self)):
+                yield
+        finally:
+            self._has_ended = True
+            if self._writes:  # of other tasks; the members would refuse them once they have forgotten the session
+                self.session.start(self._waiters.until(lambda: not self._writes))
+
+    def covers(self, node: Node) -> bool:
+        """Whether a call of this node belongs to the session. A task may outlast the block, or be in a forked child."""
+        if self._has_ended and not self._loss:
+            return False
+        return site_of(node) == self._site and asyncio.get_running_loop() is self._loop
+
+    def calls_to(self, service: str) -> ServiceCalls:
+        """Return the calls to one service."""
+        if service not in self._services:
+            self._services[service] = ServiceCalls(self, service)
+        return self._services[service]
+
+    async def ready(self) -> None:
+        """Wait until the session is back. Once it is closed, a call that has outlasted it makes a last attempt."""
+        try:
+            await self.session.ready()
+        except LockLost:
+            raise
+        except Excluded:
+            pass
+
+    @contextlib.asynccontextmanager
+    async def writing(self) -> AsyncIterator[None]:
+        """Keep the session from being released during a write."""
+        self._writes += 1
+        try:
+            yield
+        finally:
+            self._writes -= 1
+            self._waiters.wake()
+
+    def lose(self, reason: str) -> NoReturn:
+        """End the session, and raise ``LockLost``.  Spec: SessionWrites!Lose."""
+        self.session.end(reason)
+        raise LockLost(f"this task may no longer rely on its session: {reason}")
+
+    @contextlib.asynccontextmanager
+    async def until_lost(self) -> AsyncIterator[None]:
+        """Interrupt a call with ``LockLost`` when the session is lost. The block's guard does that only in its task."""
+        if not self._loss:
+            limit = asyncio.timeout(None)
+            try:
+                async with limit:
+                    self._limits[limit] = None
+                    yield
+                return
+            except TimeoutError:
+                if not limit.expired():
+                    raise
+            finally:
+                self._limits.pop(limit, None)
+        raise LockLost(f"this task may no longer rely on its session: {self._loss}") from None
+
+    def _note_loss(self) -> None:
+        if not self._loss:
+            self._loss = self.session.cause_of_doubt
+            for limit in self._limits:
+                limit.reschedule(0)
+
+
+class _Window:
+    """The numbers of a session's writes to one service, from the opening on."""
+
+    def __init__(self, first: int) -> None:
+        self.next = first
+        self._pending = OrderedDict[int, None]()
+        self._waiters = Waiters()
+
+    @property
+    def floor(self) -> int:
+        """The first number whose write may still be repeated.  Spec: SessionWrites!Floor."""
+        return next(iter(self._pending), self.next)
+
+    async def begin(self) -> int:
+        """Number a write, and wait until the members may remember it.  Spec: SessionWrites!Call, FitsWindow."""
+        number, self.next = self.next, self.next + 1
+        self._pending[number] = None
+        try:
+            await self._waiters.until(lambda: number < self.floor + WINDOW, queue=self)
+        except BaseException:
+            self.end(number)
+            raise
+        return number
+
+    def end(self, number: int) -> None:
+        """Note that nobody waits for a write any more.  Spec: SessionWrites!Return, Cancel."""
+        del self._pending[number]
+        self._waiters.wake()
+
+
+class ServiceCalls:
+    """The calls of one session to one service."""
+
+    def __init__(self, block: SessionBlock, service: str) -> None:
+        self._block, self._session, self._service = block, block.session, service
+        self._window: _Window | None = None  # while the session is open at the members
+        self._first = 1  # the number with which the next opening begins
+        self._era = 0  # of the cluster, at the opening
+        self._is_reached = False  # whether the service has had members during the session
+        self._checked: Roster | None = None  # the last members that have known the session
+        self._with_older: Roster | None = None  # the last members among which one was of an older release
+        self._asking = asyncio.Lock()  # concurrent calls share one opening, and one check
+
+    async def read(self, client: Client, attempt: Attempt[T]) -> T:
+        """Repeat a call that changes nothing, until members answer it that have not lost the session."""
+
+        async def checked(own: Client) -> T:
+            caller, watch = await self._reach(own)
+            await self._check(caller, watch)
+            result = await attempt(own)
+            if watch.is_gone:  # the answer may be that of a later group, which has not been checked
+                raise Unanswered(f"all members of {watch.name!r} have failed or left")
+            return result
+
+        async with self._block.until_lost():
+            return await self._repeat(client, checked)
+
+    async def write(self, client: Client, entry: str, change: object, returns: Any, *, uniform: bool = True) -> Any:
+        """Apply a change exactly once. Raises ``NotUpgraded`` if an older member prevents that, and nothing is sent."""
+        checked_decoder_of(returns, "the result")
+        body = raw(change)  # once, since the caller may edit the change while this waits
+        failure: Excluded | Unanswered | None = None  # of the last attempt whose outcome is unknown
+
+        async def send(own: Client) -> Any:
+            """Spec: SessionWrites!Send."""
+            nonlocal failure
+            caller, watch, kind = await own._resolve(entry)
+            self._check_era(caller)
+            # A CBCAST has no place in the order of the other requests, so the members could decide differently on it.
+            ordered: Primitive = "abcast" if kind == "cbcast" else kind
+
+            def update() -> Awaitable[Any]:
+                if window is not self._window:
+                    raise NotUpgraded(Refusal.OLDER_MEMBER.value)
+                write = Write(self._session.name, number, window.floor, entry, body)
+                is_uniform, subject = uniform or not watch.is_gated, Subject(entry, change, kind)
+                return update_everywhere(caller, watch, WRITE, write, ordered, returns, uniform=is_uniform, of=subject)
+
+            try:
+                return await self._ask(caller, watch, WRITE, update)
+            except (Excluded, Unanswered) as error:
+                failure = error
+                raise
+            except EntryFailed:
+                if failure:  # a refusal waits for no log, and that of an absent node may still have the last attempt
+                    await caught_up_everywhere(caller, watch)
+                raise
+
+        async with self._block.until_lost(), self._block.writing():
+            window = self._window or await self._repeat(client, lambda own: self._open(own, entry))
+            number = await window.begin()
+            try:
+                return await self._repeat(client, send)
+            except NotUpgraded:
+                if failure:
+                    raise failure from None
+                raise
+            finally:
+                window.end(number)
+
+    # -- Attempts -------------------------------------------------------------------------------
+
+    async def _repeat(self, client: Client, attempt: Attempt[T]) -> T:
+        waits = count(1)
+        while True:
+            await self._block.ready()
+            holder = self._session.process
+            caller = Caller.of(await client.node._running())  # another process, if the node was spawned
+            own = as_process(client, caller)
+            try:
+                with caller.repeating(), inside(()):
+                    return await attempt(own)
+            except Excluded:
+                has_left = own is client and as_process(client, caller) is not client
+                if self._session.ended or not (caller.process.ended or holder.ended or has_left):
+                    raise
+            except Unanswered as error:
+                have_failed = error.replies.failed or not error.replies.members
+                if self._session.ended or not have_failed or not self._waits_for_members(client):
+                    raise
+                if next(waits) == round(WARN_SECONDS / RETRY_SECONDS):
+                    event = "a call in a session waits for a service that has no members"
+                    Log(client.node.address).warning(event, group=self._service)
+                await asyncio.sleep(RETRY_SECONDS)
+
+    def _waits_for_members(self, client: Client) -> bool:
+        """A service that the session has never reached may not exist at all, and nothing has been sent to it."""
+        is_known = self._is_reached or self._session.holds_something_at(self._service) or isinstance(client, Service)
+        return is_known or client._waits_for_members
+
+    async def _reach(self, own: Client) -> tuple[Caller, GroupWatch]:
+        caller = await own._caller()
+        watch = await caller.watches.of(self._service)
+        self._is_reached = True
+        return caller, watch
+
+    async def _ask(self, caller: Caller, watch: GroupWatch, entry: str, send: Callable[[], Awaitable[T]]) -> T:
+        """Send a request until it comes in a view that is confirmed. Raises ``NotUpgraded``, or loses the session."""
+        window = self._window
+        while True:
+            await caller.process.wait_for_capacity((watch.address,))
+            try:
+                return await send()
+            except EntryFailed as error:
+                refusal = refusal_in(error, entry)
+                if refusal is None:
+                    raise
+                if refusal is Refusal.UNCONFIRMED:
+                    continue
+                if refusal is Refusal.OLDER_MEMBER:
+                    self._note_older_member((watch, error.replies.members))
+                elif window is self._window:  # otherwise the holder itself has given that opening up
+                    self._block.lose(f"{self._service!r} has lost its state, begun a new era, or let it expire")
+                raise NotUpgraded(refusal.value) from None
+
+    # -- The session at the members -------------------------------------------------------------
+
+    async def _open(self, own: Client, entry: str) -> _Window:
+        caller, watch = await self._reach(own)
+        await own._resolve(entry)  # a write to an item that does not exist is refused before anything is sent
+        async with self._asking:
+            if self._window:
+                return self._window
+            roster, opening = _roster_of(watch), Open(self._session.name, self._first)
+            if roster == self._with_older:
+                raise NotUpgraded(Refusal.OLDER_MEMBER.value)
+            await self._ask(caller, watch, OPEN, lambda: update_everywhere(caller, watch, OPEN, opening, "abcast", ANY))
+            self._window = window = _Window(opening.floor)
+            self._checked, self._era = roster, caller.process.era
+            self._session.add_holding(self._service, RESULTS, self._release)
+            self._session.keep_running(self._keep_checking(window))
+            return window
+
+    async def _check(self, caller: Caller, watch: GroupWatch) -> None:
+        """Lose the session if it has written here, and the present members do not know that."""
+        self._check_era(caller)
+        if not self._window or _roster_of(watch) == self._checked:
+            return
+        async with self._asking:
+            roster, name = _roster_of(watch), self._session.name
+            if self._window and roster != self._checked:
+                with contextlib.suppress(NotUpgraded):
+                    await self._ask(caller, watch, CHECK, lambda: caller.ask(watch, CHECK, name, "abcast", "all"))
+                self._checked = roster
+
+    def _check_era(self, caller: Caller) -> None:
+        """A forced quorum does not change the members' memory at once, and without a log it never does."""
+        if self._window and caller.process.era > self._era:
+            self._block.lose("the cluster has begun a new era")
+
+    async def _keep_checking(self, window: _Window) -> None:
+        """Tell a holder that makes no calls of the loss, too."""
+
+        while self._window is window and not self._session.ended:
+            await asyncio.sleep(CHECK_SECONDS)
+            with contextlib.suppress(Excluded, Unanswered):
+                caller = await self._session.ready()
+                with caller.repeating():
+                    await self._check(caller, await caller.watches.of(self._service))
+
+    def _note_older_member(self, roster: Roster) -> None:
+        """The memory may be lost through that member, so the session is opened again after it has left."""
+        self._with_older = roster
+        if self._window:
+            self._first, self._window = self._window.next, None
+            self._session.remove_holding(self._service, RESULTS)
+
+    async def _release(self, caller: Caller, session: str) -> None:
+        self._window = None
+        watch = await caller.watches.of(self._service)
+        await self._ask(caller, watch, FORGET, lambda: update_everywhere(caller, watch, FORGET, session, "abcast", ANY))
+
+
+def _roster_of(watch: GroupWatch) -> Roster:
+    return watch, tuple(watch.members)

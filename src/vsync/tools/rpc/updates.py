@@ -1,0 +1,77 @@
+"""Updates of replicated data: a request to all members that returns when they have applied and logged it.
+
+Spec: RecoveryGroup (Answer), if the service has a log.
+Paper: Birman and Joseph 1987, section 3.6.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextvars import ContextVar
+from typing import Any, Final, NamedTuple
+
+from vsync.messages import Primitive
+from vsync.node.host.log import Log
+from vsync.node.values.bodies import UNREADABLE, checked_decoder_of
+from vsync.node.values.events import Excluded
+from vsync.tools.rpc.barriers import caught_up_everywhere
+from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.group_watches import GroupWatch
+from vsync.tools.rpc.replies import Replies, Unanswered
+
+ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
+"""Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
+
+
+class Subject(NamedTuple):
+    """An update as the application has made it: the entry of its item, the change, and the item's multicast."""
+
+    entry: str
+    change: object
+    kind: Primitive
+
+
+async def update_everywhere(
+    caller: Caller,
+    watch: GroupWatch,
+    entry: str,
+    change: object,
+    kind: Primitive,
+    returns: Any,
+    *,
+    uniform: bool = True,
+    of: Subject | None = None,
+) -> Any:
+    """Send an update at once, wait until all members have applied and logged it, and return its result.
+
+    If the request only carries the update ``of`` an item, errors and warnings name that one.
+    """
+    decode = checked_decoder_of(returns, "the result")
+    batch = caller.batches.ask(watch, entry, change, kind, uniform=uniform)
+    await batch.waiting[index := len(batch.waiting) - 1]
+    if batch.results:
+        try:
+            return decode(batch.results[index])
+        except UNREADABLE:
+            pass  # reported below
+    if not batch.is_over:
+        raise Excluded(caller.process.ended)
+    call, subject = batch.single(index, returns), of or Subject(entry, change, kind)
+    if 0 < len(call.replies.failed) < len(call.replies.members):
+        # A failed member's log could still restart the group without this update, or without what its error shows.
+        await caught_up_everywhere(caller, watch)
+    replies = call.result(f"{subject.entry!r} of {watch.name!r}")
+    if not replies:
+        raise Unanswered(f"{subject.entry!r} was applied, but the members failed before they sent its result", replies)
+    if subject.kind != "cbcast" and _differ(replies):
+        name = subject.entry.removeprefix("update ")
+        results = {str(sender): repr(body)[:200] for body, sender in replies}
+        Log(caller.process.settings.address).warning("the replicas give different results", item=name, of=results)
+        if report := ON_DIFFERENT_RESULTS.get():
+            report(name, subject.change, replies)
+    return replies[0].body
+
+
+def _differ(replies: Replies) -> bool:
+    first = replies[0].body
+    return any(each.body != first and repr(each.body) != repr(first) for each in replies)  # NaN is not equal to itself
