@@ -2,12 +2,19 @@
 
 import ast
 import asyncio
+import importlib.util
+import sys
+from random import Random
 
 import pytest
 
 from models.node.dad1e19e import console
 from support.previous_release import command_of_previous_release
+from vsync.node.client.state import paced, run_synchronously
+from vsync.node.values.bodies import decoder_of, encoded
 from vsync.testing.local import PYTHON, LocalCluster
+from vsync.tools.data import queue_data
+from vsync.tools.data.hosted import Signals
 
 OLD, NEW = 1, 2
 REFUSED = "finish the upgrade first"
@@ -83,3 +90,50 @@ def test_the_replicas_of_both_releases_agree_and_the_old_log_opens(tmp_path) -> 
             assert not any(b"Traceback" in each or b"different results" in each for each in cluster.errors.values())
 
     asyncio.run(asyncio.wait_for(run(), 120))
+
+
+class NoTimers:
+    def begin(self, key: str, version: int, seconds: float) -> None: ...
+
+    def end(self, key: str) -> None: ...
+
+
+def random_change(chance: Random, data: queue_data.QueueData) -> queue_data.Change:
+    """One of those that new processes send while an old member is there."""
+    ticket, owner, key = f"t{chance.randrange(4)}", chance.choice("xy"), chance.choice(["", "", "k", "l"])
+    job = chance.choice([b"\1", b"\2"]), chance.randrange(3), chance.randrange(3), key
+    due = [(f"job {id}", each.job.place) for id, each in data.delayed.items()]
+    due += [(f"key {key}", each.id) for key, each in data.remembered.items()]
+    return chance.choice(
+        [
+            queue_data.TimedPut(*job, chance.choice([0, 1]), 5 if key else 0),
+            queue_data.Take(ticket, owner),
+            queue_data.TakeInSession(ticket, owner, "z"),
+            queue_data.Settle(ticket, chance.choice(["done", "failed", "unused"])),
+            queue_data.GiveBack(ticket),
+            queue_data.Fail(ticket, chance.choice([0, 1]), "an error"),
+            queue_data.Reap(chance.choice("xyz")),
+            chance.choice([queue_data.Retry, queue_data.Discard])(chance.choice([0, *data.failed])),
+            queue_data.Expire(chance.sample(due, min(len(due), 1)), 700),
+        ]
+    )
+
+
+@pytest.mark.slow
+def test_both_releases_apply_the_changes_of_a_queue_alike(tmp_path, monkeypatch) -> None:
+    """Now and then, each continues from a checkpoint of the other."""
+    command_of_previous_release(tmp_path, "", "dad1e19e")
+    spec = importlib.util.spec_from_file_location("old_queue_data", tmp_path / "src/vsync/tools/data/queue_data.py")
+    monkeypatch.setitem(sys.modules, spec.name, released := importlib.util.module_from_spec(spec))
+    spec.loader.exec_module(released)
+    chance = Random(0)
+    old, new = (module.QueueData(Signals(), NoTimers()) for module in (released, queue_data))
+    for _ in range(40):
+        for _ in range(100):
+            change = random_change(chance, new)
+            assert encoded(new.update(change)) == encoded(old.update(decoder_of(released.Change)(encoded(change))))
+            assert new.read(None) == old.read(None)
+        saved = new.checkpoint(), old.checkpoint()
+        old, new = (module.QueueData(Signals(), NoTimers()) for module in (released, queue_data))
+        for data, chunks in zip((old, new), saved, strict=True):
+            run_synchronously(data.restore(paced(chunks)))

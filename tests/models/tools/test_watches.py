@@ -57,15 +57,14 @@ async def test_a_watch_that_keeps_up_is_not_compacted(live: Live) -> None:
     """Not by a burst, nor by large transactions in a row; at a member and a client; and however long it has waited."""
     (a,), client = await services(live, build, 1)
     keys = [f"{prefix}/{number}" for prefix in "ab" for number in range(20)]
-    handles = a.tool, build(client)
-    busy = [following(map.watch(), 81) for map in handles]
-    quiet = [following(map.watch("quiet"), 1) for map in handles]
-    await asyncio.sleep(95)
-    await asyncio.gather(*(a.tool.put(key, 1) for key in keys), a.tool.delete_prefix("a"), a.tool.delete_prefix("b"))
-    await a.tool.put("quiet", 1)
-    for records in await asyncio.gather(*busy):
-        assert [record.revision for record in records] == list(range(1, 82))
-    assert await asyncio.gather(*quiet) == [[("quiet", 1, 81)]] * 2
+    for map, start in ((a.tool, 0), (build(client), 82)):
+        busy, quiet = following(map.watch(), 81), following(map.watch("quiet"), 1)
+        await asyncio.sleep(95)
+        await asyncio.gather(*(a.tool.put(key, 1) for key in keys), *(a.tool.delete_prefix(each) for each in "ab"))
+        await a.tool.put("quiet", 1)
+        assert [record.revision - start for record in await busy] == list(range(1, 82))
+        assert await quiet == [("quiet", 1, start + 81)]
+        await a.tool.delete("quiet")
 
 
 @one_node
@@ -94,6 +93,7 @@ def test_a_reader_gets_all_changes_or_is_told_and_backlogs_are_bounded(seed: int
     chance, data, changes = Random(seed), MapData(Signals(), 4, None), []
     cursors, served, compacted = dict.fromkeys(["", "a", "ab", "b"], 0), 0, 0
     data.read(Since("quiet", 0))
+    data.history.backlogs.end_period(0, lambda prefix: False)  # its reader has yet to begin waiting
     for _ in range(300):
         for _ in range(chance.choice((1, 1, 5, 30))):
             keys = ["".join(chance.choices("ab", k=chance.randint(1, 3))) for _ in range(3)]

@@ -70,11 +70,14 @@ class Backlogs:
 
     def offer(self, row: Row) -> None:
         """Keep a change that the history drops, if a reader may need it."""
+        if not self._by_prefix:
+            return
+        weight = _weight(row)
         for backlog in self._above(row.key):
             if row.revision > backlog.needed_after:
                 backlog.rows.append(row)
-                backlog.size += _weight(row)
-                self.size += _weight(row)
+                backlog.size += weight
+                self.size += weight
             else:
                 backlog.start = row.revision
         if self.size > BACKLOG_BYTES_MAX:

@@ -44,8 +44,7 @@ class History:
         self.size += row.size + ROW_BYTES
         while len(self.rows) > self.length_max or self.size > HISTORY_BYTES_MAX:
             oldest = self.rows[self._last + 1 - len(self.rows)]
-            later = self._last - oldest.revision - (oldest.following or 0)  # the changes after its transaction
-            if later <= 0 or (later < self.length_max and self.size <= HISTORY_BYTES_MAX):
+            if oldest.following and self._is_spared(oldest.revision + oldest.following):
                 break
             self._drop_oldest()
 
@@ -67,6 +66,11 @@ class History:
         if revision < dropped and (backlog := self.backlogs.covering(prefix, revision)):
             return chain(backlog.since(prefix, revision), matching)
         return matching
+
+    def _is_spared(self, end: int) -> bool:
+        """Whether the transaction that ends with this revision stays, although the history is beyond its limits."""
+        later = self._last - end
+        return later <= 0 or (later < self.length_max and self.size <= HISTORY_BYTES_MAX)
 
     def _drop_oldest(self) -> None:
         row = self.rows.pop(self._last + 1 - len(self.rows))
