@@ -189,7 +189,7 @@ class Queue(Generic[T]):
                 Only a key's last job is remembered. With 0, a key only keeps a job from being queued twice at a time.
 
         Returns:
-            The id of the job, or of the one that has the key. With a key, it is a ``JobId``, and says which.
+            The id of the job, or of the one that has the key. With a key, it is a ``JobId``: see its ``added``.
 
         Raises:
             Refused: Nothing was sent: an argument is invalid, the service has no such queue, or there is a ``delay``
@@ -218,8 +218,8 @@ class Queue(Generic[T]):
         the attempt has *failed*. If it is cancelled, or ends with ``Excluded``, the job is *given back*: that costs it
         neither an attempt nor its place. If its session is lost, the job loses an attempt, but keeps its place.
 
-        So that no job can block the others, it can be given back only five times, and after its fifth attempt it
-        keeps its place no longer when a session is lost. Further interruptions count as failed attempts.
+        So that no job can block the others, a job is given back at most five times, and keeps its place only through
+        its first five attempts. After that, an interruption is a failed attempt.
 
         Workers are served in the order in which they came. A client continues to wait or to work while the service
         has no members, and through an interruption that its session survives.
