@@ -25,7 +25,8 @@ class IndexedGroups(GroupsMachine):
 
     def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
         super().__init__(who, recording=recording, requests=requests)
-        self.regrouped: set[Address] = set()  # the local processes whose groups have changed since this was emptied
+        # The local processes whose groups have changed since this was emptied, each with those that it is still in.
+        self.regrouped: dict[Address, dict[Address, Group]] = {}
         self._by_name: dict[str, Address] = {}
         self._by_member: dict[Address, dict[Address, set[Address]]] = {}  # by site and process; no entry is empty
         self._reached: dict[tuple[Address, ...], tuple[frozenset[Address], tuple[Address, ...]]] = {}
@@ -42,7 +43,7 @@ class IndexedGroups(GroupsMachine):
 
     def remove_process(self, p: Address) -> None:
         self._reached.clear()
-        self.regrouped.discard(p)
+        self.regrouped.pop(p, None)
         super().remove_process(p)
 
     def enter(self, groups: Iterable[Group]) -> None:
@@ -51,7 +52,10 @@ class IndexedGroups(GroupsMachine):
         for group in groups:
             g = group.address
             were, are = set(self.view_of(g).members), set(group.view.members)
-            self.regrouped |= self.running.keys() & (were | are)
+            for p in self.running.keys() & (were - are):
+                self.regrouped.setdefault(p, {}).pop(g, None)
+            for p in self.running.keys() & are:
+                self.regrouped.setdefault(p, {})[g] = group
             for p in are - were:
                 self._by_member.setdefault(p.at, {}).setdefault(p, set()).add(g)
             for p in were - are:

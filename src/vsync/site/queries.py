@@ -150,9 +150,9 @@ class SiteQueries:
         """Return a number that grows whenever a group changes."""
         return self.groups.revision
 
-    def take_regrouped(self) -> set[Address]:
-        """Return the local processes that are or were in a group that has changed since the last call."""
-        regrouped, self.groups.regrouped = self.groups.regrouped, set()
+    def take_regrouped(self) -> dict[Address, dict[Address, Group]]:
+        """Return the local processes whose groups have changed since the last call, with those they are still in."""
+        regrouped, self.groups.regrouped = self.groups.regrouped, {}
         return regrouped
 
     def all_groups(self) -> list[Group]:

@@ -18,7 +18,7 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
 from __future__ import annotations
 
 import io
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import count
 from typing import Final
@@ -85,8 +85,9 @@ class Memberships:
         self.can_stream = can_stream
         self.uploads = Uploads(me, services.uploads, notices.emit if can_stream else lambda demand: None)
         self._retrying: dict[str, int] = {}  # by group: the seconds for which a retry of the join is expected
-        self.has_work = False  # whether ``advance`` may have something to do
+        self.due: dict[str, None] = {}  # the groups for which ``advance`` may have something to do
         self._records: dict[str, MemberRecord] = {}
+        self._with_state: dict[str, MemberRecord] = {}  # those of them that have or restart a state; sessions do not
         self._markers: list[MemberRecord] = []
         self._groups: dict[Address, Group] = {}  # each group as it was when the process was added
 
@@ -106,13 +107,13 @@ class Memberships:
 
     def awaited(self) -> list[str]:
         """Return the groups whose state the process has requested and not loaded, or that it waits to restart."""
-        waiting = {name.removeprefix(LOBBY): None for name in self._records if name.startswith(LOBBY)}
-        waiting |= {name: None for name, record in self._records.items() if record.join.state and not record.has_state}
+        waiting = {name.removeprefix(LOBBY): None for name in self._with_state if name.startswith(LOBBY)}
+        waiting |= {name: None for name, each in self._with_state.items() if each.join.state and not each.has_state}
         return [*(waiting | self._retrying)]
 
     def held_states(self) -> list[str]:
         """Return the groups whose state the process has."""
-        return [name for name, record in self._records.items() if record.join.state and record.has_state]
+        return [name for name, record in self._with_state.items() if record.join.state and record.has_state]
 
     def is_serving(self, name: str) -> bool:
         """Return whether the process is a member of this group, has its state, and is not leaving."""
@@ -141,6 +142,7 @@ class Memberships:
         self._records[call.group] = MemberRecord(call)
         self._retrying.pop(call.group, None)
         if call.state or call.group.startswith(LOBBY):
+            self._with_state[call.group] = self._records[call.group]
             self.driver.clients_with_state[self.me] = self.driver.clients[self.me]
         self.driver.needs_review |= call.state
         self.driver.do(asked)
@@ -162,7 +164,7 @@ class Memberships:
     def saved(self, call: calls.State) -> None:
         """Accept a whole state, if a joiner is waiting for it."""
         if (record := self._records.get(call.group)) and call.view in record.owed:
-            record.owed[call.view], self.has_work = (HAS_STATE, call.data), True
+            record.owed[call.view], self.due[call.group] = (HAS_STATE, call.data), None
         self.uploads.give_whole(call)
 
     def loaded(self, call: calls.Loaded) -> None:
@@ -182,7 +184,7 @@ class Memberships:
         self._retrying = {name: seconds - 1 for name, seconds in self._retrying.items() if seconds}
         for record in [record for record in self._records.values() if record.is_given_up and record.owed]:
             record.owed = {view: blocks or (ASK_AGAIN,) for view, blocks in record.owed.items()}
-            self._schedule()
+            self._schedule(record)
 
     def time_out(self, frozen_seconds: float) -> None:
         """End the memberships whose timeout is over. With 0, the process runs, and needs its markers no longer."""
@@ -197,15 +199,15 @@ class Memberships:
 
     def advance(self) -> None:
         """Pass on states, leave groups and answer calls, as far as that is due."""
-        self.has_work = False
-        for record in list(self._records.values()):
+        due, self.due = self.due, {}
+        for record in [self._records[name] for name in due if name in self._records]:
             self._advance(record)
 
     # -- From the site --------------------------------------------------------------------------
 
-    def note_groups(self) -> None:
+    def note_groups(self, own: Iterable[Group]) -> None:
         """Remember each group as it is when the process is added. Later changes reach the process as events."""
-        for group in self.site.groups_of(self.me):
+        for group in own:
             self._groups.setdefault(group.address, group)
         self.uploads.drop_departed(self.site.group_named)
 
@@ -223,15 +225,17 @@ class Memberships:
             case effects.StateLost(group=group, origin=origin):
                 self._in(group).origin = origin
             case effects.Leave(group=group):
-                self._in(group).has_left = True
-                self._forward(calls.Left(self.name_of(group)))
+                record = self._in(group)
+                record.has_left = True
+                self._forward(calls.Left(record.join.group))
                 self._groups.pop(group, None)
-                self.note_groups()
-                self._schedule()
+                now = self.site.group_named(record.join.group)  # a member may have added the process again already
+                self.note_groups([now] if now and self.me in now.view.members else [])
+                self._schedule(record)
             case effects.Refuse(name=name, reason=reason) if name in self._records and not self._records[name].address:
                 record = self._records[name]
                 self.emit(calls.Refusal(record.join.id, f"cannot join {name!r}: {reason}", CAUSES.get(reason, "")))
-                self._answer(self._records.pop(name))
+                self._answer(self._forget(name))
                 self.driver.needs_review = True
             case _:
                 return False
@@ -242,13 +246,17 @@ class Memberships:
     def _in(self, group: Address) -> MemberRecord:
         return self._records[self.name_of(group)]
 
+    def _forget(self, name: str) -> MemberRecord:
+        self._with_state.pop(name, None)
+        return self._records.pop(name)
+
     def _forward(self, notice: calls.View | calls.Configured | calls.Save | calls.Left) -> None:
         if not self._records[notice.group].is_given_up:
             self.emit(notice)
 
-    def _schedule(self) -> None:
+    def _schedule(self, record: MemberRecord) -> None:
         """Have ``advance`` called later: the site must not be called while its effects are being carried out."""
-        self.has_work = True
+        self.due[record.join.group] = None
         self.driver.attend(self.driver.clients[self.me])
 
     def _give_up(self, record: MemberRecord) -> None:
@@ -281,7 +289,7 @@ class Memberships:
 
     def _leave_unasked(self, record: MemberRecord) -> None:
         record.answers.append(calls.Done(0))  # this makes it leave, and an answer without an id is not sent
-        self._schedule()
+        self._schedule(record)
 
     def _end_streams(self, record: MemberRecord) -> None:
         self.uploads.withdraw(record.join.group)
@@ -303,7 +311,7 @@ class Memberships:
             record.owed[view] = (ASK_AGAIN,)
         if record.address:
             self._ask_to_save(record)
-        self._schedule()
+        self._schedule(record)
 
     def _ask_to_save(self, record: MemberRecord) -> None:
         while record.saves:
@@ -316,6 +324,7 @@ class Memberships:
         if record is None or record.has_left:  # a member has added the process
             before, record = record, MemberRecord(calls.Join(name))
             self._records[name] = record
+            self._with_state.pop(name, None)
             if before:
                 record.owed = {number: blocks or (ASK_AGAIN,) for number, blocks in before.owed.items()}
                 self._answer(before)
@@ -325,7 +334,7 @@ class Memberships:
                 self._leave_unasked(record.marks)
             else:
                 self._has_joined(record, group, view)
-            self._schedule()
+            self._schedule(record)
         self._forward(calls.View(name, view.id, view.members))
 
     def _has_joined(self, record: MemberRecord, group: Address, view: View) -> None:
@@ -394,13 +403,13 @@ class Memberships:
             record.slot = None
             self.notices.fill(slot, replace(joined, state=data.getvalue()))
             data.close()
-            self._schedule()
+            self._schedule(record)
 
     def _has_to_retry(self, record: MemberRecord) -> None:
         self.driver.host.log.warning("state transfer failed; retrying", group=record.join.group)
         self._retrying[record.join.group] = RETRY_SECONDS
         self._give_up(record)
-        self._schedule()
+        self._schedule(record)
 
     def _advance(self, record: MemberRecord) -> None:
         site, me, group = self.site, self.me, record.address
@@ -413,7 +422,7 @@ class Memberships:
             self.driver.do(site.leave_group(me, group))
         if record.has_left:
             if record.is_given_up and self._records.get(record.join.group) is record:
-                del self._records[record.join.group]
+                self._forget(record.join.group)
                 self.driver.needs_review |= not record.has_state
                 self.driver.do(site.state_withheld(me, group) if record.owed else ())
             self._answer(record)

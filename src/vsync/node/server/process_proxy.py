@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from itertools import count
 from typing import Any, Final
 
@@ -53,7 +53,8 @@ class ProcessProxy:
         self._counts = driver.host.counts
         self._tickets = count(1)
         self._flushing: dict[int, int] = {}  # call ids by ticket
-        self._monitors: dict[int, int] = {}
+        self._monitors: dict[int, int] = {}  # call ids by ticket
+        self._monitor_tickets: dict[int, list[int]] = {}  # by call id, which a process may use more than once
         self._changing: int | None = None  # the ticket of a call that may still be refused; later calls wait for it
         self._loop = asyncio.get_running_loop()
         self._timed: MessageId | None = None  # the multicast whose latency is being measured
@@ -116,7 +117,7 @@ class ProcessProxy:
 
     def process_calls(self) -> bool:
         """Make the calls that can be made now, and return whether some remain queued."""
-        if self.memberships.has_work and not self.has_ended:
+        if self.memberships.due and not self.has_ended:
             self.memberships.advance()
         while self.calls and self._may_make(self.calls[0]):
             call = self.calls.popleft()
@@ -148,10 +149,10 @@ class ProcessProxy:
         elif not self.memberships.handle(effect):
             self._handle_other(effect)
 
-    def groups_changed(self) -> None:
-        """Read the site's directory, before the effects of the change are handled."""
+    def groups_changed(self, own: Iterable[Group]) -> None:
+        """Note a change of the site's directory, and the process's ``own`` groups in it, before its effects."""
         self._timed = None  # the process may have left
-        self.memberships.note_groups()
+        self.memberships.note_groups(own)
 
     def activity_changed(self) -> None:
         """Tell the process that the site has lost or regained its lease, and release the notices that waited for it."""
@@ -298,7 +299,7 @@ class ProcessProxy:
                 group = self._named(name)
                 self.site.monitor_group(self._ticket_for(call), group.address, owner=self.address)
             case calls.Unmonitor(monitor):
-                for ticket in [ticket for ticket, id in self._monitors.items() if id == monitor]:
+                for ticket in self._monitor_tickets.pop(monitor, ()):
                     del self._monitors[ticket]
                     self.site.cancel_monitor(ticket)
         return calls.Done(call.id, group.address, group.view.members) if group else calls.Done(call.id)
@@ -306,6 +307,7 @@ class ProcessProxy:
     def _ticket_for(self, monitor: calls.Monitor) -> int:
         ticket = next(self.driver.tickets)
         self._monitors[ticket] = monitor.id
+        self._monitor_tickets.setdefault(monitor.id, []).append(ticket)
         return ticket
 
     def _flush(self, id: int, change: list[effects.SiteEffect] | None = None) -> None:

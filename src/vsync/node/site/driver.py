@@ -49,7 +49,7 @@ from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_B
 from vsync.site import Site
 from vsync.site.batching import BATCH_TIMER
 from vsync.site.linked_site import LinkedEffect
-from vsync.types import Address, SiteView
+from vsync.types import Address, Group, SiteView
 from vsync.wire.link_format import HEADER_BYTES
 
 EXCLUDED: Final = "the other nodes have excluded this one: it was partitioned, or too slow"
@@ -75,7 +75,7 @@ class Client(Protocol):
 
     def handle(self, effect: ClientEffect) -> None: ...
 
-    def groups_changed(self) -> None: ...
+    def groups_changed(self, own: Iterable[Group]) -> None: ...
 
     def activity_changed(self) -> None: ...
 
@@ -282,9 +282,10 @@ class Driver:
             return
         if self._revision != (revision := self.site.directory_revision()):
             self._revision = revision
-            for each in sorted(self.site.take_regrouped().union(self.clients_with_state)):
+            regrouped = self.site.take_regrouped()
+            for each in sorted(regrouped.keys() | self.clients_with_state):
                 if client := self.clients.get(each):
-                    client.groups_changed()
+                    client.groups_changed(regrouped.get(each, {}).values())
         others = []
         for effect in effects:
             if type(effect) is SendDatagram:
