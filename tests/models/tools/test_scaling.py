@@ -1,6 +1,7 @@
 """The work of the tools grows linearly. It is counted in the lines that they and the client execute."""
 
 import asyncio
+import collections
 import contextlib
 import functools
 import itertools
@@ -12,6 +13,7 @@ import pytest
 from vsync import tools
 from vsync.node.client import outbox
 from vsync.testing import simulate
+from vsync.tools.locking import stores
 from vsync.tools.locking.lock_table import Lock
 from vsync.tools.locking.locks import LocksMachine
 from vsync.types import Address
@@ -256,3 +258,122 @@ def test_the_work_for_a_lock_does_not_grow_with_the_other_requests_of_its_transa
             for family in dict(asked):
                 machine.end(ME, (family,), commits=True)
     assert costs[1] <= 12 * costs[0]
+
+
+async def small_scans(kit, count: int) -> None:
+    async with kit.store.transaction() as transaction:
+        await at_once(lambda key: transaction.put(key, 0), count)
+        await at_once(transaction.scan, count)
+    async with kit.store.transaction() as transaction:
+        assert await at_once(transaction.scan, count) == [{f"{number}/": 0} for number in range(count)]
+
+
+async def pages_of_a_scan(kit, count: int) -> None:
+    async with kit.store.transaction() as transaction:
+        await at_once(lambda key: transaction.put(key, 0), count)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(stores, "PAGE_BYTES", 1)
+        assert len(await tools.Store(tools.Client(kit.node, "s"), "t", int).snapshot()) == count
+
+
+async def topics_of_a_board(kit, count: int) -> None:
+    await at_once(lambda topic: kit.board.add(topic, 0), count)
+    await at_once(kit.board.postings, count)
+
+
+async def cancelled_requests(kit, count: int) -> None:
+    async def give_up() -> None:
+        async with kit.store.transaction() as transaction:
+            waiting = at_once(transaction.get, count)
+            await asyncio.sleep(0.01)
+            waiting.cancel()
+            await asyncio.gather(waiting, return_exceptions=True)
+            await at_once(lambda key: transaction.get(f"other {key}"), count)
+
+    async with kit.store.transaction() as holder:
+        await at_once(lambda key: holder.put(key, 0), count)
+        await asyncio.create_task(give_up())
+
+
+async def children_of_a_holder(kit, count: int) -> None:
+    async def enter(_) -> None:
+        async with kit.doors.hold("door"):
+            pass
+
+    async with contextlib.AsyncExitStack() as held:
+        for name in range(count):
+            await held.enter_async_context(kit.doors.hold(f"{name}"))
+        await kit.doors.acquire("door", detached=True)
+        asyncio.get_running_loop().call_later(0.06, kit.doors.release, "door")
+        await at_once(enter, count)
+
+
+async def separate_deadlocks(kit, count: int) -> None:
+    async def cross(first: str, second: str, delay: float) -> None:
+        async with kit.doors.hold(first):
+            await asyncio.sleep(delay)
+            with pytest.raises(tools.Deadlock):
+                await kit.doors.acquire(second)
+
+    await at_once(lambda name: asyncio.gather(cross(name, f"{name}b", 0.01), cross(f"{name}b", name, 0.02)), count)
+
+
+async def observers_of_elections(kit, count: int) -> None:
+    observers = [tools.Election(kit.doors, f"{count} {number}").observe() for number in range(count)]
+    await asyncio.gather(*map(anext, observers))
+    waiting = asyncio.gather(*map(anext, observers))
+    await asyncio.sleep(0.01)
+    await at_once(lambda key: kit.doors.acquire(f"{key}{count}"), count)
+    waiting.cancel()
+    await asyncio.gather(waiting, return_exceptions=True)
+
+
+async def sessions_of_a_process(kit, count: int) -> None:
+    async with contextlib.AsyncExitStack() as sessions:
+        for _ in range(count):
+            await kit.map.put("k", 0, ephemeral=await sessions.enter_async_context(tools.Session(kit.node)))
+
+
+async def clients_that_fail(kit, count: int) -> None:
+    async with contextlib.AsyncExitStack() as processes:
+        for name in range(count):
+            client = tools.Client(await processes.enter_async_context(kit.node.spawn()), "s")
+            await tools.Semaphores(client).acquire(f"{name}")
+    await asyncio.sleep(0.1)
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        small_scans,
+        pages_of_a_scan,
+        topics_of_a_board,
+        cancelled_requests,
+        children_of_a_holder,
+        separate_deadlocks,
+        observers_of_elections,
+        sessions_of_a_process,
+        clients_that_fail,
+    ],
+)
+def test_no_function_does_quadratic_work(work) -> None:
+    """In a sum over all functions, a small quadratic part would show only at sizes that take too long for a test."""
+    few, many = costs = [collections.Counter(), collections.Counter()]
+
+    async def counted(kit, count: int) -> None:
+        lines = costs.pop(0)
+
+        def count_line(frame, event, argument):
+            lines[frame.f_code] += 1
+            return count_line
+
+        @functools.cache
+        def tracer_of(file: str):
+            return count_line if any(each in file for each in ("vsync/tools", "node/server", "waiters")) else None
+
+        sys.settrace(lambda frame, event, argument: tracer_of(frame.f_code.co_filename))
+        await work(kit, count)
+
+    costs_of(counted, (5, 20))
+    assert many.total() > few.total()
+    assert [code.co_qualname for code, lines in many.items() if lines > max(9 * few[code], 200)] == []

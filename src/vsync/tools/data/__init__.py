@@ -13,6 +13,7 @@ its transactions are in ``vsync.tools.locking``.
 - ``lifetimes``: how the members end a key with a ``ttl``, or the delay of a job.
 - ``countdown``: how such a lifetime continues after a restart of the service.
 - ``values``: values are stored as bytes: what callers and members check, and when two values are equal.
+- ``prefixes``: finds the keys with a prefix, in a map, a table or among locks.
 - ``maps``: the handle ``Map``: put, compare-and-set, transactions and paged scans.
 - ``map_watches``: ``Watch``. It keeps its revision at the reader, and resumes from it, or raises ``Compacted``.
 - ``map_data``: the map's state machine: revisions, the comparison of a compare-and-set, and the deletion of keys that

@@ -7,13 +7,17 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from itertools import count
 from typing import TYPE_CHECKING, Any, Final, Generic, Literal
+
+from sortedcontainers import SortedDict
 
 from vsync.node import Refused
 from vsync.node.values.bodies import checked_decoder_of, decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import POLL_SECONDS
+from vsync.tools.data.prefixes import keys_with
 from vsync.tools.data.replicated import Item, Replicated
 from vsync.tools.data.values import check_well_formed, decoded
 from vsync.tools.members.cohorts import coordinated
@@ -40,14 +44,25 @@ class Table:
     def __init__(self, on_set: Callable[[str], None] = lambda key: None) -> None:
         self.values: dict[str, bytes] = {}
         self._on_set = on_set
+        self._sorted: SortedDict | None = None  # the keys, each with its place in ``values``; the first scan makes it
+        self._places = count()
 
     def update(self, change: dict[str, bytes | None]) -> None:
         for key, value in change.items():
             if value is None:
                 self.values.pop(key, None)
+                if self._sorted is not None:
+                    self._sorted.pop(key, None)
             else:
-                self.values[key] = value
-                self._on_set(key)
+                self._set(key, value)
+
+    def sorted_keys(self, prefix: str, after: str | None = None) -> Iterator[str]:
+        """The keys with a prefix in alphabetical order; only those after a key, if one is given."""
+        return keys_with(self._index(), prefix, after)
+
+    def oldest_first(self, prefix: str) -> list[str]:
+        """The keys with a prefix, in the order in which they were added."""
+        return sorted(self.sorted_keys(prefix), key=self._index().__getitem__)
 
     def adds_nothing(self, change: dict[str, bytes | None]) -> bool:
         """Whether a change is taken during a space alarm: it only deletes."""
@@ -59,9 +74,18 @@ class Table:
     async def restore(self, chunks: AsyncIterator[bytes]) -> None:
         decode = decoder_of(tuple[str, bytes])
         async for chunk in chunks:
-            key, value = decode(chunk)
-            self.values[key] = value
-            self._on_set(key)
+            self._set(*decode(chunk))
+
+    def _set(self, key: str, value: bytes) -> None:
+        if self._sorted is not None and key not in self.values:
+            self._sorted[key] = next(self._places)
+        self.values[key] = value
+        self._on_set(key)
+
+    def _index(self) -> SortedDict:
+        if self._sorted is None:
+            self._sorted = SortedDict(zip(self.values, self._places, strict=False))
+        return self._sorted
 
 
 def replicated_table(service: Service, name: str) -> Replicated[Table]:
@@ -239,4 +263,4 @@ async def _find(table: Replicated[Table], what: Query, text: str) -> dict[str, b
         await table.service.caught_up()
         return found
     values, has_postings = table.data.values, what == "postings"
-    return {key: values[key] for key in values if key.startswith(text) and (POSTING in key) == has_postings}
+    return {key: values[key] for key in table.data.oldest_first(text) if (POSTING in key) == has_postings}

@@ -13,8 +13,8 @@ Spec: Ownership (Reap).
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
-from itertools import chain, takewhile
-from typing import Any, Final, assert_never
+from itertools import chain
+from typing import Final, assert_never
 
 from msgspec import Raw, Struct
 from msgspec.structs import replace
@@ -26,6 +26,7 @@ from vsync.tools.data.countdown import Countdown
 from vsync.tools.data.hosted import ROW_BYTES, Signals, chunks_of, page_of
 from vsync.tools.data.lifetimes import Lifetimes
 from vsync.tools.data.map_history import HISTORY_BYTES_MAX, History
+from vsync.tools.data.prefixes import keys_with
 from vsync.tools.data.values import are_equal
 from vsync.tools.members.replica import Snapshot
 
@@ -303,9 +304,7 @@ class MapData:
             self.countdown.begin(row.key, row.ttl, row.passed_ms)
 
     def _keys(self, prefix: str, after: str | None = None) -> Iterator[str]:
-        sorted_rows: Any = self.rows
-        keys = sorted_rows.irange(prefix if after is None else after, inclusive=(after is None, True))
-        return takewhile(lambda key: key.startswith(prefix), keys)
+        return keys_with(self.rows, prefix, after)
 
     def _keeps(self, prefix: str, revision: int) -> bool:
         """Whether it has all changes of a prefix after a revision."""

@@ -10,7 +10,7 @@ Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Collection, Hashable, Iterable
+from collections.abc import Collection, Container, Hashable, Iterable
 from typing import Final, Literal, TypeVar
 
 from msgspec import Struct
@@ -84,6 +84,7 @@ class SemaphoresMachine:
     tokens: int
     grace_mark: int  # 0 except in a grace period, in which nothing is granted
     of_session: dict[str, dict[int, tuple[str, Claim]]]  # by ticket
+    touched: dict[str, None]  # the semaphores whose holders may have changed, until the caller empties this
 
     def __init__(self) -> None:
         self._reset(_Saved())
@@ -150,9 +151,10 @@ class SemaphoresMachine:
             if (found := self._of_process.get(process, {}).get(number)) and found[1].holds:
                 found[1].heir = heir
 
-    def fail(self, members: Collection[Address]) -> Outcomes:
-        """Handle the failure of all but these processes.  Spec: Semaphores!Fail."""
-        failed = [each for of, claims in self._of_process.items() if of not in members for each in claims.values()]
+    def fail(self, members: Container[Address], suspects: Iterable[Address] | None = None) -> Outcomes:
+        """Handle the failure of all other processes; ``suspects`` are all that may be.  Spec: Semaphores!Fail."""
+        processes = [each for each in (self._of_process if suspects is None else suspects) if each not in members]
+        failed = [each for process in processes for each in self._of_process.get(process, {}).values()]
         return self._fail([(name, claim) for name, claim in failed if not claim.session], members)
 
     # -- Inputs for sessions --------------------------------------------------------------------
@@ -204,7 +206,7 @@ class SemaphoresMachine:
         is_unused = claim.token <= self.tokens and claim.token not in line.holders and claim.token not in line.waiting
         return bool(self.grace_mark) and is_unused and len(line.holders) < line.permits == claim.permits
 
-    def _fail(self, failed: list[tuple[str, Claim]], members: Collection[Address]) -> Outcomes:
+    def _fail(self, failed: list[tuple[str, Claim]], members: Container[Address]) -> Outcomes:
         for name, claim in failed:
             if claim.holds and claim.heir is not None and claim.heir in members and not claim.is_abandoned:
                 self._index(name, claim, -1)
@@ -219,6 +221,7 @@ class SemaphoresMachine:
 
     def _settle(self, names: Collection[str], newcomer: Claim | None = None) -> Outcomes:
         """Spec: Semaphores!Settle. Only a ``newcomer`` for which somebody waits can complete a deadlock."""
+        self.touched |= dict.fromkeys(names)
         if self.grace_mark:
             return []
         outcomes: Outcomes = []
@@ -233,14 +236,31 @@ class SemaphoresMachine:
                 holder = line.abandoned[min(line.abandoned)].process
                 reason = f"{holder} failed while it held {name!r}: repair what it left, then call free()"
                 outcomes += [(self._remove(name, each), ("abandoned", reason)) for each in list(line.waiting.values())]
-        names = [name for name in names if name in self._lines and self._lines[name].waiting]
-        if names and (not newcomer or self._is_waited_for(newcomer)) and self._stuck(names):
-            deadlocked = self._deadlocked()
+        names = [name for name in names if self._may_be_stuck(name)]
+        if names and (not newcomer or self._is_waited_for(newcomer)) and (stuck := self._stuck(names)):
+            deadlocked = self._deadlocked(self._depending_on(stuck))
             among = ", ".join(sorted({str(claim.process) for _, claim in deadlocked}))
             for name, claim in deadlocked:
                 reason = f"waiting for {name!r} would deadlock {among}: release what you hold, and retry"
                 outcomes.append((self._remove(name, claim), ("deadlock", reason)))
         return outcomes
+
+    def _may_be_stuck(self, name: str) -> bool:
+        """A test in constant time. Of all holders, the newest is the least likely to wait for something else."""
+        line = self._lines.get(name)
+        return bool(line and line.waiting and next(reversed(line.holders.values())).owner in self._waits)
+
+    def _depending_on(self, names: Iterable[str]) -> set[str]:
+        """These semaphores, and those with a queue whose holders wait for them. Only those can get stuck with them."""
+        new, found = list(names), set(names)
+        seen: set[Owner] = set()
+        while new:
+            owners = {owner for claim in self._lines[new.pop()].waiting.values() for owner in claim.blocked} - seen
+            further = {name for owner in owners for name in self._holds.get(owner, ()) if self._lines[name].waiting}
+            seen |= owners
+            new += further - found
+            found |= further
+        return found
 
     def _is_waited_for(self, claim: Claim) -> bool:
         return any(self._lines[name].waiting for owner in claim.blocked for name in self._holds.get(owner, ()))
@@ -272,18 +292,32 @@ class SemaphoresMachine:
                     free.append(name)
         return {name: set().union(*of_holders) for name, of_holders in waits.items()}
 
-    def _deadlocked(self) -> list[tuple[str, Claim]]:
-        """The waiting claims that block a holder for which they wait.  Spec: Semaphores!Deadlocked."""
-        stuck, found = self._stuck({name for names in self._waits.values() for name in names}), []
+    def _deadlocked(self, names: Iterable[str]) -> list[tuple[str, Claim]]:
+        """The claims at or behind these semaphores that block a holder for which they wait.
+
+        The semaphore of that holder is then on a cycle with their own.  Spec: Semaphores!Deadlocked.
+        """
+        stuck = self._stuck(names)
+        needed_by: dict[str, list[str]] = {name: [] for name in stuck}
+        for name, awaited in stuck.items():
+            for other in awaited:
+                needed_by[other].append(name)
+        holders_on_cycle: dict[str, set[Owner]] = {}  # all semaphores of a cycle share one set
+        found = []
         for name in sorted(stuck):
-            far = {claim.owner for each in {name, *behind(stuck.__getitem__, name)} for claim in self.holders(each)}
-            found += [(name, claim) for claim in self._lines[name].waiting.values() if far.intersection(claim.blocked)]
+            if name not in holders_on_cycle:
+                cycle = {name} | (behind(stuck.__getitem__, name) & behind(needed_by.__getitem__, name))
+                owners = {claim.owner for each in cycle for claim in self.holders(each)}
+                holders_on_cycle |= dict.fromkeys(cycle, owners)
+            holders = holders_on_cycle[name]
+            found += [(name, x) for x in self._lines[name].waiting.values() if not holders.isdisjoint(x.blocked)]
         return found
 
     # -- Indexes --------------------------------------------------------------------------------
 
     def _reset(self, saved: _Saved) -> None:
         self.tokens, self.grace_mark, self.of_session = saved.tokens, saved.grace_mark, {}
+        self.touched = {}
         self._lines: dict[str, _Line] = {}
         self._of_process: dict[Address, dict[int, tuple[str, Claim]]] = {}  # by number
         self._holds: dict[Owner, dict[str, int]] = {}  # how many claims of each semaphore

@@ -17,7 +17,9 @@ from typing import Final, TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
+from sortedcontainers import SortedList
 
+from vsync.tools.data.prefixes import keys_with
 from vsync.types import Address
 
 Path = tuple[int, ...]
@@ -114,6 +116,7 @@ class _Store:
         self.keys: dict[str, LockQueue] = {}
         self.prefixes: dict[str, LockQueue] = {}
         self.prefix_lengths: dict[int, int] = {}
+        self.sorted_keys: SortedList | None = None  # those of ``keys``, from a scan until there are none
 
 
 class LockTable:
@@ -121,11 +124,12 @@ class LockTable:
 
     def __init__(self) -> None:
         self.branches: dict[BranchId, Branch] = {}
+        self.families_of: dict[Address, dict[FamilyId, Branch]] = {}  # the branches of the outermost transactions
         self.requests_in: dict[str, int] = {}  # how many wait in each store
         self._stores: defaultdict[str, _Store] = defaultdict(_Store)
 
     def families(self) -> dict[FamilyId, Branch]:
-        """The branches of the outermost transactions."""
+        """The branches of the outermost transactions, oldest first."""
         return {id: branch for id, branch in self.branches.items() if len(id[2]) == 1}
 
     def branch(self, lock: Lock) -> Branch:
@@ -145,13 +149,17 @@ class LockTable:
             if lock.is_prefix:
                 _count(store.prefix_lengths, len(lock.key), 1)
                 queue.writers_below = Counter(x.family for each in self.overlapping(lock) for x in each.held_writes)
+            elif store.sorted_keys is not None:
+                store.sorted_keys.add(lock.key)
         return queue
 
     def overlapping(self, lock: Lock) -> list[LockQueue]:
         """Its own queue, and then the others in which it can conflict.  Spec: Transactions!Overlap."""
         if lock.is_prefix:
-            keys = self._stores[lock.store].keys
-            return [self.queue(lock), *(queue for key, queue in keys.items() if key.startswith(lock.key))]
+            store = self._stores[lock.store]
+            if store.sorted_keys is None:
+                store.sorted_keys = SortedList(store.keys)
+            return [self.queue(lock), *(store.keys[key] for key in keys_with(store.sorted_keys, lock.key))]
         return [self.queue(lock), *self._prefixes_of(lock.store, lock.key)]
 
     def in_the_way(self, lock: Lock, queue: LockQueue) -> Iterator[Lock]:
@@ -272,6 +280,8 @@ class LockTable:
         return [queue for length in lengths if (queue := store.prefixes.get(key[:length]))]
 
     def _branches_of(self, lock: Lock) -> list[Branch]:
+        if (id := lock.family) not in self.branches:
+            self.branches[id] = self.families_of.setdefault(lock.process, {})[id] = Branch()
         return [self.branches.get(id) or self.branches.setdefault(id, Branch()) for id in lock.branches]
 
     def _count_holder(self, lock: Lock, queue: LockQueue, change: int) -> None:
@@ -283,11 +293,19 @@ class LockTable:
         for id in lock.branches:
             if not ((branch := self.branches[id]).held or branch.waiting):
                 del self.branches[id]
+        if (id := lock.family) not in self.branches:
+            del self.families_of[lock.process][id]
+            if not self.families_of[lock.process]:
+                del self.families_of[lock.process]
         if not (queue.held or queue.waiting):
             store = self._stores[lock.store]
             del (store.prefixes if lock.is_prefix else store.keys)[lock.key]
             if lock.is_prefix:
                 _count(store.prefix_lengths, len(lock.key), -1)
+            elif not store.keys:
+                store.sorted_keys = None
+            elif store.sorted_keys is not None:
+                store.sorted_keys.remove(lock.key)
 
 
 def _count(counts: dict[K, int], key: K, change: int) -> None:

@@ -14,7 +14,7 @@ Paper: Birman and Joseph 1987, section 3.11.
 from __future__ import annotations
 
 import heapq
-from collections.abc import Collection, Iterable
+from collections.abc import Container, Iterable
 
 from msgspec.structs import replace
 
@@ -33,6 +33,7 @@ class LocksMachine:
         self._table = LockTable()
         self._deadlocks = Deadlocks(self._table)
         self._blocked_in: dict[Lock, list[LockQueue]] = {}  # where each request last had something in its way
+        self._by_number: dict[tuple[Address, int], Lock] = {}  # the requests that wait
 
     @property
     def held(self) -> list[Lock]:
@@ -87,11 +88,14 @@ class LocksMachine:
     def withdraw(self, process: Address, path: Path, number: int, *, home: str = "") -> Outcomes:
         """Remove the request with this number, if it still waits.  Spec: Transactions!Withdraw."""
         branch = self._table.branches.get((process, home, path))
-        return self._settle(*self._remove([x for x in branch.waiting if x.number == number] if branch else []))
+        lock = self._by_number.get((process, number))
+        return self._settle(*self._remove([lock] if lock and branch and lock in branch.waiting else []))
 
-    def fail(self, members: Collection[Address]) -> Outcomes:
-        """Abort the transactions of all other processes.  Spec: Transactions!Fail."""
-        failed = [family for id, family in self._table.families().items() if id[0] not in members]
+    def fail(self, members: Container[Address], suspects: Iterable[Address] | None = None) -> Outcomes:
+        """Abort the transactions of all other processes; ``suspects`` are all that may be.  Spec: Transactions!Fail."""
+        families = self._table.families_of
+        processes = [each for each in (families if suspects is None else suspects) if each not in members]
+        failed = [family for process in processes for family in families.get(process, {}).values()]
         return self._settle(*self._remove([x for family in failed for x in (*family.waiting, *family.held)]))
 
     # -- Decisions ------------------------------------------------------------------------------
@@ -147,11 +151,13 @@ class LocksMachine:
     def _enqueue(self, lock: Lock) -> None:
         self._table.enqueue(lock)
         self._deadlocks.forget([lock])
+        self._by_number[lock.process, lock.number] = lock
 
     def _dequeue(self, lock: Lock) -> None:
         self._table.dequeue(lock)
         self._deadlocks.remove(lock)
         self._blocked_in.pop(lock, None)
+        self._by_number.pop((lock.process, lock.number), None)
 
     def _grant(self, lock: Lock) -> list[Lock]:
         """Turn a request into a lock, and return the requests that may be free now."""

@@ -31,7 +31,7 @@ from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMach
 from vsync.tools.locking.refusals import Abandoned as Abandoned
 from vsync.tools.locking.refusals import Deadlock as Deadlock
 from vsync.tools.locking.refusals import error_of
-from vsync.tools.locking.session_entries import SessionClaim, SessionEntries
+from vsync.tools.locking.session_entries import HOLDER, SessionClaim, SessionEntries
 from vsync.tools.locking.session_permits import SessionPermit, SessionPermits
 from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
 from vsync.tools.members import sessions
@@ -149,7 +149,7 @@ class _Replica:
             attachments.add_entry(name, handler)
         attachments.add_entry(SKIP, self._skip)
         member.add_member_entry(SUCCEED.removeprefix(OWN), self._succeed, "cbcast")
-        attachments.on_departures.append(lambda remaining: self._tell(self.machine.fail(remaining)))
+        attachments.on_departures.append(lambda *departure: self._tell(self.machine.fail(*departure)))
         member.warm_ups.append(self._inherit)
         member.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
@@ -216,6 +216,8 @@ class _Replica:
     def _tell(self, outcomes: Outcomes) -> None:
         for claim, refusal in outcomes:
             self._attachments.tell(claim.process, claim.number, refusal or claim.token)
+        while self.machine.touched:
+            self._member.waiters.wake((HOLDER, self.machine.touched.popitem()[0]))
 
 
 class Semaphores:

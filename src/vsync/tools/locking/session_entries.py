@@ -102,6 +102,7 @@ class SessionEntries:
 
     def _open(self, request: Request[None]) -> None:
         self._tell(self._machine.open())
+        self._member.waiters.wake_all()  # also those who observe a holder that has not come back
 
     async def _holder(self, request: Request[tuple[str, int]]) -> tuple[bool, Holder | None]:
         """A long poll. Reply whether the first holder has another token than this one, where none is 0, and who."""
@@ -114,7 +115,7 @@ class SessionEntries:
 
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(POLL_SECONDS):
-                await member.until(lambda: answer()[0] or member.service._is_stopped)
+                await member.until(lambda: answer()[0] or member.service._is_stopped, topic=(HOLDER, name), queue=token)
         return answer()
 
     async def _begin_grace_period(self) -> None:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from typing import Any, Final
 
 from vsync.messages import Primitive
@@ -38,16 +38,20 @@ ATTACH: Final = "use locks"
 """The entry that attaches a process. It passes the filters of the service; the requests that follow do not."""
 ATTACHED, DETACH = OWN + "attached", OWN + "detach"
 
+OnDeparture = Callable[[Container[Address], Iterable[Address] | None], None]
+"""Gets the processes that remain, and those that may have departed; None if any may."""
+
 
 class Attachments:
     """The attached processes of a service, each with the name of its presence; that of a member is empty."""
 
     def __init__(self, member: Member) -> None:
-        self.on_departures: list[Callable[[set[Address]], None]] = []  # called with the processes that remain
+        self.on_departures: list[OnDeparture] = []
         self._member = member
         self._presences: dict[Address, str] = {}
+        self._clients: dict[str, dict[Address, None]] = {}  # the same by presence, without the members
         self._expiry = member.share(SessionExpiry)
-        self._expiry.holdings["locks"] = Holdings(lambda: set(self._presences.values()) - {""}, self._release)
+        self._expiry.holdings["locks"] = Holdings(lambda: self._clients, self._release)
         member.transient["attachments"] = self
         member.on_close.append(self._end_own_session)
         member.on_rejoin.append(lambda: member.shared.pop(Session, None))
@@ -60,7 +64,7 @@ class Attachments:
         """Add an entry that only members and attached clients may call."""
 
         def checked(request: Request) -> Any:
-            if request.sender not in self._member.group.view.members and request.sender not in self._presences:
+            if request.sender not in self:
                 raise Refused(f"{request.sender} is neither a member nor attached, so it holds no locks")
             return routine(request)
 
@@ -78,21 +82,42 @@ class Attachments:
     def __bool__(self) -> bool:
         return bool(self._presences)
 
+    def __contains__(self, process: object) -> bool:
+        """Whether a process is a member or attached, so that it may hold locks."""
+        return process in self._presences or process in self._member.group.view.members
+
     def clear(self) -> None:
-        self._presences = {}
+        self._replace({})
 
     def save(self) -> bytes:
         return encoded(self._presences)
 
     def load(self, data: bytes) -> None:
-        self._presences = decoder_of(dict[Address, str])(data)
+        self._replace(decoder_of(dict[Address, str])(data))
+
+    def _replace(self, presences: dict[Address, str]) -> None:
+        self._presences, self._clients = {}, {}
+        for process, presence in presences.items():
+            self._add(process, presence)
+
+    def _add(self, process: Address, presence: str) -> None:
+        self._unindex(process)
+        self._presences[process] = presence
+        if presence:
+            self._clients.setdefault(presence, {})[process] = None
+
+    def _unindex(self, process: Address) -> None:
+        if presence := self._presences.get(process):
+            del self._clients[presence][process]
+            if not self._clients[presence]:
+                del self._clients[presence]
 
     def _end_own_session(self) -> None:
         if session := self._member.shared.get(Session):
             session.end("its service has ended")
 
     def _attach(self, request: Request[str]) -> None:
-        self._presences[request.sender] = "" if request.sender in self._member.group.view.members else request.body
+        self._add(request.sender, "" if request.sender in self._member.group.view.members else request.body)
         if presence := self._presences[request.sender]:
             self._expiry.note(presence)
 
@@ -102,26 +127,27 @@ class Attachments:
 
     def _detach(self, request: Request[Address]) -> None:
         if request.sender == request.body or request.sender in self._member.group.view.members:
+            self._unindex(request.body)
             self._presences.pop(request.body, None)
-            self._note_departures()
+            self._note_departures([request.body])
 
     def _view_changed(self) -> None:
         """A process that leaves the group loses its locks, even those that it took as a client."""
         members = self._member.group.view.members
-        self._presences = {
+        remaining = {
             process: "" if process in members else presence
             for process, presence in self._presences.items()
             if presence or process in members
         }
-        self._note_departures()
+        self._replace(remaining)
+        self._note_departures(None)
 
-    def _note_departures(self) -> None:
-        remaining = {*self._member.group.view.members, *self._presences}
+    def _note_departures(self, suspects: list[Address] | None) -> None:
         for notify in self.on_departures:
-            notify(remaining)
+            notify(self, suspects)
 
     async def _release(self, presence: str) -> None:
-        for process in [process for process, name in self._presences.items() if name == presence]:
+        for process in list(self._clients.get(presence, ())):
             self._member.caller.post(self._member.watch, DETACH, process, "abcast")
 
 

@@ -9,7 +9,7 @@ Paper: Birman and Joseph 1987, section 3.11.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Iterable
 from typing import Final
 
 from msgspec import Struct
@@ -85,11 +85,6 @@ def end_entry(store: str) -> str:
     return f"{OWN}end {store}"
 
 
-def with_prefix(values: Mapping[str, bytes], prefix: str) -> dict[str, bytes]:
-    """The part of a table whose keys begin with a prefix."""
-    return {key: data for key, data in values.items() if key.startswith(prefix)}
-
-
 class Stores:
     """The stores of one member."""
 
@@ -140,9 +135,9 @@ class Stores:
         """
         return min(self._tables[name]._replica.changed_at, self._aborted_at)
 
-    def _departed(self, remaining: set[Address]) -> None:
+    def _departed(self, remaining: Container[Address], suspects: Iterable[Address] | None) -> None:
         self._aborted_at = self._member.applied
-        self._tell(self._locks.fail(remaining))
+        self._tell(self._locks.fail(remaining, suspects))
 
     def _table(self, name: str) -> Replicated[Table]:
         if lock_entry(name) not in self._member.entries.required:
@@ -169,13 +164,14 @@ class Stores:
     def _read(self, request: Request[tuple[str, str, bool, str | None]]) -> tuple[dict[str, bytes], bool]:
         """Reply with the value of a key, or a page of those with a prefix; and with whether more follow."""
         name, key, is_prefix, after = request.body
-        values, request.rank = self._table(name).data.values, 0  # a successor that has no rank yet has them, too
+        table, request.rank = self._table(name).data, 0  # a successor that has no rank yet has it, too
+        values = table.values
         self._member.gate.hold(request, self.seen_under_lock(name))
         if not is_prefix:
             return {key: values[key]} if key in values else {}, False
         page: dict[str, bytes] = {}
         size = 0
-        for each in sorted(each for each in values if each.startswith(key) and (after is None or each > after)):
+        for each in table.sorted_keys(key, after):
             if (size := size + len(each) + len(values[each])) > PAGE_BYTES and page:
                 return page, True
             page[each] = values[each]

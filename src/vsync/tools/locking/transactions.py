@@ -13,13 +13,16 @@ import asyncio
 import contextlib
 import copy
 from collections import ChainMap, defaultdict
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
+
+from sortedcontainers import SortedSet
 
 from vsync.node import Excluded, Refused
 from vsync.node.values.bodies import BODY_BYTES_MAX, checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.boards import stored, value_of
+from vsync.tools.data.prefixes import keys_with
 from vsync.tools.locking.lock_table import Path
 from vsync.tools.locking.retries import Retries, Retry
 from vsync.tools.locking.semaphores import Deadlock
@@ -34,7 +37,6 @@ from vsync.tools.locking.stores import (
     Withdrawal,
     end_entry,
     lock_entry,
-    with_prefix,
 )
 from vsync.tools.locking.withdrawals import Withdrawals
 from vsync.tools.members.service import Service
@@ -60,6 +62,19 @@ class _Family:
         self.for_update: frozenset[tuple[str, str]] = frozenset()  # the upgrades of earlier attempts
         self.reads: set[tuple[str, str]] = set()  # stores and keys
         self.upgrades: set[tuple[str, str]] = set()  # those of them that it has tried to write
+        self._unsorted_writes: dict[str, list[str]] = {}  # by store: the keys that it has written since its last scan
+        self._sorted_writes: dict[str, SortedSet] = {}
+
+    def note_write(self, store: str, key: str) -> None:
+        """Note a key that one of its transactions has written."""
+        self._unsorted_writes.setdefault(store, []).append(key)
+
+    def written(self, store: str, prefix: str) -> Iterator[str]:
+        """The keys with a prefix that any of its transactions has written, even one that has aborted."""
+        if store not in self._sorted_writes:
+            self._sorted_writes[store] = SortedSet()
+        self._sorted_writes[store].update(self._unsorted_writes.pop(store, ()))
+        return keys_with(self._sorted_writes[store], prefix)
 
     def needs_write_lock(self, store: str, key: str, writes: bool) -> bool:
         """Note an access to a key. A retry does not upgrade again: of all that read together, only one could write."""
@@ -234,11 +249,12 @@ class Store(Generic[T]):
             transaction._check_usable()
 
     async def _committed(self, session: Session, key: str, *, is_prefix: bool) -> Mapping[str, bytes]:
-        """Return committed values that include those of this key or prefix, which is locked."""
+        """Return the committed values of a locked prefix; or for a key, some that include its own."""
         if self._table:
             member = self._table._member
             await member.gate.durable(member.share(Stores).seen_under_lock(self._name))
-            return self._table.data.values
+            table = self._table.data
+            return {each: table.values[each] for each in table.sorted_keys(key)} if is_prefix else table.values
         values: dict[str, bytes] = {}
         has_more = True
         while has_more:
@@ -370,8 +386,6 @@ class Transaction(Generic[T]):
     async def scan(self, prefix: str = "") -> dict[str, T]:
         """Lock all keys with a prefix for reading, and read their values. Nobody else can add such a key meanwhile.
 
-        This takes time in proportion to the number of keys in the store.
-
         Args:
             prefix: What the keys begin with.
 
@@ -387,10 +401,11 @@ class Transaction(Generic[T]):
         store, work = self._store, self._work
         stored(prefix, None, store._decode)
         await store._lock(self, prefix, writes=False, is_prefix=True)
-        committed = with_prefix(await store._committed(work.family.session, prefix, is_prefix=True), prefix)
+        committed = await store._committed(work.family.session, prefix, is_prefix=True)
         self._check_usable()
-        own = {key: data for (name, key), data in work.writes.items() if name == store._name and key.startswith(prefix)}
-        rows = sorted((committed | own).items())
+        name = store._name
+        own = {key: work.writes[name, key] for key in work.family.written(name, prefix) if (name, key) in work.writes}
+        rows = sorted({**committed, **own}.items())
         return {key: value_of(key, data, store._decode) for key, data in rows if data is not None}
 
     async def put(self, key: str, value: T | None) -> None:
@@ -409,3 +424,4 @@ class Transaction(Generic[T]):
         data = stored(key, value, self._store._decode)
         await self._store._lock(self, key, writes=True)
         self._work.writes[self._store._name, key] = data
+        self._work.family.note_write(self._store._name, key)

@@ -11,10 +11,11 @@ Spec: Transactions (Withdraw).
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
+from collections import OrderedDict
 from collections.abc import Callable
 
+from vsync.node.host.waiters import Waiters
 from vsync.tools.locking.sessions import Session
 from vsync.tools.locking.stores import WITHDRAW, Withdrawal
 from vsync.tools.members.upgrades import upgraded_view
@@ -26,7 +27,9 @@ class Withdrawals:
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._in_flight: set[asyncio.Task[None]] = set()
+        self._started = 0
+        self._in_flight = OrderedDict[int, None]()  # numbered from 1
+        self._waiters = Waiters()
 
     @classmethod
     def of(cls, session: Session) -> Withdrawals:
@@ -36,13 +39,20 @@ class Withdrawals:
 
     def start(self, request: Withdrawal, has_ended: Callable[[], bool]) -> None:
         """Withdraw a request, unless its transaction ends at once. If it has been granted, the lock stays."""
-        self._in_flight.add(task := self._session.caller.detached.start(self._withdraw(request, has_ended)))
-        task.add_done_callback(self._in_flight.remove)
+
+        def ended(task: object) -> None:
+            del self._in_flight[number]
+            self._waiters.wake()
+
+        number = self._started = self._started + 1
+        self._in_flight[number] = None
+        self._session.caller.detached.start(self._withdraw(request, has_ended)).add_done_callback(ended)
 
     async def finished(self) -> None:
         """Wait for the withdrawals so far."""
         if self._in_flight:
-            await asyncio.wait(self._in_flight)
+            last = self._started
+            await self._waiters.until(lambda: next(iter(self._in_flight), last + 1) > last, queue=self)
 
     async def _withdraw(self, request: Withdrawal, has_ended: Callable[[], bool]) -> None:
         """Repeat it if a member has joined since the confirmation, and give up if one is older."""
