@@ -15,7 +15,7 @@ Begin with `state_machine`, whose class `Search` is the common base, and then wi
 `durability_observers` has its watches, locks and sessions, `durability_pace` its demands on the pace, and
 `durability_space` the step that fills the disks.
 `durability_runs` makes many such runs, also with the planted bugs of `durability_mutants`, and `lifecycle_steps`
-has TLC validate their steps.
+has TLC validate their steps. `long_search` numbers the runs of such a machine, so that a search can be continued.
 
 `strategies` has the choices that they share. The rules for what processes may see are in `oracle`, in `list_oracle` for
 multicasts to lists of members, and in `groups_oracle` for several groups. An oracle uses sets and causal pasts, and

@@ -16,7 +16,7 @@ from vsync.node.values.frames import Nodes
 from vsync.testing.node_faults import Heal, Partition, Pause, Wait
 from vsync.tools.logs.log import LogFile
 from vsync_dev.machines.durability import DurabilitySearch
-from vsync_dev.machines.durability_runs import search
+from vsync_dev.machines.durability_runs import SEARCH
 
 pytestmark = pytest.mark.slow
 
@@ -26,7 +26,7 @@ class Quiet(DurabilitySearch):
 
 
 def test_the_promise_holds_in_a_few_random_runs(capsys: pytest.CaptureFixture[str]) -> None:
-    outcome = search(2, 2, is_verbose=True)
+    outcome = SEARCH.until_failure(2, 2, is_verbose=True)
     assert (outcome.held, outcome.error) == (2, None)
     assert capsys.readouterr().out.splitlines()[-1].startswith(f"run {outcome.next_run - 1} holds: state.reseed(")
 
