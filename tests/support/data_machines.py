@@ -2,7 +2,8 @@
 
 Each node has a member, in a process of its own, and a client. Node 3 runs a later release of the application, whose
 values may also be text. A fault lasts clearly less or clearly more than the timeout of a session, and the next rule
-begins when all members are back. So the model knows the result of each call.
+begins when all members are back. So the model knows the result of each call. Every fault finds each client with a write
+in flight (``busy_holders``).
 """
 
 import asyncio
@@ -14,6 +15,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import invariant, precondition, rule
 
 import vsync
+from support.busy_holders import BusyHolders
 from vsync import tools
 from vsync.node.running import served
 from vsync.testing.nodes_machine import NodesMachine
@@ -59,6 +61,7 @@ class Hosts(NodesMachine):
         self.services, self.clients = {}, {}
         self.starts, self.joins = Counter(), Counter()
         self.joins_after_fault = None
+        self.busy = BusyHolders()
 
     async def main(self, node: vsync.Node) -> None:
         kind = Task | str if node.number == 3 else Task
@@ -66,6 +69,7 @@ class Hosts(NodesMachine):
         async def member(own: vsync.Node) -> None:
             self.joins[node.number] += 1
             self.tool(service := tools.Service(own, "s"), kind)
+            self.busy.counter(service)
             tools.Recovery(service)
             self.services[node.number] = service
             await service.serve()
@@ -73,7 +77,7 @@ class Hosts(NodesMachine):
         self.starts[node.number] += 1
         self.clients[node.number] = self.tool(tools.Client(node, "s"), kind)
         async with in_background(lambda: served(member, node.spawn())):
-            await asyncio.Event().wait()
+            await self.busy.in_sessions(node, self.busy.counter(tools.Client(node, "s", wait=True)))
 
     def do(self, node: int, call):
         """Return the result of a call of the client at a node."""
@@ -87,6 +91,9 @@ class Hosts(NodesMachine):
         task = self.call(node, run)
         assert task.done(), "a call hangs"
         return task.result()
+
+    def get_busy(self) -> None:
+        self._step(self.busy.get_busy, 0)
 
     def settle(self) -> None:
         """A member that has failed again and again returns only after its probation."""
@@ -106,6 +113,7 @@ class Hosts(NodesMachine):
         """An owner, and the member beside it, is partitioned or hangs."""
         self.settle()
         starts = self.starts[node]
+        self.get_busy()
         self.cluster.cut(node) if how == "partition" else self.cluster.pause(node, only="application")
         self.wait((LONG if is_long else SHORT)[how])
         self.cluster.heal()
@@ -119,6 +127,7 @@ class Hosts(NodesMachine):
     def kill(self, node: int) -> None:
         """A node is killed, and starts again at once."""
         self.settle()
+        self.get_busy()
         self.restart([node], then=1)
         self.settle()
         self.wait(TIMEOUT + 2)
@@ -211,6 +220,7 @@ class MapMachine(Hosts):
         task = Task(0, "")
         self.do(owner, lambda map: map.put("timed", task, ttl=1.5))
         renewing = self.call(owner, lambda: renew(self.clients[owner]), seconds=0.1)
+        self.get_busy()
         self.cluster.pause(hung, only="application")
         for _ in range(4 * SHORT["hang"]):
             self.wait(0.25)

@@ -3,6 +3,7 @@
 Four *actors* run, each a task that does what it is told: two at node 1 and one at node 2, which are the members of the
 service, and one at node 3, which is a client. Each rule runs until nothing moves, and a fault lasts until its node is
 clearly excluded, or is clearly too short for that. So after each rule the model knows exactly who holds and who waits.
+Every fault finds each process with a call in flight (``busy_holders``), in the session of its actors if they have one.
 
 Node 1 runs an older release of the application, whose type of values lacks some of those that the others write.
 """
@@ -15,8 +16,10 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, invariant, precondition, rule
 
 import vsync
+from support.busy_holders import BusyHolders
 from vsync import tools
 from vsync.testing.nodes_machine import NodesMachine
+from vsync.tools.rpc.background import in_background
 
 NODE_OF = {"a": 1, "b": 1, "c": 2, "d": 3}
 FAULTS = ("node hangs", "application hangs", "partition", "crash")
@@ -121,16 +124,18 @@ class Actors(NodesMachine):
         self.expected = {name: [] for name in NODE_OF}  # what each must have been told
         self.tokens = {}  # the last one, by name
         self.hung = 0
+        self.busy = BusyHolders()
 
     async def main(self, node: vsync.Node) -> None:
         service = tools.Client(node, "s") if node.number == 3 else tools.Service(node, "s")
-        tool = self.tool(service)
+        tool, calls = self.tool(service), partial(self.busy.without_a_session, node, self.busy.counter(service))
         async with service if node.number < 3 else contextlib.nullcontext(), node.monitor_majority() as changes:
             own = {name: Actor(tool) for name, number in NODE_OF.items() if number == node.number}
             self.actors |= own
             try:
-                async for _ in changes:  # until the process is excluded
-                    pass
+                async with in_background(calls):
+                    async for _ in changes:  # until the process is excluded
+                        pass
             finally:
                 for actor in own.values():
                     actor.task.cancel()
@@ -221,11 +226,13 @@ class Actors(NodesMachine):
     async def _strike(self, cluster, node: int, how: str, seconds: float) -> None:
         if "hangs" in how:
             return await self._hang(cluster, node, "application" if "application" in how else None, seconds)
+        await self.busy.get_busy(cluster)
         self.hung = node if how == "crash" else 0
         cluster.crash(node, power=False) if how == "crash" else cluster.cut(node)
         await asyncio.sleep(seconds)
 
     async def _hang(self, cluster, node: int, part: str | None, seconds: float) -> None:
+        await self.busy.get_busy(cluster)
         self.hung = node
         cluster.pause(node, only=part)
         await asyncio.sleep(seconds)
@@ -374,10 +381,14 @@ class ElectionMachine(Actors):
 
 
 class InSessions(Actors):
-    """The actors of a node share a session. The members are other processes, which join again after each failure."""
+    """The actors of a node share a session. The members are other processes, which join again after each failure.
+
+    Only a service with a log is written to, since the loss of its state would end the sessions that have written.
+    """
 
     TIMEOUT, BLIP_SECONDS = 6, 2.5
     lost_after_seconds = EXCLUDED_SECONDS + TIMEOUT
+    is_logged = False
 
     def __init__(self) -> None:
         super().__init__()
@@ -387,10 +398,13 @@ class InSessions(Actors):
         own, serving = {}, asyncio.create_task(self._serve(node))
         try:
             async with tools.Session(node, timeout=self.TIMEOUT) as session:
-                tool = self.tool(tools.Client(node, "s", wait=True))
+                tool = self.tool(client := tools.Client(node, "s", wait=True))
                 own = {name: Actor(tool, session) for name, number in NODE_OF.items() if number == node.number}
                 self.actors |= own
-                ended, _ = await asyncio.wait([each.task for each in own.values()], return_when=asyncio.FIRST_COMPLETED)
+                calls = partial(self.busy.in_this_session, node, self.busy.counter(client), writes=self.is_logged)
+                async with in_background(calls):
+                    tasks = [each.task for each in own.values()]
+                    ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
                 ended.pop().result()
                 raise tools.LockLost("an actor has lost what it held")
         finally:
@@ -404,6 +418,7 @@ class InSessions(Actors):
 
         async def interrupt(cluster) -> None:
             if how == "daemon":
+                await self.busy.get_busy(cluster)
                 cluster.crash(NODE_OF[name], only="daemon")
             else:
                 await self._strike(cluster, NODE_OF[name], how, self.BLIP_SECONDS)
@@ -419,6 +434,7 @@ class InSessions(Actors):
         """Holders reclaim their locks. Waiters would get in line again in any order, so only one is left."""
 
         async def restart(cluster) -> None:
+            await self.busy.get_busy(cluster)
             cluster.cut(3) if is_client_away else None
             for stop in self.members.values():
                 stop.set()
@@ -435,6 +451,9 @@ class InSessions(Actors):
             with contextlib.suppress(vsync.Excluded):
                 async with node.spawn() as own:
                     tools.Semaphores(service := tools.Service(own, "s"))
+                    self.busy.counter(service)
+                    if self.is_logged:
+                        tools.Recovery(service, nodes=node.cluster[:2])
                     async with service:
                         self.members[node.number] = stop = asyncio.Event()
                         await stop.wait()
@@ -446,6 +465,8 @@ class SessionSemaphoresMachine(InSessions, SemaphoresMachine):
 
 
 class SessionElectionMachine(InSessions, ElectionMachine):
+    is_logged = True
+
     def tool(self, service: tools.Client) -> tools.Election:
         return tools.Election(tools.Semaphores(service), "e", type_at(service))
 
