@@ -8,6 +8,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL
 from vsync import tools
+from vsync.testing import simulate
 
 
 def candidate(node: vsync.Node, value: str, events: list) -> asyncio.Task:
@@ -99,3 +100,18 @@ async def test_a_leader_need_not_publish_a_value(live: Live) -> None:
         first, second = (asyncio.ensure_future(anext(leaders)) for _ in range(2))
         assert (await first)[:2] == (None, token)
     assert await second is None
+
+
+def test_two_kinds_of_election_with_one_name_are_reported(caplog) -> None:
+    """Each has a leader. Another name is not."""
+
+    async def main(node: vsync.Node) -> None:
+        locks = tools.Semaphores(service := tools.Service(node, "s"))
+        async with service, tools.Election(locks, "cron").lead(), tools.Election(locks, "other").lead():
+            await asyncio.sleep(1)
+            async with tools.Election(node, "cron").lead():
+                await asyncio.sleep(11)
+
+    simulate(main, nodes=1)
+    (warning,) = [each.getMessage() for each in caplog.records if "two elections" in each.getMessage()]
+    assert "cron" in warning

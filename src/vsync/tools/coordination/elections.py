@@ -15,10 +15,11 @@ import asyncio
 import contextlib
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable
-from typing import TYPE_CHECKING, Generic, NamedTuple, Self
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.process import Process
+from vsync.node.host.log import Log
 from vsync.node.values.bodies import checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
@@ -40,6 +41,9 @@ from vsync.types import Address
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
+
+NAMESAKE_SECONDS: Final = 5
+"""How often a leader on ``Semaphores`` looks for an election without a service that has the same name."""
 
 
 class Leader(NamedTuple, Generic[T]):
@@ -66,7 +70,8 @@ class Election(Generic[T]):
     Args:
         node: An open node: the election then needs no service, and leadership ends with the node's lease. Or the
             ``Semaphores`` of a service: leadership then belongs to a session, and each call may raise as
-            ``Semaphores.hold`` does. These are different elections, even with the same name.
+            ``Semaphores.hold`` does. These are different elections, even with the same name; if both have a leader,
+            a warning is logged.
         name: The name of the election.
         values: The type ``T`` of the values that leaders publish.
 
@@ -94,7 +99,7 @@ class Election(Generic[T]):
         Args:
             value: What ``leader`` tells others about this one.
             session: For an election on ``Semaphores``, the session that leads, through any interruption that it
-                survives. The default has a timeout of 10 seconds.
+                survives. By default, the block is also that of a new ``Session`` with a timeout of 10 seconds.
 
         Yields:
             The fencing token. Pass it to the protected resource, which should reject smaller ones afterwards.
@@ -110,7 +115,7 @@ class Election(Generic[T]):
         if self._locks:
             async with Session(self.node) if session is None else contextlib.nullcontext(session) as owner:
                 permit = await self._locks._permit_of(owner, self._group, value=data)
-                async with permit.hold(f"lead {self.name!r}") as token:
+                async with permit.hold(f"lead {self.name!r}") as token, in_background(self._warn_of_namesake):
                     yield token
         elif session is None:
             async with self._lead_group(data) as token:
@@ -120,6 +125,16 @@ class Election(Generic[T]):
                 "an election without a service cannot wait for a session: let all its candidates and observers use "
                 f"Election(Semaphores(Client(node, service)), {self.name!r})"
             )
+
+    async def _warn_of_namesake(self) -> None:
+        """Only the leader on ``Semaphores`` can notice the other kind, whose candidates do not know the service."""
+        while True:
+            with contextlib.suppress(Excluded):
+                if await self.node.lookup(self._group):
+                    break
+            await asyncio.sleep(NAMESAKE_SECONDS)
+        event = "two elections with one name each have a leader: give all candidates Semaphores, or all the node"
+        Log(self.node.address).warning(event, election=self.name)
 
     @contextlib.asynccontextmanager
     async def _lead_group(self, data: bytes) -> AsyncIterator[int]:
