@@ -94,8 +94,8 @@ class Map(Generic[T]):
     """A linearizable map from strings to values of type ``T``, other than None. ``Recovery`` makes it durable.
 
     Each call takes effect at most once. Any call may raise ``CallFailed`` if the service has no members, and
-    ``Excluded``. After these, or a cancellation, its outcome is unknown. Reading a value of another type than that of
-    this handle raises ``Refused``.
+    ``Excluded``. After these, or a cancellation, its outcome is unknown. In the block of a ``Session``, a call waits
+    instead, and takes effect exactly once. Reading a value of another type than that of this handle raises ``Refused``.
 
     Args:
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
