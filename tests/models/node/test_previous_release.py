@@ -60,7 +60,10 @@ def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
 @pytest.mark.slow
 @pytest.mark.sockets
 def test_a_cluster_of_dad1e19e_is_upgraded_node_by_node_under_load(tmp_path):
-    """All nodes draw tickets from a logged counter all the time. A lost update would show as a ticket drawn twice."""
+    """All nodes draw tickets from a logged counter all the time. A lost update would show as a ticket drawn twice.
+
+    Two of them do so in sessions. In the end, a member of that release joins while the others remember their results.
+    """
     old, new = command_of_previous_release(tmp_path, tickets.__file__, "dad1e19e"), [*PYTHON, tickets.__file__]
     drawn = []
 
@@ -79,10 +82,10 @@ def test_a_cluster_of_dad1e19e_is_upgraded_node_by_node_under_load(tmp_path):
             cluster.commands = dict.fromkeys(cluster.addresses, old)
             await cluster.start()
             await each_draws(cluster, {1, 2, 3})
-            for number in cluster.addresses:
+            for number, command in ((1, new), (2, new), (3, new), (1, old)):
                 await cluster.kill(number)
                 await each_draws(cluster, {1, 2, 3} - {number})
-                cluster.commands[number] = new
+                cluster.commands[number] = command
                 await cluster.start(number)
                 await each_draws(cluster, {1, 2, 3})
             assert not any(b"Traceback" in errors for errors in cluster.errors.values())

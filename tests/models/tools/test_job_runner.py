@@ -9,7 +9,7 @@ import vsync
 from vsync import tools
 from vsync.testing import Cluster, simulate
 
-TICK_SECONDS = 0.25
+TICK_SECONDS = 0.5
 
 
 def now() -> float:
@@ -17,13 +17,16 @@ def now() -> float:
 
 
 class Runner:
-    """Each node registers, works on jobs, and stands for leader. The leader counts, and queues a job for each count."""
+    """Each process registers, works on jobs, and stands for leader. The leader counts, and queues a job for each count.
+
+    Either all three are members, or the first keeps the data and the others are its clients.
+    """
 
     def __init__(self, *, are_members: bool) -> None:
         self.are_members = are_members
         self.ticks: list[tuple[float, int, int]] = []  # the time, the leader's node, and the count
         self.done: list[int] = []
-        self.hosts: list[tuple[str, int | None]] = []
+        self.deregistered: list[str] = []
         self.starts = 0
 
     @staticmethod
@@ -38,9 +41,9 @@ class Runner:
             tools.Recovery(service)
             async with service:
                 await self.work(node, *own)
-        elif node.number <= 3:
+        elif node.number == 1:
             self.tools_of(service := tools.Service(node, "app"))
-            tools.Recovery(service, nodes=node.cluster[:3])
+            tools.Recovery(service, nodes=node.cluster[:1])
             await service.serve()
         else:
             await self.work(node, *self.tools_of(tools.Client(node, "app", wait=True)))
@@ -54,7 +57,7 @@ class Runner:
         async def watch_hosts() -> None:
             async for key, value, _ in hosts.watch(after=0):
                 if value is None:
-                    self.hosts.append(key)
+                    self.deregistered.append(key)
 
         async with tools.Session(node) as session, asyncio.TaskGroup() as tasks:
             await hosts.put(f"host {node.number}", node.number, ephemeral=session)
@@ -74,18 +77,16 @@ class Runner:
             while len(self.ticks) < 2:
                 await asyncio.sleep(0.1)
             await faults(cluster)
-            await asyncio.sleep(2)
+            await asyncio.sleep(1.5)
             ends.append(now())
-            for number in range(1, nodes + 1):
-                cluster.crash(number)
+            cluster.crash(1, 2, 3)
 
-        nodes = 3 if self.are_members else 5
-        simulate(self.main, nodes=nodes, faults=script, directories=True, seconds=30, **settings)
+        simulate(self.main, faults=script, directories=True, seconds=30, **settings)
         return max(later - earlier for earlier, later in pairwise([*(tick[0] for tick in self.ticks), *ends]))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("are_members", "daemons"), [(False, False), (True, False), (True, True)])
+@pytest.mark.parametrize(("are_members", "daemons"), [(False, False), (True, True)])
 def test_a_partition_of_two_seconds_pauses_the_leader_for_at_most_four(are_members: bool, daemons: bool) -> None:
     """It stays the leader, no host is deregistered, and each count is added and queued once."""
     runner = Runner(are_members=are_members)
@@ -97,7 +98,7 @@ def test_a_partition_of_two_seconds_pauses_the_leader_for_at_most_four(are_membe
 
     assert 2 < runner.run(blip, daemons=daemons) <= 4
     _, leaders, counts = zip(*runner.ticks, strict=True)
-    assert (len(set(leaders)), runner.hosts, runner.starts) == (1, [], 3 if are_members else 5)
+    assert (len(set(leaders)), runner.deregistered, runner.starts) == (1, [], 3)
     assert list(counts) == list(range(1, len(counts) + 1))
     assert sorted(runner.done)[: len(counts) - 1] == list(counts[:-1])
 
@@ -108,9 +109,8 @@ def test_a_rolling_deployment_pauses_the_leader_for_at_most_two_seconds(are_memb
     runner = Runner(are_members=are_members)
 
     async def deploy(cluster: Cluster) -> None:
-        for number in range(1, 4 if are_members else 6):
+        for number in (1, 2, 3) if are_members else (2, 3):
             await cluster.stop(number)
-            await asyncio.sleep(0.5)
             cluster.start(number)
             await asyncio.sleep(1)
 

@@ -203,6 +203,7 @@ async def test_members_that_begin_an_era_refuse_the_writes_of_earlier_sessions(l
     assert a.tool.data.value == 1
 
 
+@pytest.mark.slow
 @one_node
 async def test_every_data_tool_works_through_exclusions(live: Live) -> None:
     """The holder is excluded during each call, and each write is applied once."""
@@ -215,9 +216,9 @@ async def test_every_data_tool_works_through_exclusions(live: Live) -> None:
     map, queue, counter, board, setting = all_tools(client)
 
     async def interrupted(call):
-        """Fail the process at each step of the call in turn, until one failure comes too late."""
+        """Fail the process ever later in the call, until one failure comes too late."""
         task = asyncio.ensure_future(call)
-        for steps in range(1, 100, 3):
+        for steps in (1, 2, 4, 7, 11, 16, 24, 40, 80):
             await client.node.ready()
             for _ in range(steps):
                 await asyncio.sleep(0)

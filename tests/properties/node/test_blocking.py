@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from http.client import HTTPException
 from pathlib import Path
 from urllib.request import urlopen
@@ -92,6 +93,34 @@ def test_a_thread_holds_a_lock_and_leads_in_a_session(socket: str) -> None:
         assert (lock_lost.wait(30), lead_lost.wait(30)) == (True, True)
         with pytest.raises(tools.LockLost):
             blocks.close()
+
+
+@pytest.mark.parametrize("is_member", [False, True])
+def test_a_write_of_a_thread_in_a_session_takes_effect_once(socket: str, is_member: bool) -> None:
+    """The calling process is excluded when its write has been applied. After the block, it hears of that as before."""
+    excluded: list[vsync.Node] = []
+
+    def with_exclusion(service: tools.Service) -> None:
+        @service.filter
+        def exclude(request: tools.Request) -> None:
+            if excluded and request.entry == "update counter c":
+                excluded.pop()._process.line.fail("excluded")
+
+    with serving(socket), blocking.Node(socket=socket) as node:
+        blocking.Counter(other := blocking.Service(node, "b"), "c")
+        other.add(with_exclusion)
+        client = (blocking.Service if is_member else blocking.Client)(node, "b")
+        counter, callers = blocking.Counter(client, "c"), []
+        if is_member:
+            client.add(lambda service: callers.append(service.node))
+        with other, client if is_member else contextlib.nullcontext():
+            caller = callers[0] if is_member else node.run(partial(asyncio.sleep, 0))
+            with blocking.Session(node, timeout=60):
+                excluded.append(caller)
+                assert (counter.add(), counter.get(), excluded) == (1, 1, [])
+            excluded.append(caller)
+            with pytest.raises(vsync.Excluded):
+                counter.add()
 
 
 def test_threads_share_one_node(socket: str) -> None:

@@ -20,7 +20,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from vsync.messages import Primitive
-from vsync.node import Excluded, Node
+from vsync.node import Excluded, Node, Refused
 from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import checked_decoder_of
@@ -256,8 +256,8 @@ class ServiceCalls:
             number = await window.begin()
             try:
                 return await self._repeat(client, send)
-            except NotUpgraded:
-                if failure:
+            except Refused:
+                if failure:  # a refusal would say that nothing has been sent
                     raise failure from None
                 raise
             finally:

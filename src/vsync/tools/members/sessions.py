@@ -81,7 +81,7 @@ class SessionKeeper:
         self._keeping: asyncio.Task[None] | None = None
         self._releasing: asyncio.Task[None] | None = None
         self._is_closed = False  # whether ``close`` has returned; the release may go on in the background
-        self._lacks_members = False  # whether the release waits for a service to restart
+        self._is_held_up = False  # whether the release waits for a service that has no members, or does not answer
         self._tasks = DetachedTasks()
         self._until_the_end: list[asyncio.Task[None]] = []
         self._unfinished: set[asyncio.Task[None]] = set()
@@ -184,9 +184,10 @@ class SessionKeeper:
             return
         self._releasing = self._releasing or self._tasks.start(self._release_and_end())
         try:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(CLOSE_SECONDS):
-                    await self._waiters.until(lambda: self.ended or self.is_in_doubt() or self._lacks_members)
+            async with asyncio.timeout(CLOSE_SECONDS):
+                await self._waiters.until(lambda: self.ended or self.is_in_doubt() or self._is_held_up)
+        except TimeoutError:
+            self._is_held_up = True  # the end of the node does not wait for it a second time
         finally:
             self._is_closed = True
             self._review()
@@ -323,7 +324,7 @@ class SessionKeeper:
         self._interrupt()
         releases = [each for items in self._holdings.values() for each in items.values()]
         while releases := list(compress(releases, await asyncio.gather(*map(self._is_left_after, releases)))):
-            self._lacks_members = True
+            self._is_held_up = True
             self._waiters.wake()
             await asyncio.sleep(RETRY_SECONDS)
 

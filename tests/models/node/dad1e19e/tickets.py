@@ -1,6 +1,7 @@
 """A load that release dad1e19e can run, too. Each node prints "MEMBERS TICKET" for each ticket that it has drawn."""
 
 import asyncio
+import contextlib
 
 import vsync
 from vsync import tools
@@ -10,7 +11,7 @@ async def main(node):
     service = tools.Service(node, "tickets")
     counter, last = tools.Counter(service, "counter"), tools.Map(service, "last", int)
     tools.Recovery(service)
-    async with service:
+    async with service, tools.Session(node) if node.number % 2 else contextlib.nullcontext():
         while True:
             ticket = await counter.add()
             await last.put(node.address, ticket)
