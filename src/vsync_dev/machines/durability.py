@@ -16,6 +16,7 @@ The oracle knows only which faults it has injected and what the calls returned. 
 would do, except for the list of voters. An operator who forces quorum gives up the updates so far, but no later ones,
 and follows the manual: the evicted nodes come back at once while they reach the others, or with empty directories.
 If no remaining voter had a member, the operator restarts the hosts whose disks hang, and forces a recovery.
+One who removes a node that is down, and deletes the only log with the latest updates, has lost that disk.
 One who restores a backup gives up those that were promised after the backup began.
 Nobody edits a setting, so the first nodes keep ``cluster``. If they have all lost their disks, they start only where an
 added node can reach them: otherwise no rule could tell that from their first start.
@@ -90,6 +91,7 @@ class DurabilitySearch(NodesMachine):
         self._ends_with_rollback = False
         self._refusals: list[str] | None = None  # while a rollback may have lost updates: why members refuse to join
         self._served_until: dict[int, float] = {}
+        self._acknowledged_at = 0.0  # when the last put has returned
         self._lost: set[int] = set()  # the nodes whose disks were lost or damaged, and that have not served since
         self._hung: dict[int, Node] = {}  # the nodes with a disk that hangs, each with the start at which it does
         self._leaders: dict[int, asyncio.Event] = {}  # each with the event at which it resigns
@@ -298,6 +300,7 @@ class DurabilitySearch(NodesMachine):
         except UNKNOWN_OUTCOME:
             return False
         promised.add(key)
+        self._acknowledged_at = asyncio.get_running_loop().time()
         if promised is self._promised:
             if revision in self._revisions:
                 await self._scan(store)  # a loss is the better explanation
@@ -437,7 +440,10 @@ class DurabilitySearch(NodesMachine):
         self._kept.discard(address)
         undecided = self._undecided.pop(address, [])
         version, rosters = self._list_version, [site.supervisor.roster for site in self.cluster.sites.values()]
+        could_object = node in self._able()
         super()._inject(fault, then=0)
+        if self._list_version > version and not could_object:
+            self._note_loss_of_the_last_log([each for each in voters if each != node])
         if before := [each.listed for each in rosters if address in each.addresses.values()]:
             # A learner may have got its vote while the removal was waiting.
             latest = max(before, key=lambda listed: listed.version)
@@ -445,6 +451,11 @@ class DurabilitySearch(NodesMachine):
                 voters = _voters_of(latest)
         if undecided or not any(each in running for each in self.cluster.nodes.values()):
             self._undecided[address] = [*undecided, voters, [each for each in voters if each != node]]
+
+    def _note_loss_of_the_last_log(self, staying: Sequence[int]) -> None:
+        """If the staying voters have all missed an acknowledged update, their disks are as good as lost."""
+        if all(self._served_until.get(each, 0) < self._acknowledged_at for each in staying):
+            self._lost.update(staying)
 
     def _force(self, command: node_faults.ForceQuorum) -> None:
         self._inject(*node_faults.repairs(self.cluster), then=0)  # or a forced recovery might come too early
