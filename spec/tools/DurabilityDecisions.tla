@@ -154,6 +154,12 @@ IsCovered(mark, covered) == ~ Before(covered, PositionOf(mark))
 
 MayAcknowledge(mark, log, covered) == IsLogged(mark, log) /\ IsCovered(mark, covered)
 
+(* A member also waits until its log records that the view is covered.      *)
+(* Store does not need that, so Acknowledge does not demand it. It lets the *)
+(* log prove a loss (ProvesLoss) if an operator has put back an old copy of *)
+(* another disk, which is outside the assumptions.                          *)
+ShowsCover(mark, log) == IsCovered(mark, log.covered)
+
 (****************************************************************************)
 (* Whether a log suffices                                                   *)
 (*                                                                          *)

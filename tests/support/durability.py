@@ -205,7 +205,7 @@ class World:
             yield self._end_write
         elif machine.phase == "serving" and (not member.written or machine.next_mark() != machine.log):
             yield self._begin_write
-        if member.held and machine.may_acknowledge(*member.held[0].mark.reach):
+        if member.held and machine.may_reply(*member.held[0].mark.reach):
             yield self._reply
 
     def _take(self, node, action, *arguments):

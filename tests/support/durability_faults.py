@@ -1,6 +1,7 @@
 """Seeded runs of the model of durability, each with one kind of fault among crashes, starts and updates."""
 
 from support.durability import World, require
+from vsync.node.durability.marks import position
 
 
 def some(world):
@@ -50,7 +51,13 @@ def one_disk_is_lost(world):
     lose_disks(world, node := one(world))
     churn(world, 3)
     world.crash(world.listing.listed)
-    must_serve(world, world.listing.listed - {node})
+    others = world.listing.listed - {node}
+    if len(others) == 1 and position(world.disks[min(others)].mark) < world.known.view:
+        # One of two is no majority, and the other node has gone on alone. This one must not serve a shorter history.
+        world.start(others)
+        world.serves()
+    else:
+        must_serve(world, others)
 
 
 def many_disks_are_lost(world):

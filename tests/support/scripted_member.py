@@ -66,6 +66,8 @@ class Request(SimpleNamespace):
     def _finish(self, answer) -> None:
         self.answers.append(answer)
 
+    reply = _finish
+
 
 class Item:
     """A replica whose data is the list of its changes."""
@@ -305,6 +307,7 @@ class World:
             on_rejoin=[],
             on_views=[],
             on_hangs=[],
+            delay_client=lambda request: False,
             on_era=[],
             on_close=[],
             until=self._until,

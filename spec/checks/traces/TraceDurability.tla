@@ -63,7 +63,8 @@ Step(e, n) ==
       [] e.action = "Durability!Raise"        ->
             HaveLogged(e.logged, replica[n]) = TRUE /\ Raise(n, e.list, e.logged, e.knowEras)
       [] e.action = "Durability!Cover"        -> Cover(n, e.list)
-      [] e.action = "Durability!Acknowledge"  -> Acknowledge(n, e.starts, e.view, e.updates)
+      [] e.action = "Durability!Acknowledge"  ->
+            ShowsCover(e, log[n]) = TRUE /\ Acknowledge(n, e.starts, e.view, e.updates)
       [] e.action = "Durability!Remove"       -> Remove(n, e.m, e.copies)
       [] e.action = "Durability!Promote"      -> Promote(n, e.copies, e.waited)
 

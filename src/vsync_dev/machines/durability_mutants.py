@@ -96,6 +96,12 @@ def flapping_member_returns_at_once(plant: Planting) -> None:
     plant.setattr(sickness, "probation_seconds", lambda strikes: 0)
 
 
+@_mutant("The worst member sets the pace", WAITS)
+def flapping_client_calls_at_once(plant: Planting) -> None:
+    """A client at a node in a crash loop is not on probation."""
+    plant.setattr(SicknessMachine, "clients_must_wait", lambda self, node: False)
+
+
 @_mutant("A majority runs, and waits", WAITS)
 def nobody_gives_way(plant: Planting) -> None:
     """A node without a healthy member stays in the view, although its broken link keeps out one that has a member."""

@@ -306,6 +306,7 @@ def test_opening_a_log_forgets_the_last_membership():
     machine.admit()
     write(machine)
     cover(machine)
+    write(machine)
     machine.acknowledge(*machine.log.reach)
     machine.begin_raise(ABC, "abc", True)
     assert machine.replied == LOG.updates
@@ -376,6 +377,16 @@ def test_an_update_is_acknowledged_when_it_is_written_and_its_view_is_covered():
     machine.apply(1)
     assert machine.may_acknowledge(2, 6, 9)
     assert not machine.may_acknowledge(2, 6, 10)
+
+
+def test_a_reply_also_waits_until_the_log_records_that_its_view_is_covered():
+    machine = serving()
+    write(machine)
+    cover(machine)
+    assert not machine.may_reply(2, 6, 9)
+    write(machine)
+    assert machine.may_reply(2, 6, 9)
+    assert not machine.may_reply(2, 6, 10)
 
 
 @pytest.mark.parametrize("change", [lambda machine: machine.install(7, "ab", ABC), DurabilityMachine.relist])

@@ -34,6 +34,13 @@ PROGRAMS = {
     "disk_has_no_deadline": ["state.hang_disk(node=3)"],
     "slow_member_stays": ["state.slow_disk(node=3)"],
     "flapping_member_returns_at_once": ["state.crash_loop(node=3)"],
+    "flapping_client_calls_at_once": [
+        "state.reseed(seed=131, non_voter=False, observed=True, nodes=3, daemons=True)",
+        "state.fail_all(cleanly=True, damaged=[3], missing=[], then=1)",
+        "state.crash_loop(node=3, then=1, times=2)",
+        "state.crash_loop(node=1, then=0.3, times=4)",
+        "state.crash_loop(node=1, then=1, times=2)",
+    ],
     "reads_do_not_wait_for_logs": ["state.interrupt_write()"],
     "nobody_gives_way": ["state.cut_link(nodes=[1, 3])", "state.hang_disk(node=1)"],
     "data_outgrows_the_disks": ["state.outgrow_disks()"],

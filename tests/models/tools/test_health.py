@@ -305,3 +305,83 @@ async def test_each_sick_node_of_the_cluster_is_reported_once_and_shown_until_it
     world.node.cluster.remove("b")
     await world.settle(0.3)
     assert not world.shown
+
+
+# -- The clients at a flapping node -------------------------------------------------------------
+
+
+def let_c_flap(world) -> None:
+    """Its probation is then 2 s."""
+    for _ in range(3):
+        world.install(B, A, C)
+        world.install(B, A)
+
+
+def first_call(world, site: Address) -> Request:
+    """A site is in the view, and a client there asks for the entries."""
+    world.status["sites"] = {str(site): world.node.address_of(site)}
+    request = Request(sender=site)
+    assert world.member.delay_client(request) == request.is_deferred
+    return request
+
+
+@scripted
+async def test_a_client_at_a_flapping_node_waits_until_that_has_stayed_up_for_its_probation(world):
+    """The clients of an incarnation that has crashed get no answer."""
+    await world.start()
+    let_c_flap(world)
+    assert not first_call(world, B).is_deferred
+    crashed = first_call(world, Address(3, 5))
+    await world.settle(1.5)
+    first = first_call(world, Address(3, 6))
+    await world.settle(1.5)
+    second = first_call(world, Address(3, 6))
+    assert not first.answers
+    await world.settle(0.6)
+    assert (crashed.answers, first.answers, second.answers) == ([], [{}], [{}])
+    crashed = first_call(world, Address(3, 7))
+    world.status["sites"] = {}
+    await world.settle(3)
+    assert crashed.is_deferred
+    assert not crashed.answers
+
+
+@scripted
+async def test_a_client_does_not_wait_once_its_node_has_a_member_again(world):
+    await world.start()
+    let_c_flap(world)
+    request = first_call(world, Address(3, 5))
+    world.install(B, A, Address(3, 5))
+    assert request.answers == [{}]
+
+
+@scripted
+async def test_a_client_does_not_wait_at_a_daemon_that_has_been_up_while_its_member_was_flapping(world):
+    await world.start()
+    world.entries[STANDING](Request(sender=C))
+    await world.settle(2.1)
+    let_c_flap(world)
+    assert not first_call(world, C).is_deferred
+
+
+@scripted
+async def test_the_clients_at_each_flapping_node_wait_only_for_that_one(world):
+    await world.start()
+    for _ in range(3):
+        world.install(A, B, C)
+        world.install(A)
+    at_b, at_c = first_call(world, Address(2, 5)), first_call(world, Address(3, 5))
+    world.install(A, Address(3, 5))
+    assert (at_b.answers, at_c.answers) == ([], [{}])
+
+
+@scripted
+async def test_a_member_that_has_left_neither_delays_clients_nor_answers_those_of_its_last_membership(world):
+    await world.start()
+    let_c_flap(world)
+    request = first_call(world, Address(3, 5))
+    await world.stop()
+    assert not first_call(world, Address(3, 5)).is_deferred
+    await world.start()
+    await world.settle(3)
+    assert not request.answers

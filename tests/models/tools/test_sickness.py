@@ -123,6 +123,23 @@ def test_the_probation_doubles_with_each_relapse_until_a_member_has_been_stable(
     assert member.sick_nodes() == {}
 
 
+def test_only_the_clients_at_a_flapping_node_wait_and_only_until_it_has_stayed_up():
+    member = machine()
+    member.heard_from("unknown", 1)
+    member.sickness_announced("b", "slow_disk")
+    for nodes in ("a", "ac", "a", "ac", "a"):
+        member.view_changed(nodes)
+    assert [member.clients_must_wait(node) for node in ("b", "c", "unknown")] == [False, True, False]
+    member.heard_from("c", 5)
+    idle(member, 2 - TICK_SECONDS)
+    member.heard_from("c", 5)
+    assert member.clients_must_wait("c")
+    idle(member, TICK_SECONDS)
+    assert not member.clients_must_wait("c")
+    member.heard_from("c", 6)
+    assert member.clients_must_wait("c")
+
+
 def test_a_member_that_says_it_is_sick_is_on_probation_the_first_time():
     """It is reported from its departure until its return."""
     member = machine()

@@ -21,7 +21,6 @@ from vsync.node.durability.machine import DurabilityMachine
 from vsync.node.supervision import data_guard
 from vsync.testing.nodes_machine import NodesMachine
 from vsync.tools.durability.coverage import Coverage
-from vsync.tools.durability.log_writer import LogWriter
 from vsync_dev.machines.lifecycle_steps import RecordedSearch, steps_in, without_site_steps
 
 pytestmark = pytest.mark.java
@@ -125,14 +124,11 @@ def anything_goes(*_):
     return True
 
 
-UNCOVERED = [
-    (DurabilityMachine, "may_acknowledge", anything_goes),
-    (LogWriter, "_may_send", anything_goes),
-    (Coverage, "_cover", covers_nothing),
-]
+UNCOVERED = [(DurabilityMachine, "may_reply", anything_goes), (Coverage, "_cover", covers_nothing)]
 NO_RISK = [(each, "removal_risk", lambda *_: list_changes.Risk.NONE) for each in (list_changes, data_guard)]
 BUGS = [
     ("Acknowledge", one_falls_behind, UNCOVERED),
+    ("Acknowledge", one_falls_behind, [(DurabilityMachine, "shows_cover", anything_goes)]),
     ("Raise", one_member_is_left, [(Listing, "has_half", anything_goes)]),
     ("Raise", one_falls_behind, [(Coverage, "_who_has_logged", nobody_is_asked)]),
     ("Restart", one_falls_behind, [(restarts, "by_the_watermark", any_log_suffices)]),

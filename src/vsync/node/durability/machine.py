@@ -11,7 +11,7 @@ watermark is raised to it. In that order, every majority of the holders has a lo
 member raised it after its own write alone, and then failed for good, the others would wait for its log for ever.
 A view is covered once, so an update costs nothing extra.
 
-The driver asks a decision such as ``may_acknowledge`` before it takes an action, and carries out the effects in order.
+The driver asks a decision such as ``may_reply`` before it takes an action, and carries out the effects in order.
 
 Spec: Durability.
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8.
@@ -123,8 +123,20 @@ class DurabilityMachine:
         return replace(self._replica, updates=self.updates, covered=covered, known_holders=self.known_holders)
 
     def may_acknowledge(self, starts: int, view: int, updates: int) -> bool:
-        """Whether the replies may go that were held when the replica was at this point."""
+        """Whether the updates up to this point are durable: they are in the log, and their view is covered."""
         return (starts, view, updates) <= self.log.reach and (starts << VIEW_BITS | view) <= self.covered
+
+    def shows_cover(self, starts: int, view: int) -> bool:
+        """Whether the log records that this view is covered.
+
+        Suppose that the service later restarts from an older copy of another disk. Without that record, this log could
+        not show that acknowledged updates were lost, and would be discarded as unacknowledged.
+        """
+        return (starts << VIEW_BITS | view) <= self.log.covered
+
+    def may_reply(self, starts: int, view: int, updates: int) -> bool:
+        """Whether the replies may go that were held when the replica was at this point."""
+        return self.may_acknowledge(starts, view, updates) and self.shows_cover(starts, view)
 
     # -- Entering the group ---------------------------------------------------------------------
 
@@ -267,6 +279,6 @@ class DurabilityMachine:
     @action("Durability!Acknowledge")
     def acknowledge(self, starts: int, view: int, updates: int) -> list[Effect]:
         """Let the replies go that were held when the replica was at this point."""
-        assert self.may_acknowledge(starts, view, updates)
+        assert self.may_reply(starts, view, updates)
         self.replied = updates
         return []

@@ -83,7 +83,7 @@ class Coverage:
             await self._driver.carry_out(effects, self._member.process)
             if machine.raising:
                 self._driver.record(machine.cover(listing))
-                self._writer.acknowledge()
+                self._writer.view_covered()
             self._decide()
         elif logged and machine.needs_era(listing, self._all_know_eras):
             self._send_era(listing.era)

@@ -19,9 +19,10 @@ from vsync.node import Excluded, View
 from vsync.node.client.inputs import sampled
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.headroom import has_room_for_a_log
-from vsync.node.values.sick_members import FACTOR, HUNG_SECONDS, Hang, SickMember, Vouch
+from vsync.node.values.sick_members import FACTOR, HUNG_SECONDS, SickMember
 from vsync.tools.durability.checkpoints import Checkpoints
 from vsync.tools.durability.driver import MachineDriver
+from vsync.tools.durability.hang_vouching import HangVouching
 from vsync.tools.durability.log_space import NoRoomError
 from vsync.tools.durability.sickness import (
     PROBATION_SECONDS_MIN,
@@ -35,6 +36,7 @@ from vsync.tools.durability.sickness import (
     Standing,
     is_dispensable,
 )
+from vsync.tools.durability.waiting_clients import WaitingClients
 from vsync.tools.logs.file_thread import Sample
 from vsync.tools.logs.log import LogFile
 from vsync.tools.members.service import Service
@@ -45,7 +47,6 @@ from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed, Replies
 from vsync.tools.rpc.request import Request
-from vsync.types import Address
 
 VOUCH, SICK, STANDING = OWN + "vouch", OWN + "sick", OWN + "standing"
 """The entries by which a member asks the others to vouch, says why it leaves, and asks whether it may join."""
@@ -70,7 +71,7 @@ class Health:
         self._clear()
         self._member.on_rejoin.append(self._clear)
         self._member.on_views.append(self._view_changed)
-        self._member.on_hangs.append(self._hang_reported)
+        self._member.on_hangs.append(lambda hang, sender: self._hangs.hang_reported(hang, sender))
         self._member.add_entry(VOUCH, Entry(handler=self._asked_to_vouch, body=float), None)
         self._member.add_entry(SICK, Entry(handler=self._sickness_announced, body=Cause), None)
         self._member.add_entry(STANDING, Entry(handler=self._asked_for_standing, body=None), None)
@@ -81,8 +82,8 @@ class Health:
         self._file: LogFile | None = None  # while it is a member
         self._copy_seconds = 0.0  # what the disk may take in addition, while it copies a log
         self._questions: asyncio.Queue[AskToVouch] = asyncio.Queue()
-        # The questions of daemons about their processes, each with its sender.
-        self._hangs: asyncio.Queue[tuple[Hang, Address]] = asyncio.Queue()
+        self._hangs = HangVouching(self._member, self._machine, self._is_far_ahead_of_hang, self._situation)
+        self._clients = WaitingClients(self._member, self._machine)
         self._is_probe_due = asyncio.Event()
         self._tick_due = 0.0  # on the clock of the event loop
         self._sick: list[SickMember] = []
@@ -190,9 +191,11 @@ class Health:
         """Apply the rule during a block that begins just after the join, and ends before the member leaves."""
         self._file = file
         ticking, probing = partial(self._keep_ticking, file), partial(self._keep_probing, file)
+        work = ticking, probing, self._keep_asking, self._hangs.keep_answering, self._keep_showing
         try:
-            async with in_background(ticking, probing, self._keep_asking, self._keep_answering, self._keep_showing):
-                yield
+            with self._clients.delaying():
+                async with in_background(*work):
+                    yield
         except DiskFullError as error:
             if str(self._path) not in str(error) or len(self._member.group.view.members) == 1:
                 raise
@@ -235,6 +238,7 @@ class Health:
                 self._carry_out(effect)
             self._show_lag(self._lags and self._machine.is_lagging)
             self._review_sick()
+            self._clients.release_due()
             idle_seconds = idle_seconds + TICK_SECONDS if (work, ended) == IDLE else 0
             if self._lags and idle_seconds >= IDLE_SECONDS:
                 self._is_probe_due.set()
@@ -310,33 +314,21 @@ class Health:
             return False
         return seconds is not None and self._machine.may_vouch(other_seconds, seconds)
 
-    # -- Another member, whose process hangs ----------------------------------------------------
-
-    def _hang_reported(self, hang: Hang, sender: Address) -> None:
-        group = self._member.group
-        # Only its own daemon can know that a process hangs. One that wakes up finds the questions about itself.
-        if sender.at != hang.process.at or hang.process == group.me:
-            return
-        if hang.is_excluded:
-            self._machine.sickness_announced(self._node.address_of(hang.process), "hung")
-        elif hang.process in group.view.members:
-            self._hangs.put_nowait((hang, sender))
-
-    async def _keep_answering(self) -> None:
-        while True:
-            hang, sender = await self._hangs.get()
-            if not await self._has_faster_disk(hang.seconds):
-                continue
-            # This process may have only just woken up, so that no tick has noted its pause yet. And each member takes
-            # checkpoints at its own times, so the other one may be doing what has kept this one busy long ago.
-            overdue_seconds = asyncio.get_running_loop().time() - self._tick_due
-            if self._machine.is_far_ahead_of_hang(hang.seconds, max(overdue_seconds, self._checkpoints.pause_seconds)):
-                self._member.process.post(((sender,), "cbcast"), Vouch(self._member.name, self._situation().holders))
+    async def _is_far_ahead_of_hang(self, hang_seconds: float) -> bool:
+        """Whether it may vouch against a process that has hung for so long."""
+        if not await self._has_faster_disk(hang_seconds):
+            return False
+        # This process may have only just woken up, so that no tick has noted its pause yet. And each member takes
+        # checkpoints at its own times, so the other one may be doing what has kept this one busy long ago.
+        overdue_seconds = asyncio.get_running_loop().time() - self._tick_due
+        return self._machine.is_far_ahead_of_hang(hang_seconds, max(overdue_seconds, self._checkpoints.pause_seconds))
 
     # -- The other nodes ------------------------------------------------------------------------
 
     def _asked_for_standing(self, request: Request[None]) -> Standing:
-        return self._machine.standing_of(self._node.address_of(request.sender), self._situation())
+        node = self._node.address_of(request.sender)
+        self._machine.heard_from(node, request.sender.incarnation)
+        return self._machine.standing_of(node, self._situation())
 
     def _sickness_announced(self, request: Request[Cause]) -> None:
         check_is_member(request.sender, self._member.group.view.members)
@@ -345,6 +337,7 @@ class Health:
     def _view_changed(self, view: View) -> None:
         self._machine.view_changed([self._node.address_of(each) for each in self._member.group.view.members])
         self._review_sick()
+        self._clients.release_due()
 
     def _review_sick(self) -> None:
         causes, name = self._machine.sick_nodes(), self._member.name

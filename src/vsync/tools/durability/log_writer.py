@@ -19,7 +19,7 @@ from typing import Final
 
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
-from vsync.node.durability.marks import Mark, position
+from vsync.node.durability.marks import Mark
 from vsync.tools.durability.checkpoints import Checkpoints
 from vsync.tools.durability.driver import MachineDriver
 from vsync.tools.logs.log import LogFile
@@ -88,8 +88,8 @@ class LogWriter:
             if self._member.is_logged:
                 await self._write_the_rest()
 
-    def acknowledge(self) -> None:
-        """Call this when a view is covered. The next write records that in the log, and then the replies go."""
+    def view_covered(self) -> None:
+        """A view has been covered. The next write records that in the log, and then the replies go."""
         self._has_work.set()
 
     def begin_era(self, era: int) -> None:
@@ -166,15 +166,10 @@ class LogWriter:
         self._member.waiters.wake()
 
     def _send_replies(self) -> None:
-        while self._held and self._may_send(self._held[0][0]):
+        while self._held and self._machine.may_reply(*self._held[0][0].reach):
             mark, replies = self._held.popleft()
             self._driver.record(self._machine.acknowledge(*mark.reach))
             self._member.replies.send(replies)
-
-    def _may_send(self, mark: Mark) -> bool:
-        # The log also has to say that the view is covered. Otherwise, after a power failure, it could not show that a
-        # service which has restarted from an older copy of another disk has lost acknowledged updates.
-        return self._machine.may_acknowledge(*mark.reach) and position(mark) <= self._machine.log.covered
 
     async def _write_the_rest(self) -> None:
         """Wait until the log has the updates for which nobody has waited; not for long, since that needs a majority."""

@@ -16,7 +16,8 @@ A member whose process hangs cannot ask, so its daemon does (``vsync.node.server
 must also have had no pause of a similar length.
 
 A process that crashes remembers nothing, so it is the other members that count the departures of each node. That also
-covers a member in a crash loop, which stops all updates until its lease has expired, each time.
+covers a member in a crash loop, which stops all updates until its lease has expired, each time. A
+client at that node does the same if it has an update in flight, so it shares the probation.
 
 Spec: Sickness.
 """
@@ -94,6 +95,8 @@ class _Record:
     cause: Cause | None = None
     is_member: bool = False
     seconds: float = 0  # since its member has joined; without one, since that has left or the node has asked to join
+    incarnation: int = 0  # the latest of its site that has been heard from; a node that starts again has a greater one
+    uptime_seconds: float = 0  # since that incarnation was first heard from
 
 
 def is_dispensable(standings: dict[str, Standing]) -> bool:
@@ -176,6 +179,7 @@ class SicknessMachine:
         """
         for record in self._records.values():
             record.seconds += TICK_SECONDS
+            record.uptime_seconds += TICK_SECONDS
             if record.cause == "flapping" and record.seconds >= STABLE_SECONDS:
                 record.cause = None  # it has stopped for good
         self._recent.append(max(running_seconds, slowest_seconds))
@@ -267,6 +271,20 @@ class SicknessMachine:
                 record.is_member, record.seconds = False, 0
                 if record.strikes >= STRIKES_FOR_PROBATION and not record.cause:
                     record.cause = "flapping"
+
+    def heard_from(self, node: str, incarnation: int) -> None:
+        """A process at this incarnation of a node wants to join, or to make its first call."""
+        record = self._records.get(node)
+        if record and incarnation > record.incarnation:
+            record.incarnation, record.uptime_seconds = incarnation, 0
+
+    def clients_must_wait(self, node: str) -> bool:
+        """Whether a node is flapping, and has not stayed up for the length of its probation.
+
+        So the clients at a daemon need not wait if only the member's process keeps crashing.
+        """
+        record = self._records.get(node, _Record())
+        return record.cause == "flapping" and record.uptime_seconds < probation_seconds(record.strikes)
 
     def sick_nodes(self) -> dict[str, Cause]:
         """Return the nodes that have no member because they are sick, each with the cause."""

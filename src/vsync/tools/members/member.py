@@ -84,6 +84,7 @@ class Member:
         self.logged: dict[str, Replica] = {}  # by the name of a state that is no item: the replica that logs it
         self.has_log = False
         self.reply_when_logged: Callable[[Request], None] = Request.skip
+        self.delay_client: Callable[[Request], bool] = lambda request: False  # True: it sends the entries later
         self.predecessor: Address | None = None  # the member that it replaces, if it migrates
         self.shared: dict[type, Any] = {}  # what several tools use together
         self.background: list[Work] = []  # runs as long as it is a member
@@ -180,9 +181,11 @@ class Member:
 
     def _asked_for_entries(self, request: Request) -> object:
         """With a body, this is a barrier. A client may have learnt the entries before the service got a log."""
-        if request.body and self.is_logged:
+        if not request.body:
+            return None if self.delay_client(request) else self.entries.required
+        if self.is_logged:
             self.reply_when_logged(request)
-        return None if request.body else self.entries.required
+        return None
 
     def _tell_cohorts(self, request: Request) -> None:
         """Copy the refusal of an unknown entry to the members: those that have it may expect this one to act."""

@@ -71,7 +71,14 @@ TARGETS: Final = {
     "LogSpace": Target(files=("tools/durability/log_space.py",), tests=("models/tools/test_log_space.py",)),
     "RetainedItems": Target(files=("tools/durability/retained.py",), tests=("models/tools/test_retained_items.py",)),
     "SickMembers": Target(files=("tools/durability/sickness.py",), tests=("models/tools/test_sickness.py",)),
-    "Health": Target(files=("tools/durability/health.py",), tests=("models/tools/test_health.py",)),
+    "Health": Target(
+        files=(
+            "tools/durability/health.py",
+            "tools/durability/hang_vouching.py",
+            "tools/durability/waiting_clients.py",
+        ),
+        tests=("models/tools/test_health.py",),
+    ),
     "Backups": Target(
         files=("tools/durability/backups.py", "tools/durability/backup_source.py"),
         tests=("models/tools/test_backup_steps.py",),
