@@ -43,11 +43,14 @@ NewName    == Max({0} \cup {p.system.name : p \in pledges} \cup {view.system.nam
 (* on its disk may be one of an earlier era.                                *)
 Announced(m) == [list |-> disk[m].list, system |-> SystemOf(m)]
 
+(* After a forced quorum, a learner may have votes of the earlier era,      *)
+(* which it would keep as a voter. It drops them when it joins, and then    *)
+(* asks for its own promotion. Being listed in the view is not enough: the  *)
+(* first view of a system also has the members that are missing.            *)
+HasJoined(n, view) == n \in NodesOf(view.sites) /\ Runs(n) /\ disk[n].view.list = view.list
+
 (* Any list may follow another, except that a voter has been a member.      *)
-(* After a forced quorum, a learner must have joined the view: until then   *)
-(* it may have votes of the earlier era, which it would keep as a voter.    *)
-Eligible(view) ==
-    view.list.voters \cup {n \in view.list.learners : view.list.era > 0 => n \in NodesOf(view.sites)}
+Eligible(view) == view.list.voters \cup {n \in view.list.learners : view.list.era > 0 => HasJoined(n, view)}
 NextLists(list, eligible) ==
     UNION {UNION {{List(list.era, list.version + 1, voters, learners, others) :
                        others \in SUBSET (Node \ (voters \cup learners))} :

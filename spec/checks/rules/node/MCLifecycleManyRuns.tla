@@ -53,11 +53,6 @@ ProposesList(n) ==
     \E view \in {disk[n].view} : \E list \in Later(view.list) :
         list.voters \subseteq Eligible(view) /\ Propose(n, view.sites, list)
 
-(* In the code, a learner asks for its own promotion, so it has installed a *)
-(* view with this list. Next allows more: see MCLifecycleAbsentLearners.    *)
-OwnPromotions(list) ==
-    {next \in Promotions(list) : \A n \in next.voters \ list.voters : Runs(n) /\ disk[n].view.list = list}
-
 ManyRunsNext ==
     \E n \in Node :
         \/ \E copy \in 1..40 : Bootstraps(n) /\ Free

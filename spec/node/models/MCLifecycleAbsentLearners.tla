@@ -1,15 +1,16 @@
 ---------------------- MODULE MCLifecycleAbsentLearners ----------------------
 (****************************************************************************)
-(* A behaviour of Lifecycle that meets the assumptions of its theorem, and  *)
-(* ends in a split brain.                                                   *)
+(* One run of Lifecycle, which ends at the promotion of two learners,       *)
+(* because they have not joined.                                            *)
 (*                                                                          *)
-(* After a forced quorum, Eligible lets a learner be promoted if it is in   *)
-(* the view. But the first view of a system has all members, also those     *)
-(* that are missing. These become voters with their votes of the earlier    *)
-(* era, and restart the cluster with them. In the code, a learner asks for  *)
-(* its own promotion, so it has joined.                                     *)
+(* Node n1 forces a quorum, and restarts. The first view of its new system  *)
+(* lists all members, also those that are missing. If that were enough      *)
+(* (IsListed), these would become voters with their votes of the earlier    *)
+(* era, and restart the cluster with them.                                  *)
 (****************************************************************************)
 EXTENDS MCLifecycle
+
+IsListed(n, view) == n \in NodesOf(view.sites)
 
 Starts(n) == \E each \in decided : Install(n, each.view, each.marks)
 
@@ -39,4 +40,6 @@ ScriptedNext ==
     /\ Next /\ SameSetting /\ VotersHaveDirectories' /\ OutdatedListsAreKnown'
 
 ScriptedSpec == RunningInit /\ used = 0 /\ [][ScriptedNext]_<<vars, used>>
+
+SometimesAloneInv == used < 5
 =============================================================================
