@@ -183,6 +183,19 @@ async def test_quorum_is_not_forced_against_nodes_that_are_seen_to_run(live: Liv
 
 
 @pytest.mark.slow
+@cluster_test(remember=True, worlds=VIRTUAL)
+async def test_an_operator_is_told_that_nothing_was_forced_if_the_lost_nodes_have_restarted_meanwhile(live: Live):
+    """Their old sites are then out of the view, just as after an eviction."""
+    *_, c = await live.members()
+    network = Plug(live.wires, "operator")
+    await lose(live, c, 1, 2)
+    loss = await find_quorum_loss(live.addresses[2], network)
+    await come_back(live, c, 1, 2)
+    with pytest.raises(InputError, match="nothing was forced"):
+        await loss.force_quorum(network)
+
+
+@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, errors=["stopping the node"])
 async def test_a_node_that_cannot_store_its_vote_does_not_give_it(live: Live) -> None:
     """It stops, and says why."""

@@ -32,6 +32,12 @@ class QuorumLoss:
 
     async def force_quorum(self, network: Network) -> bool:
         """Evict the lost sites, and return whether all survivors continue. Raise ``InputError`` if one refuses."""
+        # The operator may have taken a while to confirm. A node with a majority would take the order for one that is
+        # already carried out, and the operator would believe that the others have lost their votes.
+        if _has_majority(await status_of(self.left[0], network)):
+            raise InputError(
+                f"nothing was forced, because the situation has changed: {self.left[0]} has a majority again"
+            )
         for address in self.left:
             answer = await answer_of(address, network, ForceQuorum(tuple(map(Address.parse, self.lost))))
             if answer.refusal:
@@ -40,10 +46,15 @@ class QuorumLoss:
                 )
         for _ in range(round(FORCE_SECONDS / RETRY_SECONDS)):
             statuses = [await status_of(address, network) for address in self.left]
-            if all(status.get("has_majority", status["ready"]) for status in statuses):
+            if all(map(_has_majority, statuses)):
                 return True
             await asyncio.sleep(RETRY_SECONDS)
         return False
+
+
+def _has_majority(status: dict[str, Any]) -> bool:
+    """The status of an older release only says whether the node is ready."""
+    return bool(status.get("has_majority", status["ready"]))
 
 
 async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
@@ -56,7 +67,7 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
     voters = {node["address"] for node in status.get("nodes", ()) if node["role"] == "voter"}
     counts_listed = status["sites"] and "era" in status and has_logs(status["watermarks"])
     absent = tuple(sorted(voters.difference(status["sites"].values()))) if counts_listed else ()
-    if not (lost or 2 * len(absent) > len(voters)) or status.get("has_majority", status["ready"]):
+    if not (lost or 2 * len(absent) > len(voters)) or _has_majority(status):
         if status["ready"]:
             raise InputError(f"{address} is ready, so there is no quorum to force")
         raise InputError(f"{address} is not a node that has lost its majority. It waits for {status['waits_for']}")
