@@ -25,7 +25,7 @@ from support.lifecycle import (
     willing,
 )
 from vsync.node.lifecycle.giving_way import GivingWay, Health, choice_of, in_the_way
-from vsync.node.lifecycle.interface import Phase
+from vsync.node.lifecycle.interface import EndSite, Phase
 from vsync.node.values.frames import Links
 
 FIVE = range(1, 6)
@@ -138,6 +138,34 @@ def test_a_site_ends_if_it_is_in_the_way_for_two_seconds_and_misses_the_link_its
     assert phases(running(), *[Links(choice=(2, 3))] * 2) is Phase.RUNNING
     phases(outside := started(1, disk()), BLOCKED, BLOCKED, BLOCKED)
     assert outside.hello().links.is_fit, "it had no site to end"
+
+
+SLOW = Health(has_slow_disk=True)
+
+
+def test_a_node_is_too_slow_if_it_has_not_served_for_a_while_and_a_majority_has_fast_disks():
+    way, fast = GivingWay(4, 18), by_number(member(1), member(3))
+
+    def is_too_slow(*runs):
+        for count, health, serves in runs:
+            ticks(way, count, health, serves=serves)
+        return way.is_too_slow(fast, FIRST)
+
+    assert not is_too_slow((3, SLOW, False), (1, SLOW, True), (3, SLOW, False))
+    assert not is_too_slow((1, Health(), False), (3, SLOW, False))
+    assert is_too_slow((1, SLOW, False))
+    slow, unlinked = member(3, sick=(("kv", "slow_disk"),)), member(3, links=Links(unreached=(1,)))
+    for third in (slow, unlinked, hello(3, durable=True, generation=0), member(4)):
+        assert not way.is_too_slow(by_number(member(1), third), FIRST)
+
+
+@pytest.mark.parametrize("has_logs", [True, False])
+def test_a_site_that_is_too_slow_ends_once_and_only_for_a_logged_service(has_logs):
+    machine, ends = running(), 0
+    for _ in range(6):
+        effects = see(machine, member(2), member(3), logs=has_logs).health_checked(SLOW)
+        ends += any(isinstance(effect, EndSite) for effect in effects)
+    assert ends == has_logs
 
 
 def test_a_site_without_a_data_directory_stays_if_the_others_need_its_vote():

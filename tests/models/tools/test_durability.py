@@ -367,3 +367,17 @@ def test_nor_is_a_node_behind_a_partition() -> None:
         state.damage_disk(3, then=0)
         state.remove_node(1)
         assert state._voters == [1, 2, 3]
+
+
+def test_the_only_survivor_gives_way_if_its_disk_is_too_slow_to_admit_the_others() -> None:
+    """The earlier faults make the timeouts grow, so that nobody suspects it while it stores a vote."""
+    with DurabilitySearch() as state:
+        state.reseed(seed=77, observed=True)
+        state.slow_disk(3, seconds=0.4, then=1)
+        state.slow_disk(2, seconds=0.4, then=1)
+        state.partition([1, 3], then=1)
+        state.back_up(1, then=0)
+        state.isolate_leader()
+        state.slow_disk(3, seconds=2, then=1)
+        state.wait(1)
+        assert {1, 2} <= {*state._serving()}

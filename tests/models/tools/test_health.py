@@ -385,3 +385,14 @@ async def test_a_member_that_has_left_neither_delays_clients_nor_answers_those_o
     await world.start()
     await world.settle(3)
     assert not request.answers
+
+
+@scripted
+async def test_a_slow_node_does_not_join_a_service_that_has_restarted_while_it_was_in_the_lobby(world):
+    world.is_running, world.waiting = False, {}
+    standings(world, "", "")
+    await world.start()
+    await world.settle(1)
+    world.disk.seconds, world.is_running = 0.2, True
+    await world.settle(3)
+    assert (len(world.calls["lobby"]), world.calls["join"]) == (1, [])

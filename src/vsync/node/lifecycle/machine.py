@@ -127,6 +127,9 @@ class LifecycleMachine(LifecycleState):
         if not self.roster.me:
             return []
         self.way.tick(self.hello(), self.seen.heard, self.roster.listed, health, serves=self.serves())
+        # Only for a logged service: without one, the end of this site might lose the only copy of a state.
+        if self.discovery.site and self.is_bound and self.way.is_too_slow(self.seen.heard, self.roster.listed):
+            return self._restart("its disk is too slow, and the other nodes can serve without it", has_waited=True)
         if not (self.discovery.site and self.way.is_due and self.can_be_spared()):
             return []
         names = ", ".join(map(self.roster.address_of, self.obstructed()))

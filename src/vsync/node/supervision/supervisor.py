@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from typing import Any, assert_never
 
+from attrs import evolve
 from msgspec.structs import replace
 
 from vsync.actions import ActionTaken
@@ -224,7 +225,7 @@ class SiteSupervisor:
         health = health_of(self.peers, self.driver, has_waiting_process=self._waiting_processes > 0)
         has_slow_disk = bool(readiness.slow_disk(self.storage.recent_write_seconds, self.machine))
         self._sickness.tick(self.peers, self.driver, has_slow_disk=has_slow_disk)
-        self.handle(lambda: self.machine.health_checked(health))
+        self.handle(lambda: self.machine.health_checked(evolve(health, has_slow_disk=has_slow_disk)))
         self.reconsider()
         if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
             self.peers.send(number, Status())

@@ -161,10 +161,11 @@ class Recovery:
             self._driver.record(self._machine.open(mark))
             fresh = await states.save_whole()  # only now, since it includes the mark of an earlier membership
             while True:
-                await self._health.pass_probation(file)
                 if restarts := await self._lobby.wait():
                     await states.load_whole(fresh)
                     await self._reload(await file.run("read log", file.read, Batch()))
+                else:  # also after a wait in the lobby, or a slow disk would hold up a service that has just restarted
+                    await self._health.pass_probation(file)
                 self._writer.reset(file)
                 self._is_added = False
                 async with contextlib.AsyncExitStack() as block:
