@@ -81,6 +81,19 @@ async def test_a_slow_member_that_has_nothing_to_write_finds_out_when_its_disk_i
 
 
 @scripted
+async def test_a_slow_member_asks_again_if_its_last_membership_has_ended_while_it_was_asking(world):
+    await world.start()
+    world.hold(VOUCH)
+    await write_slowly(world, 0.2, 8)
+    world.disk.seconds = 0
+    await world.stop()
+    await world.settle(1)
+    await world.start()
+    await write_slowly(world, 0.2, 8)
+    assert len(world.calls[VOUCH]) == 2
+
+
+@scripted
 async def test_a_member_whose_disk_hangs_leaves_beside_members_of_an_older_release(world):
     await world.start()
     world.answers[VOUCH] = failing(CallFailed("", replies({}, errors={B: "unknown", C: "unknown"})), 100)

@@ -190,6 +190,8 @@ class Health:
     async def watching(self, file: LogFile) -> AsyncIterator[None]:
         """Apply the rule during a block that begins just after the join, and ends before the member leaves."""
         self._file = file
+        # A join that was given up may have left a question unanswered. This member would never ask again, or leave.
+        self._machine.is_asking = False
         ticking, probing = partial(self._keep_ticking, file), partial(self._keep_probing, file)
         work = ticking, probing, self._keep_asking, self._hangs.keep_answering, self._keep_showing
         try:
