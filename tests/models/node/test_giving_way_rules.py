@@ -161,11 +161,11 @@ def test_a_node_is_too_slow_if_it_has_not_served_for_a_while_and_a_majority_has_
 
 @pytest.mark.parametrize("has_logs", [True, False])
 def test_a_site_that_is_too_slow_ends_once_and_only_for_a_logged_service(has_logs):
-    machine, ends = running(), 0
-    for _ in range(6):
+    machine, ends = running(), []
+    for second in range(1, 7):
         effects = see(machine, member(2), member(3), logs=has_logs).health_checked(SLOW)
-        ends += any(isinstance(effect, EndSite) for effect in effects)
-    assert ends == has_logs
+        ends += [second for effect in effects if isinstance(effect, EndSite)]
+    assert ends == [4] * has_logs
 
 
 def test_a_site_without_a_data_directory_stays_if_the_others_need_its_vote():
