@@ -23,7 +23,7 @@ def build(service: tools.Client) -> tuple[tools.Map, tools.Queue, tools.Semaphor
     return tools.Map(service, "m", int), tools.Queue(service, "q", str), tools.Semaphores(service)
 
 
-def run(holder, observer, *, frozen_seconds: float = 0, seconds: float) -> None:
+def run(holder, observer, *, frozen_seconds: float = 0, seconds: float, **settings) -> None:
     """Node 1 has the service and the ``observer``. The ``holder`` is a client at node 2, and freezes."""
 
     async def main(node: vsync.Node) -> None:
@@ -41,7 +41,7 @@ def run(holder, observer, *, frozen_seconds: float = 0, seconds: float) -> None:
             await asyncio.sleep(frozen_seconds)
             cluster.resume(2, only="application")
 
-    simulate(main, nodes=2, daemons=True, faults=freeze, seconds=seconds)
+    simulate(main, nodes=2, daemons=True, faults=freeze, seconds=seconds, **settings)
 
 
 @pytest.mark.parametrize("timeout", [0, 3])
@@ -125,3 +125,54 @@ def test_a_worker_that_was_frozen_while_it_waited_gets_in_line_again() -> None:
 
     run(holder, observer, frozen_seconds=12, seconds=15)
     assert jobs == [("job", 1)]
+
+
+@pytest.mark.parametrize(("frozen_seconds", "expected"), [(4.5, []), (7.5, ["a", "b", "told"])])
+def test_the_timeout_counts_from_the_freeze_if_the_process_is_excluded_earlier(frozen_seconds, expected) -> None:
+    """Each of its two sessions. If it is back in time, they continue."""
+    events = []
+
+    async def holder(node, map, queue, locks) -> None:
+        try:
+            async with tools.Session(node, timeout=6) as first, tools.Session(node, timeout=6) as second:
+                await map.put("a", 1, ephemeral=first)
+                await map.put("b", 1, ephemeral=second)
+                await asyncio.Event().wait()
+        except tools.LockLost:
+            events.append("told")
+
+    async def observer(map, queue, locks) -> None:
+        async for change in map.watch(after=0):
+            if change.value is None:
+                events.append(change.key if 5.9 < now() - FROZEN_AT < 6.5 else f"at {now()}")
+
+    run(holder, observer, frozen_seconds=frozen_seconds, seconds=10, unread_seconds_max=2)
+    assert sorted(events) == expected
+
+
+@pytest.mark.parametrize("frozen", [(1,), (1, 2)])
+def test_a_frozen_member_loses_its_lock_after_its_timeout_but_the_state_is_never_lost(frozen: tuple) -> None:
+    """The service has no log. Its oldest member holds the lock, and freezes alone, or together with the other."""
+    granted, states = [], []
+
+    async def main(node: vsync.Node) -> None:
+        await asyncio.sleep(node.number / 10)
+        map, _, locks = build(service := tools.Service(node, "s"))
+        async with service:
+            states.append(await map.get("k"))
+            await map.put("k", 1)
+            with contextlib.suppress(tools.LockLost):
+                async with tools.Session(node, timeout=2) as session, locks.hold("lock", session=session):
+                    granted.append(now())
+                    await asyncio.Event().wait()
+            await service.serve()
+
+    async def freeze(cluster: Cluster) -> None:
+        await asyncio.sleep(FROZEN_AT - now())
+        cluster.pause(*frozen, only="application")
+        await asyncio.sleep(5)
+        cluster.resume(*frozen, only="application")
+
+    simulate(main, nodes=2, daemons=True, faults=freeze, seconds=8)
+    assert (states[:2], states.count(None)) == ([None, 1], 1)
+    assert len(frozen) == 2 or 2 < granted[1] - FROZEN_AT < 4.2

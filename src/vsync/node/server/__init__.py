@@ -15,6 +15,7 @@ has one ``ProcessProxy``, which it reaches in one of three ways::
   accepts, excludes one that hangs, and reports a closed connection as a crash. (A process that runs but reads too
   slowly asks for its own exclusion, in ``vsync.node.client.process``.)
 - ``hangs``: excludes a process sooner if it holds up a logged service whose other members are well.
+- ``timeouts``: keeps the timeout of a frozen process's session running through its exclusion.
 - ``tunnel``: carries such a connection over the node's TCP port, so that a command such as ``vsync backup`` can run a
   process at a remote node.
 - ``embedded``: opens and closes the whole node in this event loop: the supervisor, the listening ports, and the tick

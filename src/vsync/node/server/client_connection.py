@@ -17,6 +17,7 @@ from vsync.errors import RemoteProtocolError, VsyncError
 from vsync.node.net.unix import UnixConnection
 from vsync.node.server.hangs import HangWatch
 from vsync.node.server.process_proxy import ProcessProxy
+from vsync.node.server.timeouts import Timeouts
 from vsync.node.site.transfers import PIECE_BYTES, WINDOW
 from vsync.node.values import calls
 from vsync.node.values.frames import framed
@@ -66,6 +67,7 @@ class ClientConnection:
         self.connection.closing_frame = calls.Excluded
         self.connection.closed.add_done_callback(self._closed)
         self._proxy: ProcessProxy | None = None
+        self._timeouts: Timeouts | None = None
         self._starting: asyncio.Task[None] | None = None
         self._reading = calls.Reading(0, behind=False)
         self._waiting_bytes = self._written = self._idle_seconds = self._full_seconds = 0
@@ -106,7 +108,9 @@ class ClientConnection:
         self._full_seconds = 0 if has_read or self.connection.writable.is_set() else self._full_seconds + 1
         may_hang = self._may_hang(proxy)
         self._hang.tick(proxy, is_report_due=may_hang)
-        proxy.memberships.time_out(self._hang.frozen_seconds())
+        if self._timeouts:
+            frozen_seconds = self._hang.frozen_seconds()
+            self._timeouts.tick(frozen_seconds, has_log=bool(frozen_seconds and self._hang.logged_services_of(proxy)))
         is_due = self._reading.behind or proxy.memberships.owes_a_state() or may_hang
         self._idle_seconds = self._idle_seconds + 1 if is_due else 0
         if (seconds := max(self._full_seconds, self._idle_seconds - 1)) >= unread_ticks_max(self.site.settings):
@@ -121,6 +125,8 @@ class ClientConnection:
 
     def _received(self, connection: object, call: calls.Call) -> None:
         self._hang.heard()
+        if self._timeouts:
+            self._timeouts.heard()
         if self._starting is None:
             if not isinstance(call, calls.Open) or not 1 <= call.version <= calls.VERSION:
                 raise RemoteProtocolError(f"the first call must be open, with a version up to {calls.VERSION}: {call}")
@@ -173,6 +179,7 @@ class ClientConnection:
     async def _start(self, version: int) -> None:
         try:
             self._proxy = await self.site.start(self, version)
+            self._timeouts = Timeouts(self._proxy)
         except VsyncError as error:
             self.connection.close(str(error))
 

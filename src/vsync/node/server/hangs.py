@@ -119,7 +119,7 @@ class HangWatch:
 
     def _holds_up(self, proxy: ProcessProxy) -> bool:
         """Whether a silence of the process holds up a logged service, and has no excuse."""
-        if proxy.has_ended or not self._services_of(proxy):
+        if proxy.has_ended or not self.logged_services_of(proxy):
             return False
         # Saving or loading a state may block the event loop for long, and the other members do not do the same.
         if proxy.memberships.owes_a_state() or proxy.awaited() or proxy.services.holders.is_needed(proxy.address):
@@ -128,7 +128,8 @@ class HangWatch:
         held = [proxy.site.group_named(name) for name in proxy.held_states()]
         return all(group.sharing - {proxy.address} for group in held if group)
 
-    def _services_of(self, proxy: ProcessProxy) -> list[Group]:
+    def logged_services_of(self, proxy: ProcessProxy) -> list[Group]:
+        """Return the logged services of which the process is a member."""
         names = logged_services(self._site.supervisor.watermarks.values)
         return [group for name in names if proxy.is_serving(name) and (group := proxy.site.group_named(name))]
 
@@ -141,7 +142,7 @@ class HangWatch:
         try:
             while self._hangs(proxy):
                 hang, self._asked_at = Hang(proxy.address, self._hang_seconds()), self._loop.time()
-                await deputy.ask(self._services_of(proxy), hang, lambda: self._may_exclude(proxy, deputy))
+                await deputy.ask(self.logged_services_of(proxy), hang, lambda: self._may_exclude(proxy, deputy))
                 if self._may_exclude(proxy, deputy):
                     await self._exclude(proxy, deputy)
                 elif self._hangs(proxy) and not self._can_be_spared(proxy, deputy):
@@ -166,10 +167,10 @@ class HangWatch:
             nodes = [address_of(member.site) for member in remaining]
             return bool(remaining) and all(is_majority(nodes, vouches[member].holders) for member in remaining)
 
-        return all(map(can_spare, self._services_of(proxy)))
+        return all(map(can_spare, self.logged_services_of(proxy)))
 
     async def _exclude(self, proxy: ProcessProxy, deputy: _Deputy) -> None:
-        services, seconds = self._services_of(proxy), self._hang_seconds()
+        services, seconds = self.logged_services_of(proxy), self._hang_seconds()
         deputy.tell(services, Hang(proxy.address, seconds, is_excluded=True))
         is_one_hang = self._silent_seconds >= patience_seconds(self._site.settings)
         how_long = f"for {self._silent_seconds} s" if is_one_hang else f"again and again for {seconds:.2g} s or more"

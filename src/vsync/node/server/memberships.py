@@ -128,6 +128,16 @@ class Memberships:
             if record.address and record.is_leaving and not record.has_left
         ]
 
+    def timed(self) -> list[calls.Join]:
+        """Return the calls that began those of its memberships that have a timeout."""
+        return [
+            each.join for name, each in self._records.items() if each.join.timeout is not None and self.is_serving(name)
+        ]
+
+    def markers(self) -> list[str]:
+        """Return the marker groups of the memberships that have timed out since the process last ran."""
+        return [marker.join.group for marker in self._markers]
+
     def name_of(self, group: Address) -> str:
         """Return the name of one of the groups."""
         return self._groups[group].name if group in self._groups else str(group)
@@ -192,10 +202,9 @@ class Memberships:
             self._drop_markers()
         # Without a lease the notice would be held back, and the process could meanwhile trust a ``Lease`` again.
         elif self.driver.check_activity():
-            for record in list(self._records.values()):
-                timeout = record.join.timeout
-                if timeout is not None and timeout <= frozen_seconds and self.is_serving(record.join.group):
-                    self._begin_marker(record)
+            for join in self.timed():
+                if (join.timeout or 0) <= frozen_seconds:
+                    self._begin_marker(self._records[join.group])
 
     def advance(self) -> None:
         """Pass on states, leave groups and answer calls, as far as that is due."""
@@ -274,7 +283,7 @@ class Memberships:
         self.driver.host.log.warning("a frozen process has timed out", process=self.me, group=name)
         self.emit(calls.Left(name))
         self._give_up(record)
-        if TIMED_OUT + name in self._records:  # from an earlier membership, or the process has joined it itself
+        if TIMED_OUT + name in self._records:  # the marker of an earlier membership has yet to go
             self._leave_unasked(record)
             return
         marker = MemberRecord(calls.Join(TIMED_OUT + name), marks=record, is_given_up=True)

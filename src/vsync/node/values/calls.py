@@ -10,7 +10,7 @@ Paper: Birman and Joseph 1987, section 4.
 from __future__ import annotations
 
 from collections.abc import Collection
-from typing import Any, Final, Literal, Protocol
+from typing import Annotated, Any, Final, Literal, Protocol
 
 import msgspec
 
@@ -22,7 +22,7 @@ VERSION: Final = 3
 REPLIES_VERSION: Final = 3
 """The version that adds multicasts of the kind "reply"."""
 TIMEOUTS_VERSION: Final = 3
-"""The version that adds the ``timeout`` of a ``Join``."""
+"""The version that adds the ``timeout`` and ``stand_in`` of a ``Join``."""
 
 Kind = Literal["cbcast", "abcast", "uniform", "gbcast", "reply"]
 
@@ -60,7 +60,8 @@ class Open(_Call, frozen=True):
 class Join(_Call, frozen=True):
     """Join a group. ``state`` asks for a state transfer, and ``chunks`` says that the process can load chunks.
 
-    With a ``timeout``, a daemon takes the process out of the group once it has been silent for so many seconds.
+    With a ``timeout``, a daemon takes the process out of the group once it has been silent for so many seconds. With
+    ``stand_in``, it keeps the group in existence until then, even if it excludes the process earlier.
     """
 
     group: str
@@ -68,7 +69,8 @@ class Join(_Call, frozen=True):
     create: bool = True
     state: bool = False
     chunks: bool = False
-    timeout: float | None = None
+    timeout: Annotated[float, msgspec.Meta(ge=0, le=1e9)] | None = None
+    stand_in: bool = False
 
 
 class Leave(_Call, frozen=True):

@@ -32,10 +32,12 @@ from typing import Any, Final, Self
 from vsync.errors import VsyncError
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.joining import join
+from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values import calls
+from vsync.node.values.events import TIMED_OUT
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.presence import PRESENCE, RENEW, name_of, session_name, site_of
 from vsync.tools.members.session_calls import SessionBlock
@@ -230,7 +232,9 @@ class SessionKeeper:
         """Keep the session until this process ends.  Spec: Ownership!Rejoin."""
         group, time = PRESENCE + self.name, asyncio.get_running_loop().time
         began = time()
-        call = calls.Join(group, timeout=self.frozen_seconds_max if process.can_time_out else None)
+        call = calls.Join(group)
+        if process.can_time_out:
+            call = calls.Join(group, timeout=self.frozen_seconds_max, stand_in=bool(self._timeout))
         membership = await join(process, call, None, Any, Log(process.settings.address))
         membership.on_left = self._timed_out
         try:
@@ -238,6 +242,8 @@ class SessionKeeper:
                 raise _Expired(FROZEN)
             await anext(membership)
             if process is not self.process:
+                if process.can_time_out:
+                    await _relieve_stand_in(process, membership)
                 await self._renew(Caller.of(process))
             self.process, self._has_joined = process, True
             self._trust(began)
@@ -367,6 +373,15 @@ class SessionKeeper:
     def _interrupt(self) -> None:
         for on_loss in self._guards:
             on_loss()
+
+
+async def _relieve_stand_in(process: Process, membership: Membership) -> None:
+    """Raise ``_Expired`` if a stand-in has timed the session out. Its marker would cut the next timeout short."""
+    while membership.view and len(membership.view.members) > 1:
+        if await anext(membership, None) is None:
+            raise _Expired(FROZEN)
+    if (await process.ask(calls.Lookup(TIMED_OUT + membership.name))).members:
+        raise _Expired(FROZEN)
 
 
 class _Expired(VsyncError):

@@ -95,6 +95,7 @@ TARGETS: Final = {
             "models/tools/test_session_guarantees.py",
             "models/tools/test_session_rules.py",
             "models/tools/test_sessions.py",
+            "models/tools/test_frozen_holders.py",
         ),
     ),
     "GracePeriod": Target(
