@@ -101,7 +101,8 @@ class Node:
         self._stalled_loads = StalledLoads()
         self._timer: asyncio.TimerHandle | None = None
         self._sessions: Sessions | None = None
-        self._restart_application: Callable[[Excluded], object] = lambda error: None  # ``vsync.run`` sets this
+        self._untold: list[Excluded] = []  # losses of ephemeral keys, for the next call to raise
+        self._restart_application: Callable[[Excluded], object] = self._untold.append  # ``vsync.run`` replaces this
 
     @property
     def number(self) -> int:
@@ -439,6 +440,7 @@ class Node:
         """
         await self._running()
         self._lost = ""
+        self._untold.clear()
 
     async def stay_while_needed(self) -> None:
         """Announce that this node is done, and wait while nodes that are still working need it for their majority.
@@ -510,8 +512,10 @@ class Node:
         return before
 
     async def _sending_process(self) -> Process:
-        """Return the process for a multicast. Raise ``Excluded``, once, if earlier multicasts may be lost."""
+        """Return the process for a multicast. Raise ``Excluded``, once, if earlier multicasts or keys are lost."""
         process = await self._running()
+        if self._untold:
+            raise self._untold.pop(0)
         lost, self._lost = self._lost, ""
         if lost:
             raise Excluded(f"earlier multicasts may be lost, because {lost}")

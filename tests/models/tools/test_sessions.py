@@ -8,7 +8,7 @@ import pytest
 
 import vsync
 from support.node_clusters import Live, cluster_test, until
-from support.services import VIRTUAL, as_released, services
+from support.services import VIRTUAL, as_released, services, serving
 from vsync import tools
 from vsync.testing import Cluster, simulate
 from vsync.tools.members import presence
@@ -217,3 +217,37 @@ def test_the_keys_of_a_run_end_after_the_application_has_restarted() -> None:
 
     simulate(main, nodes=1, directories=True)
     assert 10 <= claims[1] - claims[0] < 12
+
+
+@pytest.mark.slow
+@cluster_test(1, worlds=("virtual",))
+async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs_and_keys(live: Live) -> None:
+    """In any session. Without vsync.run, the next call raises for the keys, once. A worker that waits continues."""
+    (old,), client = await services(live, build, 1)
+    (map, queue), jobs = build(client), []
+
+    async def work(timeout: float | None = None) -> None:
+        session = contextlib.nullcontext() if timeout is None else tools.Session(client.node, timeout=timeout)
+        async with session as own, queue.take(session=own) as job:
+            jobs.append(job.body)
+            await asyncio.Event().wait()
+
+    await map.put("k", 1, ephemeral=True)
+    for _ in range(3):
+        await queue.put("lost")
+    workers = [asyncio.create_task(work(timeout)) for timeout in (None, 0, 5)]
+    await until(lambda: len(jobs) == 3)
+    waiting = asyncio.create_task(work())
+    await asyncio.sleep(0.1)
+    old.node.abort()
+    await asyncio.sleep(0.1)
+    new = serving(await client.node.spawn().__aenter__(), build)
+    await asyncio.sleep(1.5)
+    assert [each.done() and type(each.exception()) for each in workers] == [tools.LockLost] * 3
+    with pytest.raises(tools.LockLost, match="ephemeral keys"):
+        await map.get("k")
+    assert await map.get("k") is None
+    await new.tool[1].put("next")
+    await asyncio.sleep(1)
+    assert (jobs[3:], waiting.done()) == (["next"], False)
+    waiting.cancel()

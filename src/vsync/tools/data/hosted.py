@@ -9,6 +9,7 @@ Parts of the data may belong to a session (``members.sessions``), or have a life
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, cast
@@ -19,10 +20,11 @@ from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.member import ENDING
+from vsync.tools.members.presence import timeout_of
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
-from vsync.tools.members.session_calls import repeated
+from vsync.tools.members.session_calls import CHECK_SECONDS, repeated
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
 from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper
 from vsync.tools.members.upgrades import NotUpgraded, Upgrade, UpgradedMembers, upgraded_view
@@ -30,7 +32,7 @@ from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client, ClientOfProcess
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import EntryFailed
+from vsync.tools.rpc.replies import EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
@@ -186,14 +188,20 @@ class Hosted(Generic[W]):
             caller, watch, _ = await client._resolve(f"update {self.name}")
             session = await self.session(given, is_guarded=False)
             await session.notice_lost_state(caller, client.name)
-            ends_with_the_data = self.service and not self.service._member.rejoins  # the block of such a member does
-            if not ends_with_the_data and LOGGED not in watch.entries:
-                session.unlogged.setdefault(client.name, (caller.process.system, watch.address))
+            self.end_with_the_data(session, caller, watch)
             return session
 
         while (session := await repeated(self.client, prepare)).ended:
             pass  # the next round has a new default session, or raises for the given one
         return session
+
+    def end_with_the_data(self, session: SessionKeeper, caller: Caller, watch: GroupWatch) -> None:
+        """Let a session that holds something at these members end when they are all gone, unless they have a log."""
+        is_member = self.service and not self.service._member.rejoins  # the block of such a member ends anyway
+        if not is_member and LOGGED not in watch.entries and watch.name not in session.unlogged:
+            session.unlogged[watch.name] = caller.process.system, watch.address
+            if not timeout_of(session.name):  # with a timeout, it looks whenever it checks its lease
+                session.keep_running(_keep_looking_for_loss(session, watch.name))
 
     async def caller(self) -> Caller:
         """Return the caller through which this handle would call now."""
@@ -271,6 +279,13 @@ async def update_if_upgraded(
             if error.replies:  # it was applied
                 raise
             failed = watch, view, error
+
+
+async def _keep_looking_for_loss(session: SessionKeeper, service: str) -> None:
+    while True:
+        await asyncio.sleep(CHECK_SECONDS)
+        with contextlib.suppress(Unanswered):
+            await session.notice_lost_state(await session.ready(), service)
 
 
 def new_deadlines(service: Client) -> Deadlines:

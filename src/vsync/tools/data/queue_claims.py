@@ -79,13 +79,21 @@ class WorkerClaim:
     async def _take(self, session: Session | None) -> Taken | None:
         hosted, owner = self._hosted, self._of_process.name
         item = hosted.item_for(self._caller)
-        self.session = await hosted.session(session, is_guarded=True)
+        while True:
+            self.session = await hosted.session(session, is_guarded=True)
+            await self.session.notice_lost_state(self._caller, hosted.client.name)
+            if not self.session.ended:  # else the next round has a new default session, or raises for the given one
+                break
         place = await self._owner_of_place()
+        _, watch, _ = await item.client._resolve(item._entry)
         try:
-            return await update_if_upgraded(item, TakeInSession(self.ticket, place, self.session.name), Taken | None)
+            job = await update_if_upgraded(item, TakeInSession(self.ticket, place, self.session.name), Taken | None)
         except NotUpgraded:
             self.session = self._of_process
             return await item.update(Take(self.ticket, owner), returns=Taken | None)
+        if job and not watch.is_gone:
+            hosted.end_with_the_data(self.session, self._caller, watch)
+        return job
 
     async def _owner_of_place(self) -> str:
         """Return the name of a session that ends with the process, and also when ``session`` would end by a freeze."""

@@ -235,7 +235,8 @@ class Queue(Generic[T]):
 
         Raises:
             LockLost: The node has been without a majority for the session's timeout. This interrupts the block at its
-                next ``await``, before another worker can get the job, unless this process is paused.
+                next ``await``, before another worker can get the job, unless this process is paused. Or the process
+                has been paused for the timeout, or a service without a log has begun again without the job.
             Refused: The service has no such queue, or the job has another type than this handle. That counts as a
                 failed attempt.
             Excluded: The session has ended, or this member is excluded. A job whose block had ended may be done.
