@@ -61,9 +61,9 @@ class Observers:
         return key
 
     def running_sessions(self, cluster: Cluster) -> set[str]:
-        """Return the ephemeral keys whose owners rely on them now."""
-        owned = self.epoch.ephemeral.items()
-        return {key for key, node in owned if node in cluster.nodes and not cluster.is_suspended(node)}
+        """Return the ephemeral keys whose owners rely on them now. A node that stops ends its sessions itself."""
+        relying = [node for node in cluster.nodes if node not in cluster._stopping and not cluster.is_suspended(node)]
+        return {key for key, node in self.epoch.ephemeral.items() if node in relying}
 
     async def peek(self, table: tools.Map[int]) -> None:
         """Read all keys from one replica, with a plain read."""

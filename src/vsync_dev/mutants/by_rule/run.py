@@ -125,6 +125,8 @@ def _models_for(survey: Survey, effort: int) -> list[str]:
     small = [
         each for each in survey.models.values() if size_of(each) <= effort * (RUN_MAX if each.random else SIZE_MAX)
     ]
+    # These repeat each disjunct many times to weight it, so all successors of one state take seconds to compute.
+    small = [each for each in small if each.reaching_runs <= 1]
     mutated = {mutant.path for mutant in survey.mutants("spec")}
     modules = {path: extended_by(path, folders) & mutated for path in {model.module for model in small}}
     covered = {path for model in small if model.random and effort == 1 for path in modules[model.module]}
