@@ -113,10 +113,10 @@ class Ledger:
                 node = self._open.pop(session).node
                 del self._in_flight[session]
                 if loss:
-                    self._exposed.discard(session)
-                    self.counts["sessions lost to long faults"] += 1
                     problem = f"the session {session} is lost, although node {node} was not disturbed for long"
                     assert self._may_lose(node, at), f"{problem}: {loss}"
+                    self._exposed.discard(session)
+                    self.counts["sessions lost to long faults"] += 1
             case _:
                 assert_never(report)
 
