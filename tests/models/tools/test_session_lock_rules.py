@@ -7,14 +7,15 @@ from types import SimpleNamespace
 import pytest
 
 import vsync
-from support.node_clusters import Live, cluster_test
+from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
 from vsync.tools.locking import grace_period, semaphores
+from vsync.tools.locking.actors import Releases
 from vsync.tools.locking.claims import UNKNOWN
 from vsync.tools.locking.grace_period import GENERATION
 from vsync.tools.locking.session_entries import CLAIM, HOLDER
-from vsync.tools.locking.session_permits import Releases, SessionPermit, SessionPermits, next_holder
+from vsync.tools.locking.session_permits import SessionPermit, SessionPermits, next_holder
 from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.caller import Caller
 
@@ -243,3 +244,18 @@ def test_a_start_spreads_the_mark_and_has_a_grace_period_only_if_that_has_a_time
 def test_an_old_daemon_cannot_cover_a_lock() -> None:
     with pytest.raises(vsync.Refused, match="too old"):
         asyncio.run(grace_period.cover(SimpleNamespace(line=SimpleNamespace(version=1)), "s", 1))
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_an_observer_learns_at_the_end_of_the_grace_period_that_the_holder_is_gone(live: Live) -> None:
+    """No request for that lock comes that would wake it."""
+    (old,), client = await services(live, tools.Semaphores, 1)
+    locks = tools.Semaphores(client)
+    async with tools.Session(client.node, timeout=1) as session, locks.hold("lock", session=session) as token:
+        pass
+    old.node.abort()
+    await asyncio.sleep(0.1)
+    new = serving(await client.node.spawn().__aenter__(), tools.Semaphores)
+    await until(lambda: new.is_open)
+    async with asyncio.timeout(2):
+        assert await next_holder(client, "lock", token, persists=True) is None
