@@ -12,6 +12,7 @@ from support.services import services, serving
 from vsync import tools
 from vsync.tools.locking import grace_period, semaphores
 from vsync.tools.locking.actors import Releases
+from vsync.tools.locking.blocked_holders import BLOCK
 from vsync.tools.locking.claims import UNKNOWN
 from vsync.tools.locking.grace_period import GENERATION
 from vsync.tools.locking.session_entries import CLAIM, HOLDER
@@ -259,3 +260,21 @@ async def test_an_observer_learns_at_the_end_of_the_grace_period_that_the_holder
     await until(lambda: new.is_open)
     async with asyncio.timeout(2):
         assert await next_holder(client, "lock", token, persists=True) is None
+
+
+@one_node
+async def test_only_a_claim_that_waits_names_the_holder_that_awaits_it(live: Live) -> None:
+    """So the child that needs its parent's lock gets Deadlock, and one that holds another lock sends nothing."""
+    (member,), client = await services(live, tools.Semaphores, 1)
+    locks, named = tools.Semaphores(client), []
+    member._member.entries.observe(BLOCK, named.append)
+
+    async def child(name: str) -> None:
+        async with locks.hold(name, session=session):
+            await asyncio.sleep(0.1)
+
+    async with tools.Session(client.node) as session, locks.hold("x", session=session), asyncio.timeout(1):
+        await asyncio.gather(child("y"))
+        assert not named
+        with pytest.raises(tools.Deadlock):
+            await asyncio.gather(child("x"))

@@ -170,7 +170,8 @@ class SessionPermit:
         if outcome and not claim.token and not await self._is_usable(attachment, outcome):
             attachment.post(UNCLAIM, (claim.session, claim.ticket))
             return False
-        if not outcome and self._task:  # it waits, until the next claim
+        if not outcome:  # it waits, until the next claim
+            assert self._task is not None
             self._listening.enter_context(BlockedHolders(attachment, claim.number, self._task))
         self._granted, self._covered = outcome, covered
         return True

@@ -100,11 +100,7 @@ TARGETS: Final = {
     ),
     "GracePeriod": Target(
         files=("tools/locking/grace_period.py", "tools/locking/session_*.py"),
-        tests=(
-            "models/tools/test_session_lock_rules.py",
-            "models/tools/test_session_locks.py",
-            "models/tools/test_task_graph.py",
-        ),
+        tests=("models/tools/test_session_lock_rules.py", "models/tools/test_session_locks.py"),
     ),
     "Access": Target(
         files=(
