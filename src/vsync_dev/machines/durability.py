@@ -187,6 +187,15 @@ class DurabilitySearch(NodesMachine):
                 raise AssertionError(f"a node cannot start, or no alarm has refused the data: {error}") from None
             self._expect_service()
 
+    @precondition(lambda self: len(self._voters) == 3 and {"cut_link", "hang_disk"} <= {*self.faults})
+    @rule(place=st.sampled_from([-1, 1]))
+    def break_link_and_disk(self, place: int = -1) -> None:
+        """The link between the first voter and another breaks. Then the disk hangs at the end that still serves."""
+        ends = [self._voters[0], self._voters[place]]
+        self.cut_link(ends, then=3)
+        if serving := [node for node in ends if node in self._serving()]:
+            self.hang_disk(serving[0])
+
     def lead(self, node: int) -> None:
         """Leaders resign until it is the turn of this node, if it is a candidate."""
         self.wait(0)
