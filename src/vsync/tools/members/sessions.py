@@ -284,10 +284,10 @@ class SessionKeeper:
         """Raise ``_Expired`` unless the session continues at all services.  Spec: Ownership!Renew."""
         held = {service: await self._renew_at(caller, service) for service in list(self._holdings)}
         for service, items in held.items():
-            while items is None and self._is_overdue():
+            while items is None and self._needs_proof():
                 await asyncio.sleep(RETRY_SECONDS)
                 items = await self._renew_at(caller, service)
-            if self._is_overdue() and self._holdings.get(service, {}).keys() - (items or ()):
+            if self._needs_proof() and self._holdings.get(service, {}).keys() - (items or ()):
                 raise _Expired(f"the session has expired at {service!r}")
 
     async def _renew_at(self, caller: Caller, service: str) -> list[str] | None:
@@ -354,6 +354,10 @@ class SessionKeeper:
         """Whether a member may have ended the session, if it has been in doubt until now."""
         has_older_members = not self._with_older_members.isdisjoint(self._holdings)
         return has_older_members or asyncio.get_running_loop().time() + 1e-6 >= self._deadline
+
+    def _needs_proof(self) -> bool:
+        """Whether each service has to show that it lasts. If it is closing, one must not hold up the others."""
+        return self._is_overdue() and not self._closing
 
     def _trust(self, leased: float) -> None:
         """Note that the process was in the group at this time, or later."""
