@@ -334,3 +334,16 @@ async def test_a_member_that_stops_just_after_its_group_has_got_logs_writes_its_
     await world.stop()
     await world.release("chunks of x")
     assert world.logged() == [b"1", b"2"]
+
+
+@scripted
+async def test_a_member_that_rejoins_serves_only_when_its_new_view_is_covered(world):
+    await world.start()
+    await world.stop()
+    for forget in world.member.on_rejoin:
+        forget()
+    world.hold("raise")
+    await world.start()
+    assert not world.is_serving
+    await world.release("raise")
+    assert world.is_serving

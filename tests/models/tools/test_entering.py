@@ -3,6 +3,7 @@
 Spec: Durability (Open, Restart, Claim, Join, Compare, Admit, Retry, BeginLogging).
 """
 
+import contextlib
 import os
 from types import SimpleNamespace
 
@@ -16,7 +17,7 @@ from vsync.node.storage.database import DamagedError
 from vsync.node.values.events import LOBBY, StateLost
 from vsync.node.values.watermark_names import ERA, STARTS, VIEW, forced_start
 from vsync.tools.durability import recovery
-from vsync.tools.logs.log import Batch
+from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import write_log
 from vsync.tools.members.rollout import RECOVERY
 from vsync.tools.rpc.replies import Unanswered
@@ -319,3 +320,14 @@ async def test_a_log_without_its_progress_file_may_be_short_unless_it_is_empty(w
     await world.start()
     assert world.recovery._machine.log == replace(mark, may_be_short=mark is BEHIND)
     assert len(world.warnings("may lack its end")) == (mark is BEHIND)
+
+
+@scripted
+async def test_an_optional_item_restarts_from_its_changes_alone(world):
+    """It has no checkpoint in a log that was begun before its first change."""
+    after_a_total_failure(world)
+    world.member.optional.add("y")
+    with contextlib.closing(LogFile(world.path)) as file:
+        file.replace(Batch(file.mark(), {"x": [b"head"]}, [("x", b"1"), ("y", b"2")]))
+    await world.start()
+    assert (world.items["x"].data, world.items["y"].data) == ([b"1"], [b"2"])

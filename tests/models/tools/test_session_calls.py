@@ -10,6 +10,7 @@ import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import logged_services, services, serving
 from vsync import tools
+from vsync.node.values.bodies import encoded
 from vsync.tools.members import results, session_calls
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.space_alarm import Report, SpaceAlarm
@@ -151,11 +152,12 @@ async def test_a_remembered_result_waits_until_it_is_durable(live: Live) -> None
         b.stop(), c.stop()
         await until(lambda: len(a.members) == 1)
         AFTER_UPDATE.append(lambda: exclude(client.node))
-        writing = asyncio.create_task(build(client).update(1))
-        await asyncio.sleep(2)
-        assert (writing.done(), a.tool.data.value) == (False, 2)
+        writes = [asyncio.create_task(build(client).update(amount)) for amount in (1, 0)]
+        await asyncio.sleep(1)
+        assert ([each.done() for each in writes], a.tool.data.value) == ([False, False], 102)
         serving(await live.nodes[2].spawn().__aenter__(), logged)
-        assert await writing == 2
+        result, error = await asyncio.gather(*writes, return_exceptions=True)
+        assert (result, type(error)) == (2, tools.EntryFailed)
 
 
 @one_node
@@ -390,3 +392,69 @@ async def test_a_session_that_is_closed_during_a_partition_is_released_when_its_
         async with a.tool[1].hold("door"):
             await asyncio.sleep(0.1)
     assert (await a.tool[0].get("k"), memory(a)) == (None, {})
+
+
+def test_the_memory_refuses_what_it_has_forgotten_and_is_restored_whole() -> None:
+    """A late attempt does not lower the floor. A checkpoint of another format is not guessed at."""
+    data, copy, result = results.ResultsData(), results.ResultsData(), results.Outcome(b"result")
+
+    def knows(memory: results.ResultsData) -> list[tuple[str, int, bool]]:
+        writes = [results.Write(session, number, 1, "", None) for session in "abc" for number in (1, 2, 3, 4)]
+        return [(each.session, each.number, bool(memory.remembered(each))) for each in filter(memory.is_known, writes)]
+
+    for session, floor in (("a", 1), ("b", 1), ("b", 4), ("c", 1)):
+        data.update(results.Open(session, floor))
+    data.update(results.Forget("c"))
+    for session, number, floor in (("a", 1, 1), ("a", 3, 2), ("a", 2, 1), ("c", 1, 1)):
+        data.update(results.Remember(session, number, floor, result))
+    copy.restore(data.checkpoint())
+    assert knows(data) == knows(copy) == [("a", 2, True), ("a", 3, True), ("a", 4, False), ("b", 4, False)]
+    data.update(results.Forget(None))
+    copy.begin_era(1)
+    assert [(each.floors, each.outcomes, each.is_used) for each in (data, copy)] == 2 * [({}, {}, True)]
+    with pytest.raises(ValueError, match="upgrade it"):
+        copy.restore([encoded("vsync results 2")])
+
+
+@one_node
+async def test_a_session_whose_opening_was_repeated_is_not_timed_as_absent(live: Live) -> None:
+    """Its holder did not know yet that it had to renew it there. The item's own updates need no order."""
+    (a,), client = await services(live, lambda service: tools.Replicated(service, "t", Total, updates="cbcast"), 1)
+    async with tools.Session(client.node, timeout=1):
+        live.patch.setattr(a._member.replies, "send", lambda held: None)
+        writing = asyncio.create_task(build(client).update(1))
+        await until(lambda: memory(a))
+        live.patch.undo()
+        async with client.node._starting:  # the member sees the absence before the next process starts
+            exclude(client.node)
+            await asyncio.sleep(0.2)
+        await writing
+        await asyncio.sleep(1.5)
+        assert await build(client).update(1) == 2
+
+
+@one_node
+async def test_a_member_that_is_excluded_alone_reads_and_writes_as_a_client(live: Live) -> None:
+    """Its process continues, as after it has left for a slow disk. The session is outside the block of its service."""
+    await services(live, build, 1)
+    b = await member(live)
+    async with tools.Session(live.nodes[1]):
+        assert await b.tool.update(1) == 1
+        live.patch.setattr(b._member, "drained", lambda: b._member.until(lambda: False))
+        reading = asyncio.create_task(b.tool.read())
+        await asyncio.sleep(0.1)
+        b._member.exclude("its disk is slow")
+        assert (await reading, await b.tool.update(1)) == (1, 2)
+
+
+@one_node
+async def test_a_call_that_waits_long_for_members_says_so_once(live: Live) -> None:
+    warnings = []
+    live.patch.setattr(session_calls, "WARN_SECONDS", 0.4)
+    live.patch.setattr(session_calls.Log, "warning", lambda log, event, **fields: warnings.append(fields))
+    (node,) = await live.start()
+    async with tools.Session(node):
+        writing = asyncio.create_task(build(tools.Client(node, "s", wait=True)).update(1))
+        await asyncio.sleep(1)
+        await member(live)
+        assert (await writing, warnings) == (1, [{"group": "s"}])

@@ -2,7 +2,9 @@
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable
+import math
+from collections.abc import Awaitable, Callable
+from types import SimpleNamespace
 
 import pytest
 
@@ -11,11 +13,14 @@ from support.node_clusters import Live, cluster_test
 from support.services import services
 from vsync import tools
 from vsync.errors import VsyncError
+from vsync.node import View
+from vsync.node.client.stream import Stream
 from vsync.tools.members import presence, sessions
 from vsync.tools.members.session_expiry import SessionExpiry
 from vsync.tools.members.sessions import NodeSessions, SessionKeeper
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
+from vsync.types import Address
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=20)
 
@@ -297,3 +302,190 @@ def test_a_name_has_a_timeout_only_if_that_is_a_positive_number() -> None:
     """A client may send any name."""
     names = "a/1", "a/1~2~x", "a/1~2~inf", "a/1~2~nan", "a/1~2~-1", "a/1~2~0.5"
     assert [*map(presence.timeout_of, names)] == [0, 0, 0, 0, 0, 0.5]
+
+
+def test_a_session_belongs_to_the_site_at_which_it_began() -> None:
+    processes = map(Address.parse, ("2.7.9", "21.1.1"))
+    assert [presence.is_at_site("system/2.1.1~1~10", each) for each in processes] == [True, False]
+
+
+@one_node
+async def test_code_is_inside_a_session_only_during_its_block(live: Live) -> None:
+    """What the session runs in the background ends with it, and it renews only at services where it holds something."""
+    (node,) = await live.start()
+    async with tools.Session(node) as session:
+        (block,), keeper = presence.ENCLOSING.get(), session._keeper
+        for _ in range(2):
+            keeper.keep_running(asyncio.Event().wait())
+        for item in "ab":
+            keeper.add_holding("s", item, None)
+        for item in "ab":
+            assert keeper.holds_something_at("s")
+            keeper.remove_holding("s", item)
+        assert not keeper.holds_something_at("s")
+    await asyncio.sleep(0.01)
+    assert (block.session, presence.ENCLOSING.get(), NodeSessions.of(node).open) == (keeper, (), {})
+    assert not keeper._tasks._running
+
+
+class Releases:
+    """A session with one holding, whose release does each of these things in turn, and then succeeds."""
+
+    def __init__(self, session: SessionKeeper, *outcomes: Exception | Callable[[], Awaitable]) -> None:
+        self.outcomes, self.times = list(outcomes), []
+        session.add_holding("absent", "item", self.release)
+
+    async def release(self, caller: Caller, owner: str) -> None:
+        self.times.append(asyncio.get_running_loop().time())
+        if self.outcomes:
+            outcome = self.outcomes.pop(0)
+            if isinstance(outcome, Exception):
+                raise outcome
+            await outcome()
+
+
+async def closed(live: Live, timeout: float, *outcomes) -> tuple[SessionKeeper, Releases, float]:
+    """Close a new session, and return how long that has taken, too."""
+    session = SessionKeeper(await live.nodes[1]._running(), live.nodes[1], timeout)
+    await session.ready()
+    releases, time = Releases(session, *outcomes), asyncio.get_running_loop().time
+    began = time()
+    await session.close()
+    return session, releases, time() - began
+
+
+@one_node
+async def test_a_release_is_repeated_in_the_background_while_its_service_has_no_members(live: Live) -> None:
+    """The session takes nothing new meanwhile, and stays at most for its timeout. A refusal is final."""
+    await live.start()
+    session, releases, seconds = await closed(live, 3, *[tools.Unanswered("")] * 2)
+    assert (seconds < 0.1, session.ended) == (True, "")
+    assert await raised_by(session.use("s", "other", None)) is vsync.Excluded
+    assert (await guarded(session)).done()
+    await asyncio.sleep(0.5)
+    assert session.ended == "the session was closed"
+    assert [round(each - releases.times[0], 2) for each in releases.times] == [0, RETRY_SECONDS, 2 * RETRY_SECONDS]
+    session, releases, _ = await closed(live, 3, tools.EntryFailed(""))
+    assert (session.ended, len(releases.times)) == ("the session was closed", 1)
+    await session.close()
+    session, _, seconds = await closed(live, 3, asyncio.Event().wait)
+    await session.close()
+    await asyncio.sleep(0.5)
+    assert (round(seconds, 1), session.ended) == (sessions.CLOSE_SECONDS, "")
+    await asyncio.sleep(0.6)
+    assert session.ended
+
+
+@one_node
+async def test_a_release_waits_for_the_next_process_however_long_that_takes(live: Live) -> None:
+    """Closing does not. It interrupts the blocks of the session at once."""
+    (node,) = await live.start()
+    session = SessionKeeper(await node._running(), node, 1)
+    await session.ready()
+    work, time = await guarded(session), asyncio.get_running_loop().time
+
+    async def be_excluded() -> None:
+        node._process.line.fail("excluded")
+        await node._process.until(lambda: False)
+
+    releases = Releases(session, be_excluded)
+    async with node._starting:  # the next process has to wait
+        node._process.line.fail("excluded")
+        await asyncio.sleep(0.01)
+        began = time()
+        await session.close()
+        await asyncio.sleep(0.01)
+        assert (work.done(), time() - began < 0.1) == (True, True)
+        await asyncio.sleep(3)
+    await asyncio.sleep(0.5)
+    assert (session.ended, len(releases.times)) == ("the session was closed", 2)
+
+
+@one_node
+async def test_a_session_that_ends_while_it_is_closing_releases_nothing_more(live: Live) -> None:
+    await live.start()
+    session, releases, _ = await closed(live, 3, *[tools.Unanswered("")] * 9)
+    await session.close()
+    session.end("the node is closed")
+    await asyncio.sleep(0.01)
+    assert (session._tasks._running, len(releases.times)) == (set(), 1)
+    session, releases = SessionKeeper(session.process), []
+    session.add_holding("s", "item", lambda caller, owner: asyncio.sleep(0, releases.append(owner)))
+    with session.watching(lambda: releases.append("interrupted")):
+        session.end("it is lost")
+        await session.close()
+        await asyncio.sleep(0.1)
+    assert releases == ["interrupted"]
+
+
+@cluster_test(1, worlds=("virtual", "virtual daemons"), seconds=20)
+async def test_only_a_daemon_is_asked_to_time_a_frozen_holder(live: Live) -> None:
+    """A process that fails while it joins has not frozen. The next one first waits for a stand-in to leave."""
+    (node,) = await live.start()
+    timeouts, relieved, join = [], [], sessions.join
+
+    async def join_and_fail_once(process, call, *more):
+        membership = await join(process, call, *more)
+        timeouts.append(call.timeout)
+        if len(timeouts) == 1:
+            process.line.fail("excluded")
+            await asyncio.sleep(0.1)
+        return membership
+
+    live.patch.setattr(sessions, "join", join_and_fail_once)
+    live.patch.setattr(sessions, "_relieve_stand_in", lambda process, group: asyncio.sleep(0, relieved.append(process)))
+    session = SessionKeeper(await node._running(), node, 5)
+    assert await raised_by(session.ready()) is Caller
+    assert (timeouts, relieved) == (([5, 5], [session.process]) if live.sockets else ([None, None], []))
+    losses, left = [], session.process.memberships[presence.PRESENCE + session.name].on_left
+    session.on_loss = lambda: losses.append(session.ended)
+    left(), left()
+    assert losses == [sessions.FROZEN]
+
+
+@one_node
+async def test_a_session_is_lost_if_its_group_has_timed_out_while_it_joined(live: Live) -> None:
+    """That is its own membership, or that of the stand-in for its last process."""
+    (node,) = await live.start()
+    join = sessions.join
+
+    async def join_and_time_out(*arguments):
+        (membership := await join(*arguments)).end("")
+        return membership
+
+    live.patch.setattr(sessions, "join", join_and_time_out)
+    await raised_by((session := SessionKeeper(await node._running(), node, 5)).ready())
+    assert session.ended == sessions.FROZEN
+
+    class EndedGroup(Stream):
+        name = "g"
+
+    for view, marker, expected in ((None, (), False), (None, ("marker",), True), (View((1, 2), 0, 1), (), True)):
+        (group := EndedGroup()).end()
+        group.view = view
+        process = SimpleNamespace(ask=lambda call, members=marker: asyncio.sleep(0, SimpleNamespace(members=members)))
+        outcome = await raised_by(asyncio.wait_for(sessions._relieve_stand_in(process, group), 1))
+        assert outcome is (sessions._Expired if expected else type(None))
+
+
+@one_node
+async def test_a_block_that_ends_late_asks_its_daemon_whether_its_session_has_timed_out(live: Live) -> None:
+    """No other block does, since that takes a round trip."""
+    (node,) = await live.start()
+    process = await node._running()
+
+    async def end_of_block(*, is_at_daemon: bool = True, seconds_max: float | None = 5, is_late: bool = True) -> None:
+        session = SessionKeeper(process, node, 5)
+        await session.ready()
+        with live.patch.context() as patch:
+            async with session.guard("work"):
+                session.frozen_seconds_max, session._deadline = seconds_max, 0 if is_late else math.inf
+                patch.setattr(type(process), "can_time_out", is_at_daemon)
+                patch.setattr(type(process.line), "has_lease", lambda line: timed_out(session))
+
+    async def timed_out(session: SessionKeeper) -> None:
+        session.ended = sessions.FROZEN
+
+    for options in ({"is_at_daemon": False}, {"seconds_max": None}, {"is_late": False}):
+        assert await raised_by(end_of_block(**options)) is type(None)
+    assert await raised_by(end_of_block()) is tools.LockLost

@@ -96,6 +96,7 @@ TARGETS: Final = {
             "models/tools/test_session_rules.py",
             "models/tools/test_sessions.py",
             "models/tools/test_frozen_holders.py",
+            "models/tools/test_session_calls.py",
         ),
     ),
     "GracePeriod": Target(
