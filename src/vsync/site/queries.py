@@ -150,8 +150,12 @@ class SiteQueries:
         """Return a number that grows whenever a group changes."""
         return self.groups.revision
 
-    def take_regrouped(self) -> dict[Address, dict[Address, Group]]:
-        """Return the local processes whose groups have changed since the last call, with those they are still in."""
+    def take_regrouped(self) -> set[Address]:
+        """Return the local processes that are or were in a group that has changed since the last call."""
+        return set(self.take_changed_groups())
+
+    def take_changed_groups(self) -> dict[Address, dict[Address, Group]]:
+        """Like ``take_regrouped``, but return each process with the changed groups that it is still in."""
         regrouped, self.groups.regrouped = self.groups.regrouped, {}
         return regrouped
 

@@ -282,7 +282,7 @@ class Driver:
             return
         if self._revision != (revision := self.site.directory_revision()):
             self._revision = revision
-            regrouped = self.site.take_regrouped()
+            regrouped = self.site.take_changed_groups()
             for each in sorted(regrouped.keys() | self.clients_with_state):
                 if client := self.clients.get(each):
                     client.groups_changed(regrouped.get(each, {}).values())
