@@ -409,3 +409,18 @@ async def test_a_slow_node_does_not_join_a_service_that_has_restarted_while_it_w
     world.disk.seconds, world.is_running = 0.2, True
     await world.settle(3)
     assert (len(world.calls["lobby"]), world.calls["join"]) == (1, [])
+
+
+@pytest.mark.parametrize(("failure_seconds", "expected"), [(0.5, 1), (3, 3)])
+@scripted
+async def test_a_member_that_rejoins_starts_a_new_record_and_may_lag_for_a_second_at_least(
+    world, failure_seconds, expected
+):
+    world.service.node.settings.failure_seconds = failure_seconds
+    await world.start()
+    await world.stop()
+    before = world.recovery._health._machine
+    for forget in world.member.on_rejoin:
+        forget()
+    after = world.recovery._health._machine
+    assert (after is before, after._lag_seconds) == (False, expected)
