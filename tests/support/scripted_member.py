@@ -250,7 +250,7 @@ class World:
             cluster=list(NODES),
             settings=SimpleNamespace(directory=directory, failure_seconds=1, disk_seconds_max=None),
             address_of=lambda member: NODES[member.site - 1],
-            status=lambda: {"sites": dict(enumerate(NODES))},
+            status=lambda: {"sites": dict(enumerate(NODES)), **self.status},
             lookup=lookup,
             join=join,
             _running=process,

@@ -149,6 +149,17 @@ async def test_a_majority_waits_two_seconds_for_a_member_at_a_node_that_runs(wor
     assert world.is_serving
 
 
+@pytest.mark.parametrize(("service", "cause"), [("s", "slow_disk"), ("other", "slow_disk"), ("s", "flapping")])
+@scripted
+async def test_a_member_does_not_wait_for_a_running_node_whose_disk_hangs(world, service, cause):
+    after_a_total_failure(world)
+    world.waiting = {}
+    world.status["sick_members"] = [{"service": service, "node": node, "cause": cause} for node in "bc"]
+    await world.start()
+    await world.settle(3)
+    assert world.calls["join"] == [(True,)] * ((service, cause) == ("s", "slow_disk"))
+
+
 @scripted
 async def test_an_order_of_the_operator_forces_one_restart(world):
     async def lookup(name):

@@ -126,6 +126,8 @@ def test_the_smallest_disk_stops_growth_everywhere_and_writes_resume_after_delet
         backup = await world.cluster.run_at(3, tools.backup(world.members[3].node, tmp_path / "backup"))
         assert (list(backup.services), backup.unlogged) == (["kv"], [])
 
+        # The new checkpoint of a restart would otherwise make just enough room to end the alarm.
+        world.cluster.limit_disk(3, 4 * MIB - MIB // 4)
         for numbers in ((2,), NODES):
             await world.crash(*numbers)
             await world.start(*numbers)

@@ -66,11 +66,17 @@ class Lobby:
             marks=marks,
             known=known,
             listing=listing,
-            running=frozenset(self._node.status()["sites"].values()) or listing.possible,
+            running=self._running() or listing.possible,
             waited=waited,
             forced=order.value > known.starts,  # a start since the order has used it up
             clock=order.clock,
         )
+
+    def _running(self) -> frozenset[str]:
+        """The nodes from which a member may still come. One whose disk hangs would be waited for in vain."""
+        status = self._node.status()
+        sick = [each for each in status.get("sick_members", ()) if each["service"] == self._name]
+        return frozenset(status["sites"].values()) - {each["node"] for each in sick if each["cause"] == "slow_disk"}
 
     def _report(self, verdict: Verdict, survey: Survey) -> None:
         if verdict.missing:
