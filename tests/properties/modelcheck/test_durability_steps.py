@@ -71,6 +71,21 @@ def one_falls_behind(state):
     state.start([3, 2, 1], then=4)
 
 
+def a_member_leaves_amid_writes(state):
+    """Each update comes while the last is being written, so the new view is covered during a write."""
+
+    async def keep_writing():
+        async with asyncio.TaskGroup() as tasks:
+            for _ in range(20):
+                tasks.create_task(state.counters[1].add())
+                await asyncio.sleep(0.01)
+
+    for node in (1, 2):
+        state.slow_disk(node, seconds=0.02, then=0)
+    state.call(1, keep_writing, seconds=0.01)
+    state.stop_member(3)
+
+
 def the_list_changes(state):
     state.write()
     state.add_node(voting=True, then=5)
@@ -128,7 +143,7 @@ UNCOVERED = [(DurabilityMachine, "may_reply", anything_goes), (Coverage, "_cover
 NO_RISK = [(each, "removal_risk", lambda *_: list_changes.Risk.NONE) for each in (list_changes, data_guard)]
 BUGS = [
     ("Acknowledge", one_falls_behind, UNCOVERED),
-    ("Acknowledge", one_falls_behind, [(DurabilityMachine, "shows_cover", anything_goes)]),
+    ("Acknowledge", a_member_leaves_amid_writes, [(DurabilityMachine, "shows_cover", anything_goes)]),
     ("Raise", one_member_is_left, [(Listing, "has_half", anything_goes)]),
     ("Raise", one_falls_behind, [(Coverage, "_who_has_logged", nobody_is_asked)]),
     ("Restart", one_falls_behind, [(restarts, "by_the_watermark", any_log_suffices)]),
