@@ -372,7 +372,7 @@ def test_nor_is_a_node_behind_a_partition() -> None:
 def test_the_only_survivor_gives_way_if_its_disk_is_too_slow_to_admit_the_others() -> None:
     """The earlier faults make the timeouts grow, so that nobody suspects it while it stores a vote."""
     with DurabilitySearch() as state:
-        state.reseed(seed=77, observed=True)
+        state.reseed(seed=74, observed=True)
         state.slow_disk(3, seconds=0.4, then=1)
         state.slow_disk(2, seconds=0.4, then=1)
         state.partition([1, 3], then=1)
