@@ -281,6 +281,12 @@ async def topics_of_a_board(kit, count: int) -> None:
     await at_once(kit.board.postings, count)
 
 
+async def reads_beside_postings(kit, count: int) -> None:
+    await kit.board.post(f"topic {count}", 0)
+    await at_once(lambda _: kit.board.add(f"topic {count}", 0), count)
+    assert await at_once(lambda _: kit.board.read(f"topic {count}"), count) == [{f"topic {count}": 0}] * count
+
+
 async def cancelled_requests(kit, count: int) -> None:
     async def give_up() -> None:
         async with kit.store.transaction() as transaction:
@@ -306,6 +312,23 @@ async def children_of_a_holder(kit, count: int) -> None:
         await kit.doors.acquire("door", detached=True)
         asyncio.get_running_loop().call_later(0.06, kit.doors.release, "door")
         await at_once(enter, count)
+
+
+async def releases_beside_holders(kit, count: int) -> None:
+    held, done = asyncio.Barrier(count + 1), asyncio.Event()
+
+    async def keep(_) -> None:
+        async with kit.doors.hold("door", permits=2 * count):
+            await held.wait()
+            await done.wait()
+
+    keepers = at_once(keep, count)
+    await held.wait()
+    await at_once(lambda _: kit.doors.acquire("door", permits=2 * count, detached=True), count)
+    for _ in range(count):
+        kit.doors.release("door")
+    done.set()
+    await keepers
 
 
 async def separate_deadlocks(kit, count: int) -> None:
@@ -348,8 +371,10 @@ async def clients_that_fail(kit, count: int) -> None:
         small_scans,
         pages_of_a_scan,
         topics_of_a_board,
+        reads_beside_postings,
         cancelled_requests,
         children_of_a_holder,
+        releases_beside_holders,
         separate_deadlocks,
         observers_of_elections,
         sessions_of_a_process,

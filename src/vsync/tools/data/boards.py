@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import sys
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final, Generic, Literal
@@ -60,9 +61,9 @@ class Table:
         """The keys with a prefix in alphabetical order; only those after a key, if one is given."""
         return keys_with(self._index(), prefix, after)
 
-    def oldest_first(self, prefix: str) -> list[str]:
-        """The keys with a prefix, in the order in which they were added."""
-        return sorted(self.sorted_keys(prefix), key=self._index().__getitem__)
+    def oldest_first(self, keys: Iterable[str]) -> list[str]:
+        """These keys, in the order in which they were added."""
+        return sorted(keys, key=self._index().__getitem__)
 
     def adds_nothing(self, change: dict[str, bytes | None]) -> bool:
         """Whether a change is taken during a space alarm: it only deletes."""
@@ -262,5 +263,16 @@ async def _find(table: Replicated[Table], what: Query, text: str) -> dict[str, b
         found = {text: data} if (data := table.data.values.get(text)) else {}
         await table.service.caught_up()
         return found
-    values, has_postings = table.data.values, what == "postings"
-    return {key: values[key] for key in table.data.oldest_first(text) if (POSTING in key) == has_postings}
+    keys = table.data.sorted_keys(text) if what == "postings" else _topics(table.data, text)
+    return {key: table.data.values[key] for key in table.data.oldest_first(keys)}
+
+
+def _topics(table: Table, prefix: str) -> Iterator[str]:
+    """The topics with a prefix that have a value. This jumps over the postings of each topic, which may be many."""
+    keys = table.sorted_keys(prefix)
+    while (key := next(keys, None)) is not None:
+        topic, is_posting, _ = key.partition(POSTING)
+        if is_posting:
+            keys = table.sorted_keys(prefix, after=max(key, topic + POSTING + chr(sys.maxunicode)))
+        else:
+            yield key

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import OrderedDict
 from collections.abc import AsyncIterator
 from typing import Any, Final
 
@@ -73,6 +74,7 @@ class _Holder:
     def __init__(self, session: Session) -> None:
         self.session = session
         self.permits: dict[str, dict[int, list[_Permit]]] = {}  # by semaphore and owner
+        self._detached: dict[str, OrderedDict[_Permit, None]] = {}  # those without a task, by semaphore
         self.heir: Address | None = None
         self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
         self._owners = session.caller.share(ActorNumbers)
@@ -117,6 +119,8 @@ class _Holder:
 
     def add(self, permit: _Permit) -> None:
         self.permits.setdefault(permit.name, {}).setdefault(permit.owner, []).append(permit)
+        if not permit.task:
+            self._detached.setdefault(permit.name, OrderedDict())[permit] = None
         if self.heir and not permit.is_scoped:
             self.session.post(BEQUEATH, ([permit.number], self.heir))
 
@@ -124,10 +128,22 @@ class _Holder:
         self.session.caller.listeners.pop(permit.number, None)
         if permit in (own := (owners := self.permits.get(permit.name, {})).get(permit.owner, [])):
             own.remove(permit)
+            if not permit.task:
+                del self._detached[permit.name][permit]
             if not own:
                 del owners[permit.owner]
             if not owners:
                 del self.permits[permit.name]
+                self._detached.pop(permit.name, None)
+
+    def releasable(self, name: str) -> _Permit | None:
+        """Return a permit that the current task may release: its own, a detached one, or that of an ended task."""
+        owners = self.permits.get(name, {})
+        if own := owners.get(self.owner(asyncio.current_task())):
+            return own[0]
+        if detached := self._detached.get(name):
+            return next(iter(detached))
+        return next((own[0] for own in owners.values() if own[0].task and own[0].task.done()), None)
 
     def release(self, permit: _Permit) -> None:
         self.remove(permit)
@@ -366,10 +382,8 @@ class Semaphores:
             Excluded: This process has failed.
         """
         if holder := self._current_holder():
-            owners = holder.permits.get(name, {})
-            free = (own for own in owners.values() if not own[0].task or own[0].task.done())
-            if own := owners.get(holder.owner(asyncio.current_task())) or next(free, None):
-                return holder.release(own[0])
+            if permit := holder.releasable(name):
+                return holder.release(permit)
             if token := next(iter(self._inherited(holder, name)), 0):
                 holder.given_back.add(token)
                 holder.session.post(REVOKE, (name, token))
