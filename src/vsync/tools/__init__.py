@@ -57,6 +57,7 @@ from vsync.tools.data.replicated import Data, Item, ReadableData, Replicated
 from vsync.tools.durability.backups import Contents, backup
 from vsync.tools.durability.recovery import Recovery, force_recovery
 from vsync.tools.durability.restoring import restore
+from vsync.tools.locking.interruptions import Interrupted
 from vsync.tools.locking.semaphores import Abandoned, Deadlock, Semaphores
 from vsync.tools.locking.transactions import Store, Transaction
 from vsync.tools.members.cohorts import coordinated, external
@@ -93,6 +94,7 @@ __all__ = [
     "Election",
     "EntryFailed",
     "Handler",
+    "Interrupted",
     "Item",
     "Job",
     "JobCounts",

@@ -107,7 +107,8 @@ def describe_request(ask: Ask) -> Call:
     if ask.entry == results.WRITE:
         with contextlib.suppress(*UNREADABLE):
             write = decoder_of(results.Write)(ask.body)
-            ask = replace(ask, entry=write.entry, body=write.body)
+            if write.entry != results.NO_ENTRY:
+                ask = replace(ask, entry=write.entry, body=write.body)
     body = bytes(ask.body)
     try:
         call = _call_of_a_tool(ask.entry, body)

@@ -11,9 +11,11 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import logged_services, services, serving
 from vsync import tools
 from vsync.node.values.bodies import encoded
+from vsync.testing import simulate
 from vsync.tools.members import results, session_calls
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.space_alarm import Report, SpaceAlarm
+from vsync.tools.rpc import group_watches
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=60)
 one_logged_node = cluster_test(1, worlds=("virtual",), remember=True, seconds=60)
@@ -212,10 +214,10 @@ async def test_every_data_tool_works_through_exclusions(live: Live) -> None:
 
     def all_tools(client: tools.Client) -> tuple:
         kinds = tools.Map, tools.Queue, tools.Counter, tools.Board
-        return *(kind(client, "x") for kind in kinds), tools.Configuration(client, "x", int, 0)
+        return *(kind(client, "x") for kind in kinds), tools.Configuration(client, "x", int, 0), tools.Clock(client)
 
     _, client = await services(live, all_tools, 1)
-    map, queue, counter, board, setting = all_tools(client)
+    map, queue, counter, board, setting, clock = all_tools(client)
 
     async def interrupted(call):
         """Fail the process ever later in the call, until one failure comes too late."""
@@ -242,6 +244,7 @@ async def test_every_data_tool_works_through_exclusions(live: Live) -> None:
         assert await interrupted(board.postings("topic")) == {posting: "text"}
         await interrupted(setting.set(7))
         assert (setting.value, await interrupted(setting.get())) == (7, 7)
+        assert await interrupted(clock.now()) > 0
 
 
 @one_node
@@ -447,14 +450,50 @@ async def test_a_member_that_is_excluded_alone_reads_and_writes_as_a_client(live
         assert (await reading, await b.tool.update(1)) == (1, 2)
 
 
-@one_node
-async def test_a_call_that_waits_long_for_members_says_so_once(live: Live) -> None:
+async def write_in_a_session(client: tools.Client) -> None:
+    async with tools.Session(client.node):
+        await tools.Counter(client, "c").add()
+
+
+async def take_a_job(client: tools.Client) -> None:
+    async with tools.Queue(client, "q").take():
+        pass
+
+
+WAITS = {
+    "write": (True, write_in_a_session),
+    "call": (True, lambda client: client.call("entry")),
+    "take": (False, take_a_job),
+    "watch": (False, lambda client: anext(tools.Map(client, "m").watch())),
+    "observe": (False, lambda client: anext(tools.Election(tools.Semaphores(client), "e").observe())),
+}
+
+
+@pytest.mark.parametrize("name", WAITS)
+def test_a_call_that_waits_long_for_members_says_so_once(name, monkeypatch) -> None:
+    """The name of the service may be misspelt."""
     warnings = []
-    live.patch.setattr(session_calls, "WARN_SECONDS", 0.4)
-    live.patch.setattr(session_calls.Log, "warning", lambda log, event, **fields: warnings.append(fields))
+    monkeypatch.setattr(group_watches, "WARN_SECONDS", 1)
+    monkeypatch.setattr(group_watches.Log, "warning", lambda log, event, **fields: warnings.append(fields))
+
+    async def main(node) -> None:
+        waits, call = WAITS[name]
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(call(tools.Client(node, "s", wait=waits)), 4)
+
+    simulate(main, nodes=1)
+    assert warnings == [{"group": "s"}]
+
+
+@one_node
+async def test_calls_that_fail_now_and_then_are_no_wait(live: Live) -> None:
+    warnings = []
+    live.patch.setattr(group_watches, "WARN_SECONDS", 0.4)
+    live.patch.setattr(group_watches, "WAITING_GAP_SECONDS", 0.2)
+    live.patch.setattr(group_watches.Log, "warning", lambda log, event, **fields: warnings.append(fields))
     (node,) = await live.start()
-    async with tools.Session(node):
-        writing = asyncio.create_task(build(tools.Client(node, "s", wait=True)).update(1))
-        await asyncio.sleep(1)
-        await member(live)
-        assert (await writing, warnings) == (1, [{"group": "s"}])
+    for _ in range(3):
+        with pytest.raises(tools.Unanswered):
+            await tools.Client(node, "s").call("entry")
+        await asyncio.sleep(0.3)
+    assert not warnings

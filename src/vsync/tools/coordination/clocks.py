@@ -21,6 +21,7 @@ from vsync.node.client.inputs import sampled
 from vsync.node.client.user_code import synchronous
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import repeated
 from vsync.tools.members.states import AttributeState
 from vsync.tools.rpc.client import Client, checked_client
 from vsync.tools.rpc.envelopes import OWN
@@ -80,7 +81,7 @@ class Clock:
             await self.service._member.until(lambda: self.error < math.inf, queue=self)
         elif not self._samples or self._local() - self._samples[-1][0] >= self._every:
             try:
-                await self._correct()
+                await repeated(self.service, self._correct)
             except EntryFailed as error:
                 problem = f"the oldest member of {self.service.name!r} has no working clock"
                 raise Refused(f"{problem}: add one to all members first ({error})") from None
@@ -104,7 +105,7 @@ class Clock:
         while True:
             try:
                 if self.service.rank:
-                    await self._correct()
+                    await self._correct(self.service)
                 else:
                     self.error = 0
             except Unanswered:
@@ -114,9 +115,9 @@ class Clock:
             self.service._member.waiters.wake()
             await asyncio.sleep(self._every)
 
-    async def _correct(self) -> None:
+    async def _correct(self, client: Client) -> None:
         sent = self._local()
-        remote, received = await self.service.call(TIME, returns=float), self._local()
+        remote, received = await client.call(TIME, returns=float), self._local()
         self._samples.append((received, (received - sent) / 2, remote - (sent + received) / 2))
         self.error, self._offset = min((error + DRIFT * (received - at), by) for at, error, by in self._samples)
 

@@ -26,6 +26,7 @@ Transactions:
 - ``lock_table``: that machine's indexes, and which locks on keys and prefixes conflict.
 - ``deadlocks``: the detection of deadlocks among *transactions*, and the choice of the victim.
 - ``withdrawals``: a request whose wait is cancelled leaves its queue.
+- ``interruptions``: in a session, a transaction that has lost its locks is known to be aborted.
 - ``retries``: the next attempt of a victim keeps its age, so that it does not starve.
 
 Both:

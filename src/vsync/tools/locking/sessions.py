@@ -242,7 +242,8 @@ class Session:
             if presence:
                 await SessionKeeper.of_process(caller.process).ready()
             members = set(watch.members)
-            await caller.ask(watch, ATTACH, presence, "abcast", ALL)
+            with caller.repeating():  # the next process attaches by itself, so the application has lost nothing
+                await caller.ask(watch, ATTACH, presence, "abcast", ALL)
         except (CallFailed, Refused) as error:
             if isinstance(error, EntryFailed) and error.replies.skipped:
                 with contextlib.suppress(CallFailed):

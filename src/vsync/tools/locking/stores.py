@@ -22,6 +22,7 @@ from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
 from vsync.tools.locking.sessions import Attachments
 from vsync.tools.members.member import Member
+from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.envelopes import NOTHING, OWN
@@ -100,6 +101,7 @@ class Stores:
         attachments.add_entry(WITHDRAW, self._withdraw)
         attachments.add_entry(READ, self._read, None)
         attachments.add_entry(COMMIT, self._commit, updates=True)
+        member.share(ResultMemory).own_entries.add(COMMIT)
         attachments.on_departures.append(self._departed)
 
     def add(self, name: str) -> Replicated[Table]:

@@ -13,7 +13,7 @@ import asyncio
 import contextlib
 import copy
 from collections import ChainMap, defaultdict
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
 
 from sortedcontainers import SortedSet
@@ -23,6 +23,7 @@ from vsync.node.values.bodies import BODY_BYTES_MAX, checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.boards import stored, value_of
 from vsync.tools.data.prefixes import keys_with
+from vsync.tools.locking.interruptions import as_interruption
 from vsync.tools.locking.lock_table import Path
 from vsync.tools.locking.retries import Retries, Retry
 from vsync.tools.locking.semaphores import Deadlock
@@ -40,7 +41,11 @@ from vsync.tools.locking.stores import (
 )
 from vsync.tools.locking.withdrawals import Withdrawals
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import ServiceCalls, Withdrawn, calls_of, repeated
+from vsync.tools.members.upgrades import NotUpgraded
+from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import Unanswered
 from vsync.tools.rpc.updates import update_everywhere
 
@@ -58,12 +63,22 @@ class _Family:
 
     def __init__(self, session: Session, home: str) -> None:
         self.session, self.home = session, home
+        self.calls: ServiceCalls | None = None  # of the ``tools.Session`` in whose block it has begun
         self.age = 0
         self.for_update: frozenset[tuple[str, str]] = frozenset()  # the upgrades of earlier attempts
         self.reads: set[tuple[str, str]] = set()  # stores and keys
         self.upgrades: set[tuple[str, str]] = set()  # those of them that it has tried to write
         self._unsorted_writes: dict[str, list[str]] = {}  # by store: the keys that it has written since its last scan
         self._sorted_writes: dict[str, SortedSet] = {}
+
+    @contextlib.contextmanager
+    def interruptible(self) -> Iterator[None]:
+        """In a session's block, report a loss of the locks as ``Interrupted``, and not again at the next call."""
+        if not self.calls:
+            yield
+            return
+        with as_interruption(), self.session.caller.repeating():
+            yield
 
     def note_write(self, store: str, key: str) -> None:
         """Note a key that one of its transactions has written."""
@@ -144,6 +159,10 @@ class Store(Generic[T]):
         ``Deadlock``, the next transaction of the task counts as the retry; if the task ends, that of the next task
         with the same function does. A retry goes before younger transactions, so it does not starve.
 
+        In the block of a ``Session``, a transaction waits to begin until the session is back. An exclusion or a failure
+        of all members aborts it with ``Interrupted``, unless it has committed. Only ``LockLost`` or a cancellation
+        leaves that unknown.
+
         Args:
             parent: The transaction of which this is a child; the same as ``parent.nested()``.
 
@@ -158,11 +177,13 @@ class Store(Generic[T]):
         task = asyncio.current_task()
         assert task is not None
         if parent:
-            (session := parent._work.family.session).check()
+            session = parent._work.family.session
+            with parent._work.family.interruptible():
+                session.check()
             if parent._store is not self or not parent.is_active:
                 raise Refused("the parent is not an active transaction of this store")
         else:
-            session = self._session = await Session.of(self.service, end_entry(self._name))
+            session = self._session = await self._reach()
         users: _Users = session.shared.setdefault(Store, defaultdict(_Users))[self._name]
         tasks = users.tasks
         if not parent and task in tasks:
@@ -174,15 +195,17 @@ class Store(Generic[T]):
             work.parent.children[work] = None
         else:
             family.age, family.for_update = users.retries.take(task)
+            family.calls = calls_of(self.service)
         tasks.add(task)
         try:
             yield transaction
-            transaction._check_usable()
+            with family.interruptible():
+                transaction._check_usable()
             work.end()
             if work.parent:
                 work.parent.writes.update(work.writes.maps[0])
             else:
-                await _commit(work)
+                await _commit(work, self.service)
             commits = True
         finally:
             work.end()
@@ -192,7 +215,7 @@ class Store(Generic[T]):
                 del work.parent.children[work]
             elif family.age and not commits:
                 users.retries.leave(task, Retry(family.age, family.for_update | family.upgrades))
-            with contextlib.suppress(Refused, Excluded, Unanswered):
+            with contextlib.suppress(Refused, Excluded, Unanswered), family.interruptible():
                 family.session.post(end_entry(family.home), (work.path, commits))
 
     async def snapshot(self) -> dict[str, T]:
@@ -209,14 +232,37 @@ class Store(Generic[T]):
             CallFailed: The service refuses this client, or all its members have failed.
             Excluded: This process has failed.
         """
-        if self._table:
-            await self.service.caught_up()
-            values = await self.service._member.gate.read(self._table._replica, self._table.data.values.copy)
+        if table := self._table:
+
+            async def read_replica() -> dict[str, bytes]:
+                await self.service.caught_up()
+                values: dict[str, bytes] = await table._member.gate.read(table._replica, table.data.values.copy)
+                return values
+
+            values = await self._as_member(read_replica)
             return {key: value_of(key, data, self._decode) for key, data in values.items()}
         while True:
             with contextlib.suppress(Deadlock):  # a retry goes before younger transactions
                 async with self.transaction() as transaction:
                     return await transaction.scan()
+
+    async def _reach(self) -> Session:
+        """Return the locks of this process at the service. In a session's block, wait until it can take some."""
+        entry = end_entry(self._name)
+        if self._table:
+            return await self._as_member(lambda: Session.of(self.service, entry))
+        return await repeated(self.service, lambda client: Session.of(client, entry))
+
+    async def _as_member(self, attempt: Callable[[], Awaitable[U]]) -> U:
+        """Make a call that needs the replica. In a session's block, repeat it when the member has joined again."""
+        if not (calls := calls_of(self.service)):
+            return await attempt()
+
+        async def when_back(client: Client) -> U:
+            await self.service._member.until_even_if_away(lambda: not self.service._member.is_away)
+            return await attempt()
+
+        return await calls.read(self.service, when_back)
 
     async def _lock(self, transaction: Transaction[T], key: str, *, writes: bool, is_prefix: bool = False) -> None:
         """Wait for a lock, or raise ``Deadlock``."""
@@ -285,8 +331,9 @@ async def _outcome(work: _Work, number: int) -> int | None:
         del work.waiting[outcome], session.caller.listeners[number]
 
 
-async def _commit(work: _Work) -> None:
-    session, home = work.family.session, work.family.home
+async def _commit(work: _Work, service: Client) -> None:
+    family = work.family
+    session, home = family.session, family.home
     if not work.writes and session.member and not session.member.is_logged:  # else its reads may not be logged yet
         return
     changes: dict[str, dict[str, bytes | None]] = {home: {}}
@@ -297,10 +344,32 @@ async def _commit(work: _Work) -> None:
             f"the transaction is aborted, because its writes have {size} bytes, and may have {WRITES_BYTES_MAX} "
             "together: use several transactions"
         )
-    await session.caller.process.wait_for_capacity((session.watch.address,))
-    session.check()  # else its locks are gone
     entry, body = (f"update {home}", changes[home]) if session.member and len(changes) == 1 else (COMMIT, changes)
-    await update_everywhere(session.caller, session.watch, entry, body, "abcast", ANY)
+    if family.calls and work.writes:
+        with contextlib.suppress(NotUpgraded):  # older members remember no results, so the commit is a plain one
+            return await _commit_in_session(family.calls, service, session, entry, body)
+    with family.interruptible():
+        await session.caller.process.wait_for_capacity((session.watch.address,))
+        session.check()  # else its locks are gone
+    # Once writes have been sent, a failure no longer shows that the transaction is aborted.
+    with contextlib.nullcontext() if work.writes else family.interruptible():
+        await update_everywhere(session.caller, session.watch, entry, body, "abcast", ANY)
+
+
+async def _commit_in_session(calls: ServiceCalls, service: Client, locks: Session, entry: str, body: object) -> None:
+    """Commit at most once, and learn whether that has happened. Raises ``Interrupted`` if it has not."""
+
+    def has_locks(caller: Caller, watch: GroupWatch) -> bool:
+        """A later process, or one that writes to later members, would overwrite what others have committed since."""
+        is_member = not locks.member or locks.member.serves(caller)
+        return caller is locks.caller and watch is locks.watch and is_member and not locks.ended
+
+    try:
+        await calls.write(service, entry, body, ANY, only_if=has_locks)
+    except Withdrawn:
+        with as_interruption():
+            locks.check()
+            raise Unanswered(f"the members of {service.name!r} that knew of its locks have failed or left") from None
 
 
 class Transaction(Generic[T]):
@@ -375,12 +444,13 @@ class Transaction(Generic[T]):
         """
         store, work = self._store, self._work
         stored(key, None, store._decode)
-        await store._lock(self, key, writes=bool(for_update))
-        if (store._name, key) in work.writes:
-            data = work.writes[store._name, key]
-        else:
-            data = (await store._committed(work.family.session, key, is_prefix=False)).get(key)
-            self._check_usable()
+        with work.family.interruptible():
+            await store._lock(self, key, writes=bool(for_update))
+            if (store._name, key) in work.writes:
+                data = work.writes[store._name, key]
+            else:
+                data = (await store._committed(work.family.session, key, is_prefix=False)).get(key)
+                self._check_usable()
         return None if data is None else value_of(key, data, store._decode)
 
     async def scan(self, prefix: str = "") -> dict[str, T]:
@@ -395,14 +465,15 @@ class Transaction(Generic[T]):
         Raises:
             Deadlock: Waiting for the lock would deadlock. Let the outermost block end, and retry.
             Refused: The transaction has ended or has an active child.
-            CallFailed: All members have failed, or some are of release a663a14.
+            CallFailed: All members have failed, or some run vsync 0.1.0.
             Excluded: This process has failed.
         """
         store, work = self._store, self._work
         stored(prefix, None, store._decode)
-        await store._lock(self, prefix, writes=False, is_prefix=True)
-        committed = await store._committed(work.family.session, prefix, is_prefix=True)
-        self._check_usable()
+        with work.family.interruptible():
+            await store._lock(self, prefix, writes=False, is_prefix=True)
+            committed = await store._committed(work.family.session, prefix, is_prefix=True)
+            self._check_usable()
         name = store._name
         own = {key: work.writes[name, key] for key in work.family.written(name, prefix) if (name, key) in work.writes}
         rows = sorted({**committed, **own}.items())
@@ -422,6 +493,7 @@ class Transaction(Generic[T]):
             Excluded: This process has failed.
         """
         data = stored(key, value, self._store._decode)
-        await self._store._lock(self, key, writes=True)
+        with self._work.family.interruptible():
+            await self._store._lock(self, key, writes=True)
         self._work.writes[self._store._name, key] = data
         self._work.family.note_write(self._store._name, key)

@@ -53,6 +53,9 @@ COMPARE: Final = OWN + "compare results"
 FORMAT: Final = "vsync results 1"
 WINDOW: Final = 1024
 """How far the number of a write may be ahead of its floor."""
+NO_ENTRY: Final = ""
+"""The entry of a write that its holder has withdrawn. If it has not been applied, its outcome becomes ``WITHDRAWN``."""
+WITHDRAWN: Final = "the session has withdrawn this write"
 
 
 class Refusal(enum.Enum):
@@ -182,6 +185,7 @@ class ResultMemory:
         self.transferable = member.logged[RESULTS] = Replica(member, RESULTS, ResultsData)
         member.transient[RESULTS] = self
         member.optional.add(RESULTS)
+        self.own_entries: set[str] = set()  # those of vsync's own entries that a write may name
         self._confirmed_view = 0
         self._unconfirmed: list[Request] = []  # the oldest member refuses these when it has tried to confirm the view
         self._has_unconfirmed = asyncio.Event()
@@ -227,11 +231,15 @@ class ResultMemory:
         write = request.body
         if not self._admits(request, write.session):
             return
-        if not write.floor <= write.number < write.floor + WINDOW or write.entry.startswith(OWN):
+        is_forbidden = write.entry.startswith(OWN) and write.entry not in self.own_entries
+        if not write.floor <= write.number < write.floor + WINDOW or is_forbidden:
             raise Refused("this write of a session is malformed")
         if not self.data.is_known(write):
             raise Refused(Refusal.FORGOTTEN.value)
         if outcome := self.data.remembered(write):
+            self._answer_again(request, outcome)
+        elif write.entry == NO_ENTRY:
+            outcome = Outcome(b"", WITHDRAWN)  # remembered, so that an earlier attempt that comes late is not applied
             self._answer_again(request, outcome)
         else:
             outcome = self._apply(request)

@@ -16,25 +16,38 @@ import asyncio
 import contextlib
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from itertools import count
 from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from msgspec.structs import replace
 
 from vsync.messages import Primitive
 from vsync.node import Excluded, Node, Refused
-from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.presence import ENCLOSING, inside, site_of
-from vsync.tools.members.results import CHECK, FORGET, OPEN, RESULTS, WINDOW, WRITE, Open, Refusal, Write, refusal_in
+from vsync.tools.members.results import (
+    CHECK,
+    FORGET,
+    NO_ENTRY,
+    OPEN,
+    RESULTS,
+    WINDOW,
+    WITHDRAWN,
+    WRITE,
+    Open,
+    Refusal,
+    Write,
+    refusal_in,
+)
 from vsync.tools.members.service import Service
 from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, ClientOfProcess
-from vsync.tools.rpc.envelopes import raw
+from vsync.tools.rpc.envelopes import NOTHING, raw
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 from vsync.tools.rpc.updates import Subject, update_everywhere
@@ -45,13 +58,15 @@ if TYPE_CHECKING:
 
 CHECK_SECONDS: Final = 1
 """How often an idle holder looks whether the members of a service have changed. That sends no message."""
-WARN_SECONDS: Final = 10
-"""A call that has waited so long for members says so in the log."""
 
 Attempt = Callable[[Client], Awaitable[T]]
 """Makes a call once, through the client that it is given."""
 Roster = tuple[GroupWatch, tuple[Address, ...]]
 """A group as one process watches it, and its members at some time."""
+
+
+class Withdrawn(Exception):
+    """A write has not taken effect, and never will: its condition had become false before it reached the members."""
 
 
 async def repeated(client: Client, attempt: Attempt[T]) -> T:
@@ -220,8 +235,21 @@ class ServiceCalls:
         async with self._block.until_lost():
             return await self._repeat(client, checked)
 
-    async def write(self, client: Client, entry: str, change: object, returns: Any, *, uniform: bool = True) -> Any:
-        """Apply a change exactly once. Raises ``NotUpgraded`` if an older member prevents that, and nothing is sent."""
+    async def write(
+        self,
+        client: Client,
+        entry: str,
+        change: object,
+        returns: Any,
+        *,
+        uniform: bool = True,
+        only_if: Callable[[Caller, GroupWatch], bool] | None = None,
+    ) -> Any:
+        """Apply a change exactly once. Raises ``NotUpgraded`` if an older member prevents that, and nothing is sent.
+
+        An attempt for which ``only_if`` is false only asks for the result of an earlier one. If there is none, this
+        raises ``Withdrawn``.
+        """
         checked_decoder_of(returns, "the result")
         body = raw(change)  # once, since the caller may edit the change while this waits
         failure: Excluded | Unanswered | None = None  # of the last attempt whose outcome is unknown
@@ -238,6 +266,8 @@ class ServiceCalls:
                 if window is not self._window:
                     raise NotUpgraded(Refusal.OLDER_MEMBER.value)
                 write = Write(self._session.name, number, window.floor, entry, body)
+                if only_if and not only_if(caller, watch):
+                    write = replace(write, entry=NO_ENTRY, body=NOTHING)
                 is_uniform, subject = uniform or not watch.is_gated, Subject(entry, change, kind)
                 return update_everywhere(caller, watch, WRITE, write, ordered, returns, uniform=is_uniform, of=subject)
 
@@ -246,9 +276,11 @@ class ServiceCalls:
             except (Excluded, Unanswered) as error:
                 failure = error
                 raise
-            except EntryFailed:
+            except EntryFailed as error:
                 if failure:  # a refusal waits for no log, and that of an absent node may still have the last attempt
                     await caught_up_everywhere(caller, watch)
+                if WITHDRAWN in error.replies.errors.values():
+                    raise Withdrawn from None
                 raise
 
         async with self._block.until_lost(), self._block.writing():
@@ -266,7 +298,6 @@ class ServiceCalls:
     # -- Attempts -------------------------------------------------------------------------------
 
     async def _repeat(self, client: Client, attempt: Attempt[T]) -> T:
-        waits = count(1)
         while True:
             await self._block.ready()
             holder = self._session.process
@@ -283,9 +314,6 @@ class ServiceCalls:
                 have_failed = error.replies.failed or not error.replies.members
                 if self._session.ended or not have_failed or not self._waits_for_members(client):
                     raise
-                if next(waits) == round(WARN_SECONDS / RETRY_SECONDS):
-                    event = "a call in a session waits for a service that has no members"
-                    Log(client.node.address).warning(event, group=self._service)
                 await asyncio.sleep(RETRY_SECONDS)
 
     def _waits_for_members(self, client: Client) -> bool:

@@ -12,15 +12,23 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from typing import Final
 
 from attrs import Factory, define
 
 from vsync.messages import Primitive
 from vsync.node.client.process import Process
+from vsync.node.host.log import Log
 from vsync.node.values import calls
 from vsync.node.values.events import no_group
 from vsync.tools.rpc.replies import Unanswered
 from vsync.types import Address
+
+WARN_SECONDS: Final = 10
+WARN_AGAIN_SECONDS: Final = 300
+"""After how long a wait for a missing group is logged, and how often from then on."""
+WAITING_GAP_SECONDS: Final = 3
+"""Attempts that follow each other within this time count as one wait."""
 
 
 @define(eq=False)
@@ -36,6 +44,14 @@ class GroupWatch:
     is_gated: bool = False  # whether all these members have said so in their ``Answers``
     last_request: int = 0  # the number of this process's last request to the group
     ended: asyncio.Event = Factory(asyncio.Event)  # set when the group is gone, or this process has ended
+
+
+@define
+class _Misses:
+    """A series of vain attempts to reach a group, with times of the event loop."""
+
+    warn_at: float
+    last: float = 0.0
 
 
 @define
@@ -67,6 +83,7 @@ class GroupWatches:
         self._on_gone = on_gone
         self._by_name: dict[str, GroupWatch] = {}
         self._by_monitor: dict[int, GroupWatch] = {}
+        self._misses: dict[str, _Misses] = {}  # by name, for the groups that were missing when they were last wanted
 
     async def of(self, name: str) -> GroupWatch:
         """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
@@ -76,6 +93,7 @@ class GroupWatches:
         if not watch.address:
             await self._process.until(lambda: watch.address or watch.is_gone, topic=watch.monitor)
         if watch.is_gone:
+            self._note_miss(name)
             raise Unanswered(no_group(name))
         return watch
 
@@ -84,6 +102,7 @@ class GroupWatches:
         match notice:
             case calls.Done(id, address, members) if watch := self._by_monitor.get(id):
                 watch.address, watch.members = address, list(members)
+                self._misses.pop(watch.name, None)
             case calls.Refusal(id) if watch := self._by_monitor.get(id):
                 self._forget(watch)
             case calls.Happened(id, "ProcessJoined", member) if watch := self._by_monitor.get(id):
@@ -100,6 +119,19 @@ class GroupWatches:
         """Wake those who wait for the end of a group."""
         for watch in self._by_name.values():
             watch.ended.set()
+
+    def _note_miss(self, name: str) -> None:
+        """Warn of a group that is wanted again and again. Whoever waits for a misspelt name would never learn why."""
+        now = asyncio.get_running_loop().time()
+        # The dict is in the order of the last misses, so those that nobody repeats any more are at its beginning.
+        while self._misses and now - next(iter(self._misses.values())).last > WAITING_GAP_SECONDS:
+            del self._misses[next(iter(self._misses))]
+        misses = self._misses.pop(name, _Misses(warn_at=now + WARN_SECONDS))
+        misses.last = now
+        self._misses[name] = misses
+        if now >= misses.warn_at:
+            misses.warn_at = now + WARN_AGAIN_SECONDS
+            Log(self._process.settings.address).warning("a call waits for a service that has no members", group=name)
 
     def _forget(self, watch: GroupWatch) -> None:
         del self._by_name[watch.name], self._by_monitor[watch.monitor]
