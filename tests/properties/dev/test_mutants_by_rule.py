@@ -15,6 +15,7 @@ from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
+from vsync_dev.mutants.by_rule.run import run_spec
 from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
 from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, OPEN, REASONED, Survey
 
@@ -320,6 +321,35 @@ def test_a_run_resumes_and_repeats_what_is_stale(tank, tmp_path):
     }  # fmt: skip
     code, report = by_rule(*options, "--sample", "9")
     assert (code, [each["mutant"] for each in report["outdated"]]) == (1, ["Fill: always level >= 0"])
+
+
+def test_a_kill_is_stale_when_its_model_no_longer_checks_the_property(tank, tmp_path):
+    store, (first, second, *_) = Store(tmp_path), spec_mutants(tank)
+    put(store, first, Outcome.KILLED, "MCTank", "LevelInv")
+    put(store, second, Outcome.KILLED, "MCTank", "OnlyWhenOpenProp")
+    (tank / "models" / "Tank" / "MCTank.cfg").write_text("SPECIFICATION Spec INVARIANT LevelInv")
+    assert [*map(Survey(tank, store).status, (first, second))] == ["invariant", NOT_RUN]
+
+
+@pytest.mark.parametrize(
+    ("sentence", "effort", "tried"),
+    [("Harmless.", 1, ["MCTank"]), ("Harmless.", 2, [*MODELS]), ("Open: maybe.", 1, [*MODELS])],
+)
+def test_a_harmless_survivor_is_tried_in_one_model(sentence, effort, tried, tank, tmp_path, monkeypatch):
+    """More effort, or a sentence that leaves the question open, brings in the other models."""
+    store, mutant, models = Store(tmp_path), spec_mutants(tank)[0], []
+    store.write("explained", "spec", "Tank", {mutant.key: sentence})
+
+    def survives(model, sought, directory, effort, on_finding):
+        for each in sought:
+            models.append(model.name)
+            on_finding(each, Finding(outcome=Outcome.SURVIVED, check=model.name))
+        return bool(sought)
+
+    monkeypatch.setattr("vsync_dev.mutants.by_rule.spec_search.search_model", survives)
+    survey = Survey(tank, store)
+    run_spec(survey, [mutant], effort, "", lambda line: None)
+    assert (models, survey.status(mutant)) == (tried, "explained")
 
 
 def test_an_explanation_counts_only_for_a_survivor(tank, tmp_path):

@@ -24,7 +24,7 @@ import jpype
 from vsync.errors import EngineError
 from vsync.modelcheck.catalog.models import Model
 from vsync_dev.mutants.by_rule.liveness import Liveness
-from vsync_dev.mutants.by_rule.results import LIVENESS
+from vsync_dev.mutants.by_rule.results import LIVENESS, STEP_PROPERTY
 from vsync_dev.mutants.by_rule.spec_rules import REACHED, SWITCHES, switch_name
 
 State = Any
@@ -97,7 +97,7 @@ class Evaluator:
         listed = model.configuration.listed.properties
         self._property = listed[0] if len(listed) == 1 else ""
         self._step_properties = [  # TLC names a part of a property by its place in the file
-            (name if name.isidentifier() else self._property or "an action property", formula)
+            (name if name.isidentifier() else self._property or STEP_PROPERTY, formula)
             for name, formula in zip(tool.getImpliedActNames(), tool.getImpliedActions(), strict=True)
         ]
         self.has_symmetry = bool(tool.hasSymmetry())

@@ -31,6 +31,8 @@ from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 VERSION: Final = 2
 LIVENESS: Final = "liveness"
 """Stands for the violated property if a model has several temporal ones: TLC does not say which it is."""
+STEP_PROPERTY: Final = "an action property"
+"""Stands for a part of one of several properties, which TLC names only by its place in the file."""
 
 
 class Outcome(enum.StrEnum):

@@ -29,7 +29,8 @@ NO_EFFECT: Final = Finding(outcome=Outcome.NO_EFFECT)
 def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
     """Try the mutants in one model after the other; with ``only``, in those models whose names contain it.
 
-    A stored kill is replaced only by one of a stronger kind.
+    A stored kill is replaced only by one of a stronger kind. A survivor costs a whole search in each model, so with
+    the least effort, one that is explained as harmless is tried only until it has changed the steps of one model.
     """
     from vsync_dev.mutants.by_rule.spec_search import search_model  # needs JPype
 
@@ -56,9 +57,14 @@ def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
                 _store(survey, mutant, findings[mutant], effort, after, partial=bool(only))
         survey.store.save()
 
+    def is_finished(mutant: RuleMutant) -> bool:
+        has_survived = findings[mutant].outcome is Outcome.SURVIVED
+        return effort == 1 and not only and has_survived and survey.is_harmless(mutant)
+
     for index, name in enumerate(names):
         killed.clear()
-        sought = {mutant: survey.sought(mutant) for mutant in mutants if first[mutant] <= index}
+        due = [mutant for mutant in mutants if first[mutant] <= index and not is_finished(mutant)]
+        sought = {mutant: survey.sought(mutant) for mutant in due}
         if search_model(survey.models[name], sought, survey.directory, effort, add):
             store_survivors(sought, after=name)
             report(f"{name} killed {len(killed)}")

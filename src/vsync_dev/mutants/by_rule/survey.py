@@ -14,7 +14,7 @@ from vsync_dev.mutants.by_rule import code_checks
 from vsync_dev.mutants.by_rule.code_rules import code_mutants
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
-from vsync_dev.mutants.by_rule.results import LIVENESS, Outcome, Result, Store
+from vsync_dev.mutants.by_rule.results import LIVENESS, STEP_PROPERTY, Outcome, Result, Store
 from vsync_dev.mutants.by_rule.spec_rules import protocol_models, spec_mutants
 
 EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "error or timeout"
@@ -33,6 +33,16 @@ NEED_REASONS: Final = ("multicast", "node", "views")
 def size_of(model: Model) -> int:
     """The number of a model's states; if it makes random runs, of the steps in one; 0 if that is not known."""
     return model.states or (model.random.steps if model.random else 0)
+
+
+def _checks(model: Model, name: str) -> bool:
+    """Whether a model still checks the property under whose name a kill is stored."""
+    listed = model.configuration.listed
+    if name == DEADLOCK:
+        return model.deadlock
+    if name in (LIVENESS, STEP_PROPERTY):
+        return bool(listed.properties)
+    return name in (*listed.invariants, *listed.properties)
 
 
 class Survey:
@@ -56,12 +66,14 @@ class Survey:
         return [mutant for mutant in self._mutants[side] if not protocols or mutant.protocol in protocols]
 
     def result(self, mutant: RuleMutant) -> Result | None:
-        """The stored result, unless it is stale: its definition has changed, or the check that killed it is gone."""
+        """The stored result, unless it is stale: its definition has changed, or what killed it is checked no more."""
         result = self.store.result(mutant)
         if result is None or result.finding.outcome is not Outcome.KILLED:
             return result
-        check = result.finding.check
-        return result if (check in self.models if mutant.side == "spec" else code_checks.exists(check)) else None
+        if mutant.side == "code":
+            return result if code_checks.exists(result.finding.check) else None
+        model = self.models.get(result.finding.check)
+        return result if model and _checks(model, result.finding.by) else None
 
     def status(self, mutant: RuleMutant) -> str:
         """The form of the check that killed a mutant, or why there is none."""
@@ -104,11 +116,18 @@ class Survey:
         needs_reason = mutant.weakens and mutant.path.parent.name in NEED_REASONS
         return self.status(mutant) == UNEXPLAINED or (needs_reason and self.column(mutant) == Kind.RULE)
 
+    def is_harmless(self, mutant: RuleMutant) -> bool:
+        """Whether a sentence says why no guarantee depends on the mutated text, and does not leave that open."""
+        sentence = self.store.explanation(mutant)
+        return bool(sentence) and not sentence.startswith("Open:")
+
     def column(self, mutant: RuleMutant) -> str:
         """The column of the table in which a mutant counts."""
         kind, status, sentence = self.kind(mutant), self.status(mutant), self.store.explanation(mutant)
         if status == EXPLAINED or (kind is Kind.RULE and mutant.weakens and sentence):
-            return OPEN if sentence.startswith("Open:") else REASONED if kind else EXPLAINED
+            if not self.is_harmless(mutant):
+                return OPEN
+            return REASONED if kind else EXPLAINED
         return kind.value if kind else status
 
     def is_due(self, mutant: RuleMutant, effort: int) -> bool:
