@@ -308,6 +308,7 @@ class World:
             on_views=[],
             on_hangs=[],
             delay_client=lambda request: False,
+            on_renewals=[],
             on_era=[],
             on_close=[],
             until=self._until,

@@ -369,6 +369,21 @@ async def test_a_client_does_not_wait_once_its_node_has_a_member_again(world):
 
 
 @scripted
+async def test_clients_do_not_wait_at_a_site_at_which_a_session_is_renewed(world):
+    """Its program has not crashed. That says nothing of the node's next site."""
+    await world.start()
+    let_c_flap(world)
+    early = first_call(world, Address(3, 5))
+    (note_renewal,) = world.member.on_renewals
+    note_renewal(Address(3, 5, 1))
+    await world.settle(0.3)
+    assert (early.answers, first_call(world, Address(3, 5)).is_deferred) == ([{}], False)
+    assert first_call(world, Address(3, 6)).is_deferred
+    await world.stop()
+    assert not world.member.on_renewals
+
+
+@scripted
 async def test_a_client_does_not_wait_at_a_daemon_that_has_been_up_while_its_member_was_flapping(world):
     await world.start()
     world.entries[STANDING](Request(sender=C))

@@ -104,6 +104,22 @@ def test_a_partition_of_two_seconds_pauses_the_leader_for_at_most_four(are_membe
 
 
 @pytest.mark.slow
+def test_a_leader_rides_out_blips_that_put_its_member_on_probation() -> None:
+    """After the fourth, the member has to stay away for 4 s. Its program continues as a client."""
+    runner = Runner(are_members=True)
+
+    async def blips(cluster: Cluster) -> None:
+        for _ in range(4):
+            cluster.cut(runner.ticks[-1][1])
+            await asyncio.sleep(2)
+            cluster.heal()
+            await asyncio.sleep(3.8)
+
+    assert runner.run(blips) <= 4
+    assert (runner.deregistered, runner.starts) == ([], 3)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("are_members", [False, True])
 def test_a_rolling_deployment_pauses_the_leader_for_at_most_two_seconds(are_members: bool) -> None:
     runner = Runner(are_members=are_members)

@@ -497,3 +497,18 @@ async def test_calls_that_fail_now_and_then_are_no_wait(live: Live) -> None:
             await tools.Client(node, "s").call("entry")
         await asyncio.sleep(0.3)
     assert not warnings
+
+
+@one_node
+async def test_each_member_hears_which_process_continues_a_session(live: Live) -> None:
+    """A session that has just begun shows nothing: its program may be in a crash loop."""
+    (oldest,), client = await services(live, build, 1)
+    heard = []
+    for each in (oldest, await member(live)):
+        each._member.on_renewals += [heard.append] * 2
+    async with tools.Session(client.node):
+        await build(client).update(1)
+        assert not heard
+        exclude(client.node)
+        await build(client).update(1)
+        assert heard == [client.node._process.address] * 4

@@ -138,6 +138,23 @@ def test_a_node_that_is_killed_every_2_s_stalls_puts_for_less_than_15_percent_of
     play(faults)
 
 
+def test_a_client_at_a_node_that_has_flapped_is_answered_after_its_probation():
+    """The members have to know the node's latest site, which has begun after their own."""
+
+    async def faults(cluster, scene):
+        for _ in range(3):
+            cluster.crash(3)
+            await asyncio.sleep(1.2)
+            cluster.start(3)
+            await asyncio.sleep(0.8)
+        began = now()
+        async with cluster.nodes[3].spawn() as node, asyncio.timeout(5):
+            await tools.Map(tools.Client(node, "kv"), "table", int).put("late", 1)
+        assert now() - began > 0.5
+
+    play(faults, is_idle=True)
+
+
 def test_a_node_that_is_paused_again_and_again_is_flapping():
     """The time in which it is paused or excluded is no part of its probation."""
 

@@ -344,7 +344,8 @@ class Map(Generic[T]):
         Raises:
             Compacted: On reading, if the map no longer has the next change, its state was lost, or it has been
                 restored or forced to continue since.
-            Excluded: On reading, if the node is closed, or this member is excluded. Watch again after its ``revision``.
+            Excluded: On reading, if the node is closed, or this member is excluded and does not rejoin. Watch again
+                after its ``revision``.
         """
         if after is not None and (type(after) is not int or not 0 <= after < 1 << 63):
             raise Refused(f"after={after!r} is invalid: pass a revision, such as that of a scan")

@@ -85,6 +85,7 @@ class Member:
         self.has_log = False
         self.reply_when_logged: Callable[[Request], None] = Request.skip
         self.delay_client: Callable[[Request], bool] = lambda request: False  # True: it sends the entries later
+        self.on_renewals: list[Callable[[Address], None]] = []  # each gets a process that continues a session
         self.predecessor: Address | None = None  # the member that it replaces, if it migrates
         self.shared: dict[type, Any] = {}  # what several tools use together
         self.background: list[Work] = []  # runs as long as it is a member
