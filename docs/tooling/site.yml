@@ -170,6 +170,7 @@ nav:
       - reference/trace-format.md
       - reference/pattern-format.md
       - reference/conform-protocol.md
+      - reference/conform-log.md
       - reference/daemon-protocol.md
       - reference/wire-format.md
       - reference/lesson-format.md

@@ -41,8 +41,8 @@ APPLICATIONS: Final = {
     "vsync.testing.nodes_machine": "NodesMachine",
     "vsync.conform": ALL,
     "vsync.conform.moves": (
-        "Burst Crash Delay Drop Duplicate Flush Join Leave Lose Moment Move Ms Multicast Partition Reorder Restart "
-        "Settle Suspect Until Wait"
+        "AddNode Burst Commit Compact Crash Delay Drop Duplicate Flush Heal Join Leave Lose Moment Move Ms Multicast "
+        "Partition Propose Read RemoveNode Reorder Restart Settle Suspect Until Wait"
     ),
     "vsync.check": ALL,
     "vsync.check.checker": "GuaranteeViolated TraceChecker check_events check_file",
@@ -120,7 +120,9 @@ INTERNAL: Final = {
     "vsync.conform.Failure": "is_costly needs_earlier_runs",
     "vsync.conform.RunResult": "made steps __init__.made __init__.steps",
     "vsync.conform.moves.Move": ALL,
-    "vsync.conform.Settings": "guarantees possible_faults reaches refuse_absent_faults used_features used_primitives",
+    "vsync.conform.Settings": (
+        "guarantees possible_faults reaches refuse_absent_faults used_features used_primitives version"
+    ),
     "vsync.node.Admin": "__init__.network request",
     "vsync.node.Group": "__init__",
     "vsync.node.Node": "__init__.through",

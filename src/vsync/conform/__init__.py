@@ -1,4 +1,4 @@
-"""Conformance tests for any implementation of group communication, in any language.
+"""Conformance tests for any implementation of group communication or of a replicated log, in any language.
 
 The harness starts copies of a program, plays the network, the clock, the failure detector and the application for them,
 and checks each run. `check_program` is what `vsync conform` does, and `assert_conforms` the same for a test suite.
@@ -18,6 +18,7 @@ So, unless the test is in real time, a deterministic program always gives the sa
 - `results` plays a scenario, passes its events to `vsync.check`, and says why the run failed. `extent`
   says how far it went.
 - `levels` has the settings, and the faults and guarantees of each level.
+- `log` has the clients, the rules and the adversary of the level for Raft, Paxos and the like.
 
 `search` directs a whole test, and `pytest_helper` wraps it. After a first run, `repeatability` tells whether the
 program is deterministic, and `cost` counts the packets of each operation. Then Hypothesis, in `batches`, draws

@@ -15,10 +15,12 @@ from vsync.check.file_check import FileCheck
 from vsync.check.narration import sentence_of
 from vsync.check.show.model import Model
 from vsync.check.show.page import Sheet, as_page
-from vsync.conform.levels import Settings
+from vsync.conform.levels import LOG, Settings
+from vsync.conform.log.rules import first_violation
+from vsync.conform.log.timeline import timeline
 from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect
 from vsync.conform.packets import mechanism_of
-from vsync.conform.protocol import VERSION, Packet, encode
+from vsync.conform.protocol import LOG_VERSION, VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import RunResult, trace_file
 from vsync.conform.run import Step
@@ -46,7 +48,7 @@ class Recorded:
 def recorded_in(header: Header, name: str) -> Recorded:
     """Return the run that a trace of `vsync conform` records. Raises InputError if the header is not valid."""
     fields: Any = header.configuration[CONFORM]
-    if isinstance(fields, dict) and fields.get("version", VERSION) != VERSION:
+    if isinstance(fields, dict) and fields.get("version", VERSION) not in (VERSION, LOG_VERSION):
         raise InputError(f"{name}: the run is of version {fields['version']} of the protocol: upgrade vsync")
     try:
         return msgspec.convert(fields, Recorded)
@@ -56,6 +58,9 @@ def recorded_in(header: Header, name: str) -> Recorded:
 
 def explained(result: RunResult) -> tuple[Explanation, ...]:
     """Return the explanations of the guarantees that a run violates. Their lines are those of its trace."""
+    if result.settings.level == LOG:
+        violation = first_violation(result.events, result.settings.without)
+        return (violation.explanation(result.events),) if violation else ()
     if result.check_result.accepted:
         return ()
     with trace_file(result.trace()) as path:
@@ -71,6 +76,9 @@ def explained(result: RunResult) -> tuple[Explanation, ...]:
 
 def told_moves(result: RunResult) -> Iterator[str]:
     """Yield a line for each move of a run, and each reaction of the harness, with its time."""
+    if result.settings.level == LOG:
+        yield from timeline(result.made, result.events)
+        return
     for made in result.made:
         match move := made.move:
             case Multicast() | Burst():

@@ -9,6 +9,7 @@ import attrs
 from vsync.conform.levels import FAULTS
 
 RESTART: Final = "restart"
+SITUATIONS: Final = ("snapshot transfer", "added node", "removed node")
 
 
 @attrs.frozen(kw_only=True)
@@ -17,15 +18,17 @@ class Extent:
 
     Attributes:
         fault_ms: The longest fault that had an effect, in milliseconds.
-        messages: The most multicasts.
+        messages: The most multicasts, or proposals.
         nodes: The most nodes, with those that joined.
         faults: The faults that had an effect in any of the runs, and `"restart"` if a node has restarted.
+        situations: For a log, which of `"snapshot transfer"`, `"added node"` and `"removed node"` any of them had.
     """
 
     fault_ms: int = 0
     messages: int = 0
     nodes: int = 0
     faults: frozenset[str] = frozenset()
+    situations: frozenset[str] = frozenset()
 
     @property
     def absent_faults(self) -> tuple[str, ...]:
@@ -38,4 +41,5 @@ class Extent:
             messages=max(self.messages, other.messages),
             nodes=max(self.nodes, other.nodes),
             faults=self.faults | other.faults,
+            situations=self.situations | other.situations,
         )

@@ -9,6 +9,7 @@ import attrs
 
 from vsync.check.profiles import PRIMARY, PROFILES
 from vsync.check.results import selected
+from vsync.conform.protocol import LOG_FEATURES, LOG_VERSION, VERSION
 from vsync.errors import InputError
 from vsync.traces.format import PRIMITIVES
 
@@ -20,7 +21,18 @@ LEVELS: Final = {
     "membership": "membership by majority",
     "state": "joins with state transfer",
 }
-"""The levels, each of which includes those before it."""
+"""The levels of group communication, each of which includes those before it."""
+LOG: Final = "log"
+ALL_LEVELS: Final = LEVELS | {LOG: "a replicated log"}
+LOG_RULES: Final = {
+    "Agreement": "All nodes have the same entry at an index, at all times.",
+    "Validity": "Every entry of the log was proposed, and not refused.",
+    "AtMostOnce": "A proposal takes one index at most, unless the network has duplicated a packet.",
+    "Durability": "An acknowledged entry is in the log, ahead of all that are proposed later.",
+    "FreshReads": "A read returns every entry that was acknowledged or read before it began.",
+    "Progress": "Once the faults have ended, a new proposal is acknowledged and reaches all, and a read is answered.",
+}
+"""What the level `log` checks."""
 _RANK: Final = {level: rank for rank, level in enumerate(LEVELS)}
 
 NETWORK_FAULTS: Final = ("delay", "reorder", "duplicate", "loss", "partition")
@@ -61,11 +73,11 @@ class Settings:
     """What a program is tested for.
 
     Attributes:
-        level: One of `fifo`, `causal`, `total`, `views`, `membership` and `state`.
-        faults: The faults that may occur. By default, all that the level has. Below the level `views`, nodes crash
+        level: One of `fifo`, `causal`, `total`, `views`, `membership` and `state`; or `log`, for a replicated log.
+        faults: The faults that may occur. By default, all that the level has. From `fifo` to `total`, nodes crash
             only if a shorter list names `crash`, or if the program has the feature `restart`.
         primitives: The kinds of multicast that may be requested, as far as the level and the program have them.
-        nodes: How many nodes a run begins with. By default, from 2 to 5.
+        nodes: How many nodes a run begins with. By default, from 2 to 5; for a log, from 3 to 5.
         failures: How many nodes may crash or be wrongly suspected in one run. By default any, but not all crash
             for good; in a fixed group, only a minority does, and any node restarts.
         concurrent: Whether a node may be asked to multicast before all have delivered the messages of the others.
@@ -95,17 +107,20 @@ class Settings:
 
     def __attrs_post_init__(self) -> None:
         for kind, names, known in (
-            ("level", [self.level], LEVELS),
+            ("level", [self.level], ALL_LEVELS),
             ("fault", self.faults, FAULTS),
             ("primitive", self.primitives, PRIMITIVES),
             ("profile", [self.profile], PROFILES),
         ):
             if unknown := [name for name in names if name not in known]:
                 raise InputError(f"unknown {kind} {unknown[0]!r}: choose from {', '.join(known)}")
-        selected(self.without, None)
-        if not self.used_primitives(()):
-            needed = "cbcast or abcast" if self.reaches("total") else "cbcast"
-            raise InputError(f"the primitives of the level {self.level} must include {needed}")
+        if self.level == LOG:
+            self._refuse_what_logs_lack()
+        else:
+            selected(self.without, None)
+            if not self.used_primitives(()):
+                needed = "cbcast or abcast" if self.reaches("total") else "cbcast"
+                raise InputError(f"the primitives of the level {self.level} must include {needed}")
         if self.nodes is not None and not 2 <= self.nodes <= NODES_MAX:
             raise InputError(f"a run cannot begin with {self.nodes} nodes: give a number from 2 to {NODES_MAX}")
         if self.failures is not None and self.failures < 1:
@@ -115,12 +130,28 @@ class Settings:
         if self.memory_mib < 1:
             raise InputError("the memory limit must be at least 1 MiB")
 
+    def _refuse_what_logs_lack(self) -> None:
+        if {*self.primitives} != {*PRIMITIVES} or self.profile != PRIMARY or not self.concurrent:
+            raise InputError("the level log has no multicasts: leave out the primitives, the profile and `concurrent`")
+        if unknown := [name for name in self.without if name not in LOG_RULES]:
+            raise InputError(f"the level log has no rule {unknown[0]!r}: choose from {', '.join(LOG_RULES)}")
+        if "Agreement" in self.without:
+            raise InputError("Agreement cannot be turned off, because the other rules of a log depend on it")
+
+    @property
+    def version(self) -> int:
+        """The version of the protocol that the level needs."""
+        return LOG_VERSION if self.level == LOG else VERSION
+
     def reaches(self, level: str) -> bool:
-        """Return whether the level of the test includes this one."""
-        return _RANK[self.level] >= _RANK[level]
+        """Return whether the level of the test includes this level of group communication."""
+        return self.level != LOG and _RANK[self.level] >= _RANK[level]
 
     def possible_faults(self, features: Iterable[str] = ()) -> tuple[str, ...]:
         """Return the faults that are allowed, and that the level has for a program with these features."""
+        if self.level == LOG:
+            absent = ("suspicion", "reorder", "duplicate") if "connections" in features else ("suspicion",)
+            return tuple(name for name in FAULTS if name in self.faults and name not in absent)
         has_crashes = self._is_narrowed() or "restart" in features
         of_level = FAULTS if self.reaches("views") else (*NETWORK_FAULTS, *["crash"] * has_crashes)
         return tuple(name for name in of_level if name in self.faults)
@@ -128,7 +159,8 @@ class Settings:
     def refuse_absent_faults(self, *, are_named: bool = False) -> None:
         """Raise InputError if a fault is asked for by name that would never occur."""
         if (are_named or self._is_narrowed()) and "suspicion" in self.faults and not self.reaches("views"):
-            raise InputError(f"the level {self.level} has no fault 'suspicion': leave it out, or test the level views")
+            instead = "" if self.level == LOG else ", or test the level views"
+            raise InputError(f"the level {self.level} has no fault 'suspicion': leave it out{instead}")
 
     def _is_narrowed(self) -> bool:
         return {*self.faults} != {*FAULTS}
@@ -136,18 +168,24 @@ class Settings:
     def used_features(self, declared: Iterable[str]) -> tuple[str, ...]:
         """Return those of a program's features that this level uses."""
         declared = [name for name in declared if name in self.primitives or name not in PRIMITIVES]
+        if self.level == LOG:
+            return tuple(name for name in LOG_FEATURES if name in declared)
         since = {"reset": "fifo", "uniform": "total", "gbcast": "views", "flush": "views", "leave": "membership"}
         since |= {} if self.reaches("views") else {"restart": "fifo"}
         return tuple(name for name, level in since.items() if name in declared and self.reaches(level))
 
     def used_primitives(self, features: Iterable[str]) -> tuple[str, ...]:
         """Return the kinds of multicast that a program with these features is asked for."""
+        if self.level == LOG:
+            return ()
         optional = [name for name in self.used_features(features) if name in ("uniform", "gbcast")]
         of_level = ("cbcast", "abcast", *optional) if self.reaches("total") else ("cbcast",)
         return tuple(name for name in of_level if name in self.primitives)
 
     def guarantees(self, features: Iterable[str]) -> tuple[str, ...]:
         """Return the safety guarantees that are checked for a program with these features."""
+        if self.level == LOG:
+            return ()  # those are about multicasts and views; a log has `LOG_RULES`
         used = {"", *self.used_features(features), *self.used_primitives(features)}
         used |= {"uniform"} if self.profile != PRIMARY and "abcast" in used else set()  # as these profiles order it
         left_out = {*self.without, *_OF_SEVERAL_GROUPS, *([] if self.reaches("state") else ["StateAtJoin"])}

@@ -1,8 +1,8 @@
 """Scenarios: the moves that the harness makes in a run.
 
-Moves take no time, except `Wait`, `Until` and `Settle`. A fault ends by itself after its `ms`, and a move that does not
-apply, such as a multicast of a crashed node, is skipped. So any part of a scenario is a scenario, which shrinking
-relies on.
+Moves take no time, except `Wait`, `Until`, `Commit` and `Settle`. A fault ends by itself after its `ms`, and a move
+that does not apply, such as a multicast of a crashed node, is skipped. So any part of a scenario is a scenario, which
+shrinking relies on.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Annotated, Final, Literal, get_args
 
 from msgspec import Meta, Struct
 
-from vsync.conform.levels import JOINS_MAX, NODES_MAX, Settings
+from vsync.conform.levels import JOINS_MAX, LOG, NODES_MAX, Settings
 from vsync.conform.protocol import HARNESS
 
 ANY: Final = "*"
@@ -25,7 +25,10 @@ BURST_MAX: Final = 1_000
 Ms = Annotated[int, Meta(ge=1, le=60_000)]
 """A duration in milliseconds, from 1 to 60,000."""
 Moment = Literal["now", "send", "deliver", "install", "store"]
-"""When a node crashes: at once, or in its next step that sends, delivers, installs or stores something."""
+"""When a node crashes: at once, or in its next step that sends, delivers, installs or stores something.
+
+In a log, to `deliver` is to apply an entry, and to `install` is to install a snapshot.
+"""
 
 
 class _Move(Struct, frozen=True, tag_field="move", tag=str.lower, forbid_unknown_fields=True):
@@ -76,6 +79,73 @@ class Leave(_Move, frozen=True):
 
     def __str__(self) -> str:
         return f"{self.node} asks to leave"
+
+
+class Propose(_Move, frozen=True):
+    """A client proposes the next entry of a log at a node, once."""
+
+    node: str
+
+    def __str__(self) -> str:
+        return f"a client proposes an entry at {self.node}"
+
+
+class Commit(_Move, frozen=True):
+    """Clients propose new entries at these nodes in turn, until one is acknowledged; at most for `ms`.
+
+    Without `nodes`, they ask all members.
+    """
+
+    nodes: tuple[str, ...] = ()
+    ms: Ms = 10_000
+
+    def __str__(self) -> str:
+        where = f" at {', '.join(self.nodes)}" if self.nodes else ""
+        return f"clients propose{where} until an entry is acknowledged, at most for {self.ms} ms"
+
+
+class Read(_Move, frozen=True):
+    """A client asks a node of a log for a linearizable read."""
+
+    node: str
+
+    def __str__(self) -> str:
+        return f"a client reads at {self.node}"
+
+
+class Compact(_Move, frozen=True):
+    """A node is asked to take a snapshot, and to discard its log up to there."""
+
+    node: str
+
+    def __str__(self) -> str:
+        return f"{self.node} is asked to compact its log"
+
+
+class AddNode(_Move, frozen=True):
+    """The next node starts, and `node` is asked to add it to the members of a log."""
+
+    node: str
+
+    def __str__(self) -> str:
+        return f"{self.node} is asked to add a new node"
+
+
+class RemoveNode(_Move, frozen=True):
+    """A node is asked to remove a `member` of a log, which may be itself."""
+
+    node: str
+    member: str
+
+    def __str__(self) -> str:
+        return f"{self.node} is asked to remove {self.member}"
+
+
+class Heal(_Move, frozen=True):
+    """At the level `log`, each `Partition` and `Lose` ends now. This needs the fault `loss`."""
+
+    def __str__(self) -> str:
+        return "the partitions and losses end"
 
 
 class Wait(_Move, frozen=True):
@@ -174,7 +244,10 @@ class Duplicate(_OnLink, frozen=True):
 
 
 class Partition(_Move, frozen=True):
-    """Nothing passes between these nodes and the others for `ms`. The two sides may suspect each other meanwhile."""
+    """Nothing passes between these nodes and the others for `ms`. The two sides may suspect each other meanwhile.
+
+    In a log with connections, `suspected` means that they learn at once that those are broken.
+    """
 
     side: tuple[str, ...]
     ms: Ms
@@ -244,8 +317,10 @@ class Suspect(_Move, frozen=True):
 
 
 LinkFault = Delay | Lose | Drop | Reorder | Duplicate
-Request = Multicast | Burst | Flush | Join | Leave
-Move = Request | Wait | Until | Settle | LinkFault | Partition | Crash | Restart | Suspect
+GroupRequest = Multicast | Burst | Flush | Join | Leave
+LogRequest = Propose | Commit | Read | Compact | AddNode | RemoveNode
+Request = GroupRequest | LogRequest
+Move = Request | Wait | Until | Settle | LinkFault | Partition | Heal | Crash | Restart | Suspect
 """Any move."""
 
 FAULT_OF: Final[dict[type, str]] = {
@@ -255,11 +330,21 @@ FAULT_OF: Final[dict[type, str]] = {
     Reorder: "reorder",
     Duplicate: "duplicate",
     Partition: "partition",
+    Heal: "loss",
     Crash: "crash",
     Restart: "crash",
     Suspect: "suspicion",
 }
 """The name of the fault that each kind of move needs."""
+_FEATURE_OF: Final[dict[type, str]] = {
+    Flush: "flush",
+    Leave: "leave",
+    Restart: "restart",
+    Read: "read",
+    Compact: "compact",
+    AddNode: "membership",
+    RemoveNode: "membership",
+}
 
 
 class Scenario(Struct, frozen=True, forbid_unknown_fields=True):
@@ -276,7 +361,11 @@ def node_names(count: int) -> tuple[str, ...]:
 
 def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> str:
     """Return why no run with these settings and this program can have a move; nothing if one can."""
-    needed = {Flush: "flush", Leave: "leave", Restart: "restart"}.get(type(move))
+    if settings.level == LOG and isinstance(move, GroupRequest):
+        return "the level log does not have this move"
+    if settings.level != LOG and isinstance(move, LogRequest | Heal):
+        return "only the level log has this move"
+    needed = _FEATURE_OF.get(type(move))
     if needed and needed not in settings.used_features(features):
         if needed in features:
             return f"the level {settings.level} does not use the feature {needed}"
@@ -284,6 +373,8 @@ def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> s
     if (fault := FAULT_OF.get(type(move))) and fault not in settings.possible_faults(features):
         if fault == "suspicion" and not settings.reaches("views"):
             return f"the level {settings.level} has no fault 'suspicion'"
+        if fault in settings.possible_faults():
+            return f"connections rule out the fault {fault!r}"
         return f"the settings do not name the fault {fault!r}"
     if isinstance(move, Multicast | Burst) and move.primitive not in settings.used_primitives(features):
         return f"the primitives of this test are only {', '.join(settings.used_primitives(features))}"
@@ -300,14 +391,18 @@ def idle_arguments(scenario: Scenario, settings: Settings) -> list[str]:
             found.append(f'`reaching` of {type(move).__name__} has no effect with when="now"')
         if isinstance(move, Restart) and move.lost > 1 and move.when != "store":
             found.append('`lost` of Restart has no effect without when="store"')
-        if isinstance(move, Partition) and move.suspected and "suspicion" not in settings.possible_faults():
+        can_notice = settings.level == LOG or "suspicion" in settings.possible_faults()
+        if isinstance(move, Partition) and move.suspected and not can_notice:
             found.append("`suspected` of Partition has no effect without the fault 'suspicion'")
     return found
 
 
 def unknown_nodes(scenario: Scenario) -> list[str]:
     """Return the names in the moves that no node of the scenario can have."""
-    known = {ANY, HARNESS, *node_names(scenario.nodes + min(scenario.moves.count(Join()), JOINS_MAX))}
-    named = [getattr(move, field, ANY) for move in scenario.moves for field in ("node", "source", "dest", "by")]
-    named += [name for move in scenario.moves for field in ("side", "reaching") for name in getattr(move, field, ())]
+    joins = sum(isinstance(move, Join | AddNode) for move in scenario.moves)
+    known = {ANY, HARNESS, *node_names(scenario.nodes + min(joins, JOINS_MAX))}
+    named: list[str] = []
+    for move in scenario.moves:
+        named += [getattr(move, field, ANY) for field in ("node", "source", "dest", "by", "member")]
+        named += [name for field in ("side", "reaching", "nodes") for name in getattr(move, field, ())]
     return sorted({*named} - known)

@@ -24,6 +24,7 @@ class Network:
 
     def __init__(self, *, is_lossy: bool) -> None:
         self.faults_until_ms = 0
+        self._late_until_ms = 0  # when the last reordered or duplicated packet arrives
         self._is_lossy = is_lossy
         self._faults: list[LinkFault | Partition] = []
         self._met: set[int] = set()  # the indexes of those that have met a packet
@@ -39,6 +40,23 @@ class Network:
             self._lasting.append((len(self._faults), now_ms + fault.ms, fault))
             self.faults_until_ms = max(self.faults_until_ms, now_ms + fault.ms)
         self._faults.append(fault)
+
+    def heal(self, now_ms: int) -> None:
+        """End the losses and the partitions now. Those must lose packets, since held ones cannot be called back."""
+        assert self._is_lossy
+        self._lasting = [each for each in self._lasting if isinstance(each[2], Delay)]
+        self.faults_until_ms = max(now_ms, self._late_until_ms, *(until_ms for _, until_ms, _ in self._lasting))
+
+    def lossy_until_ms(self, one: str, other: str) -> int:
+        """Return until when the packets between two nodes are lost, in either direction."""
+        ends = [0]
+        for _, until_ms, fault in self._lasting:
+            if self._loses(fault) and (_affects(fault, one, other) or _affects(fault, other, one)):
+                ends.append(until_ms)
+        return max(ends)
+
+    def _loses(self, fault: Delay | Lose | Partition) -> bool:
+        return isinstance(fault, Lose) or (isinstance(fault, Partition) and self._is_lossy)
 
     def effective(self) -> list[LinkFault | Partition]:
         """Return the faults that have affected a packet."""
@@ -56,7 +74,7 @@ class Network:
         for index, until_ms, fault in self._lasting if now_ms < self.faults_until_ms else ():
             if now_ms < until_ms and _affects(fault, source, dest):
                 self._met.add(index)
-                if isinstance(fault, Lose) or (isinstance(fault, Partition) and self._is_lossy):
+                if self._loses(fault):
                     return ()
                 at_ms = max(at_ms, until_ms + LATENCY_MS)
         for index, once in self._for_next_packet.items():
@@ -70,7 +88,8 @@ class Network:
                 if isinstance(once, Drop):
                     self.faults_until_ms = max(self.faults_until_ms, now_ms)
                     return ()
-                self.faults_until_ms = max(self.faults_until_ms, at_ms + once.ms)
+                self._late_until_ms = max(self._late_until_ms, at_ms + once.ms)
+                self.faults_until_ms = max(self.faults_until_ms, self._late_until_ms)
                 return (at_ms, at_ms + once.ms) if isinstance(once, Duplicate) else (at_ms + once.ms,)
         return (at_ms,)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable
@@ -12,6 +13,7 @@ import attrs
 import msgspec
 
 from vsync.check.show.mechanism import Fate, Inside, Mechanism, Move, Note, Packet, Waiting
+from vsync.conform.log.events import listed
 from vsync.conform.network import LATENCY_MS
 from vsync.conform.protocol import HARNESS, View
 from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Multicasted, Stated, ToldSafe
@@ -29,7 +31,8 @@ _EVENTS: Final = {
     "safe": ToldSafe,
     "left": Left,
 }
-_MESSAGE: Final = re.compile(rb"\bm\d+\b")
+_MESSAGE: Final = re.compile(rb'\bm\d+\b|(?<=")e\d+(?=")')
+"""A multicast, or an entry of a log."""
 
 
 class OtherRun(ValueError):
@@ -67,7 +70,8 @@ class _Sent:
 def mechanism_of(steps: Iterable[bytes], record: Record) -> Mechanism:
     """Return the packets in the lines of a `steps.jsonl`. Raises OtherRun if they do not belong to the trace."""
     try:
-        return _Reader([*map(msgspec.json.Decoder(_Line).decode, steps)], record).mechanism()
+        reader = _LogReader if any("log" in fields for fields in record.fields.values()) else _Reader
+        return reader([*map(msgspec.json.Decoder(_Line).decode, steps)], record).mechanism()
     except (msgspec.DecodeError, UnicodeError) as error:
         raise OtherRun(str(error)) from None
 
@@ -255,6 +259,60 @@ class _Reader:
             Note(process=node, text=f"sends {count:,} more packets that are not drawn")
             for node, count in (+beyond).items()
         ]
+
+
+class _LogReader(_Reader):
+    """The events of a log say in which step they happen, and the requests are among them."""
+
+    def mechanism(self) -> Mechanism:
+        inputs = 0
+        lists = defaultdict[str, list[str]](list)
+        for line in self._lines:
+            if line.now_ms is not None:
+                self._end_move()
+                self._now_ms, inputs = line.now_ms, inputs + 1
+                self._request(line) if line.src == HARNESS else self._arrive(line)
+            elif line.dest not in (HARNESS, line.src) and line.dest in self._last_ms:
+                self._send(line)
+            while self._events and (fields := self._record.fields[self._events[0].line]).get("step", 0) <= inputs:
+                if fields.get("log") in ("crash", "stop") and not self._ends_step(line):
+                    break  # the packets of the step go first
+                self._take_log_event(fields, lists[self._events[0].process])
+        self._end_move()
+        if any(self._record.fields[event.line].get("step", 0) > inputs for event in self._events):
+            raise OtherRun(f"no step has the event at line {self._events[-1].line}")
+        self._end_packets()
+        self._thin_out()
+        return self._found
+
+    def _ends_step(self, line: _Line) -> bool:
+        return id(line) in self._last_lines
+
+    @functools.cached_property
+    def _last_lines(self) -> set[int]:
+        ends = [line for line, following in pairwise(self._lines) if following.now_ms is not None]
+        return {id(line) for line in (*ends, *self._lines[-1:])}
+
+    def _take_log_event(self, fields: dict[str, Any], entries: list[str]) -> None:
+        match fields:
+            case {"log": "apply", "entry": entry}:
+                entries.append(entry)
+            case {"log": "snapshot", "entries": [*installed]}:
+                entries[:] = installed
+            case {"log": "crash"}:
+                entries.clear()
+        self._found.facts[self._events[0].line] = {"list": listed([*map(str, entries)])}
+        self._take_event()
+
+    def _request(self, line: _Line) -> None:
+        body = msgspec.json.decode(line.body, type=_Body)
+        if body.type == "timer":
+            super()._request(line)
+        elif body.type == "compact":
+            self._note(line.dest, "is asked to compact")
+        elif body.type in ("connected", "disconnected"):
+            self._timers.add(len(self._steps))  # like a timer, it is drawn only if it has an effect
+            self._note(line.dest, f"is {body.type} {'to' if body.type == 'connected' else 'from'} {body.node}")
 
 
 def _asked(message: str) -> str:

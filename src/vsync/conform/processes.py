@@ -9,9 +9,11 @@ from __future__ import annotations
 import contextlib
 import os
 import select
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections import deque
 from collections.abc import Iterable, Sequence
@@ -228,6 +230,7 @@ class Processes:
             raise EngineError("vsync conform needs Linux or macOS. On Windows, run it in WSL")
         self._command, self._memory_mib, self._folder = command, memory_mib, folder
         self._reaper: subprocess.Popen[bytes] | None = None
+        self._data: Path | None = None  # has the directories of the nodes
         self.running: dict[str, NodeProcess] = {}
 
     def __enter__(self) -> Self:
@@ -239,6 +242,18 @@ class Processes:
             if self._reaper:
                 self._reaper.communicate()
                 self._reaper = None
+            if self._data:
+                shutil.rmtree(self._data, ignore_errors=True)
+                self._data = None
+
+    def directory(self, name: str, *, is_empty: bool) -> Path:
+        """Return the directory for the files of a node, perhaps after removing them."""
+        self._data = self._data or Path(tempfile.mkdtemp(prefix="vsync-nodes-"))
+        path = self._data / name
+        if is_empty and path.is_dir() and any(path.iterdir()):
+            shutil.rmtree(path)
+        path.mkdir(exist_ok=True)
+        return path
 
     def start(self, names: Iterable[str]) -> dict[str, Node]:
         """Return a copy for each name, ready for `init`. Raises InputError if the program cannot be started."""

@@ -11,13 +11,16 @@ import re
 from typing import Annotated, Any, Final, get_args
 
 import msgspec
-from msgspec import Meta, Raw, Struct
+from msgspec import UNSET, Meta, Raw, Struct, UnsetType
 
 PROTOCOL: Final = "vsync-conform"
 VERSION: Final = 1
+LOG_VERSION: Final = 2
+"""Version 2 adds the level `log`. The other levels are unchanged, and still name version 1."""
 HARNESS: Final = "c1"
 """The name of the harness in `src` and `dest`. Maelstrom's clients have such names."""
 FEATURES: Final = ("reset", "uniform", "gbcast", "leave", "flush", "restart")
+LOG_FEATURES: Final = ("reset", "restart", "read", "compact", "membership", "connections")
 
 LINE_BYTES_MAX: Final = 1 << 20
 STEP_LINES_MAX: Final = 10_000
@@ -154,6 +157,33 @@ class Store(_Body, frozen=True, tag="store"):
     values: dict[str, Raw]
 
 
+class Apply(_Body, frozen=True, tag="apply"):
+    """The state machine has appended an entry to its list, which is now `index` long."""
+
+    index: Annotated[int, Meta(ge=1, le=2**53)]
+    entry: Name
+
+
+class Snapshot(_Body, frozen=True, tag="snapshot"):
+    """The list of the state machine has been replaced. Go writes `null` for an empty list."""
+
+    entries: tuple[Name, ...] | None
+
+
+class Ok(_Body, frozen=True, tag="ok"):
+    """A request has succeeded. A proposal may be told its `index`, and a read gets the `entries`."""
+
+    id: Name
+    index: Annotated[int, Meta(ge=1, le=2**53)] | None = None
+    entries: tuple[Name, ...] | UnsetType | None = UNSET
+
+
+class Refused(_Body, frozen=True, tag="refused"):
+    """A request has had no effect, and never will."""
+
+    id: Name
+
+
 class Error(_Body, frozen=True, tag="error"):
     """What Maelstrom's libraries reply if a handler fails."""
 
@@ -173,6 +203,10 @@ Body = (
     | Left
     | Excluded
     | Store
+    | Apply
+    | Snapshot
+    | Ok
+    | Refused
     | Error
 )
 Output = Packet | Body
@@ -191,6 +225,11 @@ _read_whole_numbers = msgspec.json.Decoder(
     float_hook=lambda text: int(n) if (n := float(text)).is_integer() else n
 ).decode
 encode = msgspec.json.Encoder().encode
+
+
+def type_of(output: Output) -> str:
+    """Return the `type` of an output to the harness."""
+    return str(output.__struct_config__.tag)
 
 
 def input_line(source: str, node: str, body: bytes, now_ms: int) -> bytes:

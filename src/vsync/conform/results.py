@@ -18,16 +18,19 @@ from vsync.check.checker import check_file, check_without
 from vsync.check.profiles import PRIMARY, CheckOptions, plan_for
 from vsync.check.results import CheckResult, Ending, Status
 from vsync.conform.extent import Extent
-from vsync.conform.levels import Settings
+from vsync.conform.levels import LOG, Settings
+from vsync.conform.log.events import listed
+from vsync.conform.log.rules import first_violation
+from vsync.conform.log.run import LogRun, RealTimeLogRun
 from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
-from vsync.conform.protocol import VERSION
-from vsync.conform.run import BadNode, Made, RealTimeRun, Run, Step
+from vsync.conform.run import BadNode, Engine, Made, RealTimeRun, Run, Step
 from vsync.traces.format import CONFORM, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 PROTOCOL_RULE: Final = "Protocol"
 SHOWN_MAX: Final = 200
+LAST_INPUTS: Final = 4
 FIRST_EVENT_LINE: Final = 2
 """The header of a trace is its first line."""
 
@@ -37,14 +40,15 @@ class Failure:
     """Why a run has failed.
 
     Attributes:
-        kind: `"safety"` for a guarantee of the trace, `"accuracy"` and `"progress"` for a rule of the harness, and
-            `"protocol"` if the program crashed, hung or wrote something invalid.
+        kind: `"safety"` for a guarantee of the trace or of a log, `"accuracy"` and `"progress"` for a rule of the
+            harness, and `"protocol"` if the program crashed, hung or wrote something invalid.
         rule: The name of the guarantee or rule; `"Protocol"` for the last kind.
         sentence: What happened.
-        details: For the last kind, the node's last input and its last lines.
+        details: For the last kind, the node's last input and its last lines. For a log, the last inputs of the node
+            that broke the rule, or the list of each node.
         is_costly: Whether repeating the run takes long, as after a hang or a flood.
         needs_earlier_runs: Whether it shows only in processes that were used before, so that no replay has it.
-        step: For the kinds `"accuracy"` and `"protocol"`, the index of the step in which it happened.
+        step: The index of the step in which it happened; -1 for the kind `"progress"`.
     """
 
     kind: Literal["safety", "accuracy", "progress", "protocol"]
@@ -101,26 +105,32 @@ class RunResult:
 
 
 def play(
-    nodes: Nodes, settings: Settings, scenario: Scenario, continue_run: Callable[[Run], object] | None = None
+    nodes: Nodes, settings: Settings, scenario: Scenario, continue_run: Callable[[Any], object] | None = None
 ) -> RunResult:
     """Make one run, and check it. The copies of the program are kept if it can be reset.
 
     `continue_run` may make more moves after those of the scenario. The result then has a scenario with all of them.
     """
     is_real = settings.real_time and isinstance(nodes, Processes)
-    run = RealTimeRun(nodes, settings, scenario) if is_real else Run(nodes, settings, scenario)  # type: ignore[arg-type]
+    in_virtual_time, in_real_time = (LogRun, RealTimeLogRun) if settings.level == LOG else (Run, RealTimeRun)
+    run: Run | LogRun = (in_real_time if is_real else in_virtual_time)(nodes, settings, scenario)  # type: ignore[arg-type]
     bad, broken = None, ""
     try:
         run.play(continue_run or (lambda run: None))
     except BadNode as error:
         bad, broken = _protocol_failure(run, error), error.node
-    if continue_run:
-        scenario = Scenario(scenario.nodes, tuple(made.move for made in run.made))
     stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
     nodes.end_run(keep="reset" in run.features and not is_real, broken=broken)
-    events = run.application.events
-    check_result = checked(settings, scenario, run.features, [] if bad else events)
-    failure = bad or _failure(run, check_result)
+    if isinstance(run, LogRun):
+        check_result = _nothing_checked(settings, run.features)
+        failure = _log_violation(run) or bad or _log_stuck(run)
+        exercised = [name for name in run.exercised() if name not in settings.without]
+    else:
+        check_result = checked(settings, scenario, run.features, [] if bad else run.events)
+        failure = bad or _failure(run, check_result)
+        exercised = [*check_result.with_status(Status.HELD), *_exercised_rules(run)]
+    if continue_run:
+        scenario = Scenario(scenario.nodes, tuple(made.move for made in run.made))
     return RunResult(
         settings=settings,
         scenario=scenario,
@@ -128,13 +138,11 @@ def play(
         extent=run.extent(),
         skipped=tuple(run.skipped),
         steps=run.steps,
-        events=events,
+        events=run.events,
         features=run.features,
         stderr=stderr,
         check_result=check_result,
-        exercised=()
-        if failure
-        else tuple(dict.fromkeys((*check_result.with_status(Status.HELD), *_exercised_rules(run)))),
+        exercised=() if failure else tuple(dict.fromkeys(exercised)),
         failure=failure,
         packets=run.packets,
         delays=run.delays,
@@ -155,6 +163,11 @@ def checked(settings: Settings, scenario: Scenario, features: tuple[str, ...], e
             return result
     with trace_file(_trace(settings, scenario, features, events, {})) as path:
         return check_file(path)
+
+
+@functools.lru_cache(maxsize=1)
+def _nothing_checked(settings: Settings, features: tuple[str, ...]) -> CheckResult:
+    return checked(settings, Scenario(2, ()), features, [])
 
 
 @functools.lru_cache(maxsize=1)
@@ -179,10 +192,10 @@ def shown(line: bytes) -> str:
 def _trace(
     settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, str]
 ) -> bytes:
-    run = {"version": VERSION, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario), **more}
+    run = {"version": settings.version, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario)}
     header = Header(
         source="vsync conform",
-        configuration={CONFORM: run},
+        configuration={CONFORM: run | more},
         profile=settings.profile,
         complete=True,
         guarantees=settings.guarantees(features),
@@ -204,7 +217,37 @@ def _failure(run: Run, check_result: CheckResult) -> Failure | None:
     return None
 
 
-def _protocol_failure(run: Run, error: BadNode) -> Failure:
+def _log_violation(run: LogRun) -> Failure | None:
+    """Return the first violation of safety, and cut the run off after its step."""
+    violation = first_violation(run.events, run.settings.without)
+    if violation is None:
+        return None
+    last = violation.events[-1]
+    number = next(n for n, step in enumerate(run.steps) if last in step.events)
+    step = run.steps[number]
+    del run.steps[number + 1 :], run.events[step.events.stop :]
+    run.made = [made for made in run.made if made.first_event <= last]
+    inputs = [
+        (n, each) for n, each in enumerate((each for each in run.steps if each.line), 1) if each.node == step.node
+    ]
+    details = [f"The last inputs of {step.node}:"]
+    for n, each in inputs[-LAST_INPUTS:]:
+        source, body = each.source_and_body
+        details.append(f"  step {n}, at {each.at_ms} ms, from {source}: {shown(body)}")
+    return Failure(kind="safety", rule=violation.rule, sentence=violation.sentence, details=tuple(details), step=number)
+
+
+def _log_stuck(run: LogRun) -> Failure | None:
+    if run.stuck is None:
+        return None
+    sentence = (
+        f"{run.stuck.sentence}, although the clients try for {run.settings.patience_ms / 1000:g} s without faults"
+    )
+    details = [f"{name} has {listed(run.lists[name])}" for name in run.running()]
+    return Failure(kind="progress", rule=run.stuck.rule, sentence=sentence, details=tuple(details))
+
+
+def _protocol_failure(run: Engine, error: BadNode) -> Failure:
     node = run.nodes[error.node]
     details = [f"Its last input: {shown(error.line)}"] if error.line else []
     errors = [line for line in bytes(node.stderr[-(1 << 14) :]).splitlines() if line.strip()]

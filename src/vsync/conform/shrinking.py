@@ -13,10 +13,11 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import asdict, replace
 
-from vsync.conform.levels import JOINS_MAX, NODES_MAX
+from vsync.conform.levels import JOINS_MAX, LOG, NODES_MAX, Settings
 from vsync.conform.moves import (
     MS_MAX,
     Burst,
+    Commit,
     Crash,
     Delay,
     Drop,
@@ -60,7 +61,8 @@ def applied(result: RunResult) -> Scenario:
 def _moves_first(result: RunResult) -> tuple[int, ...]:
     """Return the number of moves, of nodes, of messages and of unusual kinds of moves, and the sum of the times."""
     moves = applied(result).moves
-    unusual = sum(len([*_plainer(move)]) + isinstance(move, Until | Settle) for move in moves)
+    is_log = result.settings.level == LOG
+    unusual = sum(len([*_plainer(move, is_log=is_log)]) + isinstance(move, Until | Settle) for move in moves)
     messages = sum(move.count for move in moves if isinstance(move, Burst))
     return len(moves), result.scenario.nodes, messages, unusual, sum(getattr(move, "ms", 0) for move in moves)
 
@@ -138,6 +140,21 @@ def _duration_ms(result: RunResult, start: int, length: int) -> int:
     return min(following[0].at_ms - result.made[start].at_ms, MS_MAX) if following else 0
 
 
+def _without_beginning(result: RunResult) -> Iterator[Scenario]:
+    """Drop the earlier episodes of a log. Another node may then lead, so the later ones are tried with other names."""
+    scenario = applied(result)
+    starts = [n for n, move in enumerate(scenario.moves) if n and (move == Settle() or _is_everywhere(move))]
+    for start in reversed(starts):
+        rest = scenario.moves[start:]
+        yield Scenario(scenario.nodes, rest)
+        for one, other in combinations(node_names(scenario.nodes), 2):
+            yield Scenario(scenario.nodes, _renamed(rest, {one: other, other: one}))
+
+
+def _is_everywhere(move: Move) -> bool:
+    return isinstance(move, Commit) and not move.nodes
+
+
 def _with_fewer_nodes(result: RunResult) -> Iterator[Scenario]:
     scenario = applied(result)
     if scenario.nodes > 2 and result.settings.nodes is None:
@@ -146,7 +163,7 @@ def _with_fewer_nodes(result: RunResult) -> Iterator[Scenario]:
 
 def _with_plainer_moves(result: RunResult) -> Iterator[Scenario]:
     for place, move in enumerate(applied(result).moves):
-        options = [*_plainer(move)]
+        options = [*_plainer(move, is_log=result.settings.level == LOG)]
         if isinstance(move, Until | Settle):
             took_ms = _duration_ms(result, place, 1)
             options += [Wait(ms) for ms in (took_ms - 1, took_ms) if ms > 0]
@@ -158,11 +175,11 @@ def _with_plainer_moves(result: RunResult) -> Iterator[Scenario]:
 
 def _with_shorter_times(result: RunResult) -> Iterator[Scenario]:
     for place, move in enumerate(applied(result).moves):
-        ms = 0 if isinstance(move, Until) else getattr(move, "ms", 0)
+        ms = 0 if isinstance(move, Until | Commit) else getattr(move, "ms", 0)
         yield from (_spliced(result, place, 1, replace(move, ms=less)) for less in _TIMES_MS if less < ms)
 
 
-def _plainer(move: Move) -> Iterator[Move]:
+def _plainer(move: Move, *, is_log: bool) -> Iterator[Move]:
     if isinstance(move, Multicast | Burst) and move.primitive != "cbcast":
         yield replace(move, primitive="cbcast")
     if isinstance(move, Crash | Restart) and move.when != "now":
@@ -171,7 +188,9 @@ def _plainer(move: Move) -> Iterator[Move]:
         yield replace(move, skip=0)
     if isinstance(move, Restart) and move.lost > 1:
         yield replace(move, lost=move.lost - 1)
-    if isinstance(move, Lose):  # a retransmission takes many steps
+    if isinstance(move, Partition) and move.suspected and is_log:
+        yield replace(move, suspected=False)
+    if isinstance(move, Lose) and not is_log:  # a retransmission takes many steps
         yield Delay(move.source, move.dest, max(move.ms, HELD_MS))
     if isinstance(move, Suspect):
         yield from (Crash(move.node), Crash(move.node, ms=move.ms))
@@ -201,3 +220,10 @@ _SIMPLER: Final[tuple[Variants, ...]] = (
 )
 FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
 FEW_STEPS: Final = Goal(_steps_first, (_rearranged, _with_one_link, *_SIMPLER, _with_shorter_times, _with_link_held))
+_FEW_MOVES_OF_A_LOG: Final = Goal(_moves_first, (_without_beginning, *_SIMPLER))
+_FEW_STEPS_OF_A_LOG: Final = Goal(_steps_first, (_with_shorter_times, *_SIMPLER))
+
+
+def goals(settings: Settings) -> tuple[Goal, Goal]:
+    """Return the two phases of shrinking."""
+    return (_FEW_MOVES_OF_A_LOG, _FEW_STEPS_OF_A_LOG) if settings.level == LOG else (FEW_MOVES, FEW_STEPS)

@@ -15,6 +15,7 @@ import attrs
 from msgspec.structs import replace
 
 from vsync.check.results import CheckResult
+from vsync.conform.levels import LOG
 from vsync.conform.moves import Restart
 from vsync.conform.results import FIRST_EVENT_LINE, RunResult, checked
 from vsync.conform.run import Step
@@ -24,9 +25,12 @@ def sliced(result: RunResult) -> RunResult:
     """Return a failing run with only the steps that its failure depends on.
 
     A lack of progress depends on all steps, and so may anything in real time. Such runs are returned as they are.
+    So are those of a log, whose rules speak of what came first in time, also at nodes that know nothing of each other.
     """
     failure = result.failure
     if failure is None or failure.kind == "progress" or failure.is_costly or result.settings.real_time:
+        return result
+    if result.settings.level == LOG:
         return result
     if failure.kind != "safety":
         cut, _ = _cut(result, [failure.step], ())

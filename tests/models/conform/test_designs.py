@@ -7,7 +7,7 @@ import pytest
 
 from models.conform.designs.planting import SOURCE, build, read_bugs
 from support.programs import require_go_modules, require_program
-from vsync.conform import check_program, run_scenario
+from vsync.conform import Settings, check_program, run_scenario
 from vsync.conform.application import RULES
 
 # A fault of a scripted run may meet a packet only with the bug, or only without it.
@@ -45,8 +45,5 @@ def test_a_scripted_run_shows_the_bug(executable, name):
     assert failure.rule == bug.breaks
 
 
-def test_the_search_finds_raft_that_forgets_its_vote(executable, monkeypatch):
-    """This needs a bare majority, a restart and requests on both sides, all in one election."""
-    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
-    bug = BUGS["raft.forgets_its_vote"]
-    assert not check_program([executable("raft"), bug.name], bug.settings).passed
+def test_etcd_passes(executable):
+    assert check_program([executable("raft")], Settings(level="log"), runs=4).passed

@@ -6,15 +6,29 @@ import re
 import jsonschema
 import pytest
 
+from support.log_node import log_nodes
 from vsync.conform import Scenario, Settings, protocol
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Crash, Flush, Join, Leave, Multicast, Settle, Suspect
+from vsync.conform.moves import (
+    AddNode,
+    Commit,
+    Compact,
+    Crash,
+    Flush,
+    Join,
+    Leave,
+    Multicast,
+    RemoveNode,
+    Restart,
+    Settle,
+    Suspect,
+)
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import play
 from vsync.locate import PACKAGE, docs_directory
 
 SCHEMA = json.loads((PACKAGE / "conform" / "schema.json").read_text())
-PAGE = (docs_directory() / "reference" / "conform-protocol.md").read_text()
+PAGE = "".join((docs_directory() / "reference" / f"conform-{name}.md").read_text() for name in ("protocol", "log"))
 INPUTS, OUTPUTS = (SCHEMA["$defs"][name]["$defs"] for name in ("inputs", "outputs"))
 
 
@@ -27,9 +41,8 @@ def test_the_page_names_every_type_field_and_feature():
     jsonschema.Draft202012Validator.check_schema(SCHEMA)
     assert set(OUTPUTS) == set(protocol.TYPES) - {"error"}
     fields = {field for body in (INPUTS | OUTPUTS).values() for field in body["properties"]}
-    assert [
-        name for name in (*INPUTS, *OUTPUTS, *fields, *protocol.FEATURES) if not re.search(f'[`"]{name}[`"]', PAGE)
-    ] == []
+    names = (*INPUTS, *OUTPUTS, *fields, *protocol.FEATURES, *protocol.LOG_FEATURES)
+    assert [name for name in names if not re.search(f'[`"]{name}[`"]', PAGE)] == []
 
 
 def test_the_example_of_the_page_is_valid():
@@ -42,8 +55,11 @@ def test_the_example_of_the_page_is_valid():
 def test_the_lines_of_real_runs_are_valid_and_have_every_input():
     moves = (Multicast("n1"), Flush("n1"), Join(), Settle(), Suspect("n2", 1, "n3"), Leave("n3"), Settle(), Crash("n4"))
     samples = {}
-    for level in ("views", "state"):
-        for step in play(ReferenceNodes(), Settings(level=level), Scenario(4, moves)).steps:
+    runs = [play(ReferenceNodes(), Settings(level=level), Scenario(4, moves)) for level in ("views", "state")]
+    of_a_log = (Commit(), Compact("n1"), AddNode("n1"), RemoveNode("n1", "n2"), Restart("n3"))
+    runs.append(play(log_nodes("connections", "membership"), Settings(level="log"), Scenario(3, of_a_log)))
+    for run in runs:
+        for step in run.steps:
             lines = [("input", step.line), *(("output", output_line(step.node, each)) for each in step.outputs)]
             samples |= {
                 (direction, *json.loads(line)["body"], json.loads(line)["body"]["type"]): line
@@ -60,6 +76,9 @@ def test_the_lines_of_real_runs_are_valid_and_have_every_input():
         {"type": "deliver", "message": "m1"},
         {"type": "deliver", "message": "", "sender": "n1"},
         {"type": "set_timer", "timer": "t", "after_ms": 0.5},
+        {"type": "apply", "entry": "e1", "index": 0},
+        {"type": "snapshot"},
+        {"type": "ok", "id": "r1", "entries": [1]},
         {"type": "install", "view": {"id": 0, "members": ["n1"]}},
         {"type": "install", "view": {"id": 2, "members": []}},
         {"type": "install", "view": {"id": 2, "members": ["n1", "n1"]}},

@@ -4,12 +4,14 @@ JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `
 `stopped_by` (null, or what ended the search or the shrinking early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP");
 `exercised` (for each guarantee and rule, in how many runs);
 `longest_fault_ms`, `most_messages` and `most_nodes` (of any run) and
-`absent_faults` (those that never occurred); `costs` (objects with `operation`, `packets`, `delays`,
+`absent_faults` (those that never occurred); `situations` (of a log: which of "snapshot transfer", "added node" and
+"removed node" occurred); `costs` (objects with `operation`, `packets`, `delays`,
 `reference_packets`, `reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two
 runs differ);
 `failure`, null or an object with `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`,
-`details`, `nodes`, `moves`, `steps` (those that the failure depends on), `steps_left_out`, `explanations` (as in
-`vsync explain`), `moves_found`, `shrink_runs` and `files`.
+`details`, `step` (the number of the step at which it breaks, from 1; null for progress), `nodes`, `moves`, `steps`
+(those that the failure depends on), `steps_left_out`, `explanations` (as in `vsync explain`), `moves_found`,
+`shrink_runs` and `files`.
 With `--init`, only `file`.
 """
 
@@ -32,7 +34,7 @@ from vsync.cli.options import add_profile_options, at_least, positive, refuse_be
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
-from vsync.conform.levels import FAULTS, LEVELS, Settings
+from vsync.conform.levels import ALL_LEVELS, FAULTS, Settings
 from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report, replayed
 from vsync.conform.slicing import sliced
 from vsync.conform.starters import STARTERS, write_starter
@@ -41,7 +43,8 @@ from vsync.traces.format import PRIMITIVES, TraceReader
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
-    "Test an implementation of group communication, in any language. The command starts copies of the program, plays "
+    "Test an implementation of group communication, or a replicated log such as Raft or Paxos (--level log), in any "
+    "language. The command starts copies of the program, plays "
     "the network, the clock, the failure detector and the application, and checks each run. A failing run is "
     "saved at once, shrunk if possible, and explained. Ctrl-C or SIGTERM ends the shrinking, and the smallest run so "
     "far is reported.\n\n"
@@ -65,20 +68,25 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add = parser.add_argument
     add("program", nargs="*", metavar="PROGRAM", help="after --: the program and its arguments")
-    add("--level", choices=LEVELS, metavar="LEVEL", help=f"what to test, with a program: {', '.join(LEVELS)}")
+    add("--level", choices=ALL_LEVELS, metavar="LEVEL", help=f"what to test, with a program: {', '.join(ALL_LEVELS)}")
     add("--init", choices=STARTERS, metavar="LANGUAGE", help=f"write a starter instead: {', '.join(STARTERS)}")
     runs = f"how many runs; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
     add("--runs", type=positive, metavar="N", help=runs)
     limit = "begin no run after this time, of the search or of shrinking (default: none)"
     add("--time-limit", type=positive, metavar="SECONDS", help=limit)
     add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
-    add("--nodes", type=positive, metavar="N", help="how many nodes a run begins with (default: 2 to 5)")
+    add(
+        "--nodes",
+        type=positive,
+        metavar="N",
+        help="how many nodes a run begins with (default: 2 to 5; 3 to 5 for a log)",
+    )
     add(
         "--failures",
         type=positive,
         metavar="N",
         help="how many nodes may crash or be suspected in a run (default: any, but not all crash for good, "
-        "and below the level views only a minority does)",
+        "and from fifo to total and in a log only a minority does)",
     )
     add(
         "--faults",

@@ -18,8 +18,8 @@ from vsync.cli.traces.junit import TestCase, junit_text
 from vsync.conform.application import RULES
 from vsync.conform.cost import cost_nodes
 from vsync.conform.evidence import explained, told_moves
-from vsync.conform.extent import Extent
-from vsync.conform.levels import LEVELS
+from vsync.conform.extent import SITUATIONS
+from vsync.conform.levels import ALL_LEVELS, LOG, LOG_RULES
 from vsync.conform.results import PROTOCOL_RULE, RunResult
 from vsync.conform.search import Report
 from vsync.traces.format import PRIMITIVES
@@ -29,7 +29,7 @@ EVENTS_SHOWN_MAX = 24
 
 def show_report(report: Report, terminal: Terminal) -> None:
     """Print the verdict; then the failing run, or what was exercised and what it cost."""
-    level = f"Level {report.settings.level} ({LEVELS[report.settings.level]})"
+    level = f"Level {report.settings.level} ({ALL_LEVELS[report.settings.level]})"
     if report.failed:
         failure = report.failed.failure
         is_leak = failure and failure.needs_earlier_runs
@@ -52,7 +52,8 @@ def show_report(report: Report, terminal: Terminal) -> None:
             terminal.show(Text(f"The search was ended by {report.stopped_by}, after {tried}.", style="yellow"))
         terminal.show(Text())
         terminal.show(*_coverage(report, terminal.columns))
-        terminal.show(Text(), _costs(report))
+        if report.settings.level != LOG:
+            terminal.show(Text(), _costs(report))
     if report.nondeterminism:
         terminal.show(Text(), Text(_nondeterminism(report), style="yellow"))
     elif report.failed and report.settings.real_time:
@@ -70,12 +71,17 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
     terminal.show(*(Hanging(line[:10], Text(line[10:])) for line in told_moves(result)), Text())
     if failure.kind == "safety":
         terminal.show(render_explanation(explained(result)[0]))
+        terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
     elif failure.kind == "protocol":
         terminal.show(Text(f"The protocol is broken: {failure.sentence}.", style="bold red"))
         terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
     else:
-        terminal.show(Hanging("", Text.assemble((failure.rule, "bold red"), f" is broken. {RULES[failure.rule]}")))
-        terminal.show(*(Hanging(f"  {node}  ", Text(history)) for node, history in _histories(result)))
+        rule = (RULES | LOG_RULES)[failure.rule]
+        terminal.show(Hanging("", Text.assemble((failure.rule, "bold red"), f" is broken. {rule}")))
+        if result.settings.level == LOG:
+            terminal.show(*(Hanging("  ", Text(line)) for line in failure.details))
+        else:
+            terminal.show(*(Hanging(f"  {node}  ", Text(history)) for node, history in _histories(result)))
         terminal.show(Text(f"However, {failure.sentence}.", style="bold"))
 
 
@@ -100,6 +106,7 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
         "most_messages": report.extent.messages,
         "most_nodes": report.extent.nodes,
         "absent_faults": report.extent.absent_faults,
+        "situations": sorted(report.extent.situations),
         "costs": [attrs.asdict(cost) for cost in report.costs],
         "deterministic": None if settings.real_time else not report.nondeterminism,
         "nondeterminism": report.nondeterminism or None,
@@ -113,6 +120,7 @@ def failure_as_json(result: RunResult) -> dict[str, Any]:
     return attrs.asdict(
         result.failure, filter=lambda field, _: field.name not in ("is_costly", "needs_earlier_runs", "step")
     ) | {
+        "step": result.failure.step + 1 or None,
         "nodes": result.scenario.nodes,
         "moves": [msgspec.to_builtins(made.move) for made in result.made],
         "steps": len(result.steps),
@@ -149,7 +157,7 @@ def _coverage(report: Report, columns: int) -> Iterator[Text]:
         "Features": report.features or [f"none{advice}"],
         "Exercised (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
-        "Not tried": _not_tried(report.extent),
+        "Not tried": _not_tried(report),
         "Turned off": [*report.settings.without, *(p for p in PRIMITIVES if p not in report.settings.primitives)],
     }
     for heading, names in parts.items():
@@ -159,10 +167,16 @@ def _coverage(report: Report, columns: int) -> Iterator[Text]:
         yield from (Text(line.replace("\N{NO-BREAK SPACE}", " ")) for line in lines)
 
 
-def _not_tried(extent: Extent) -> list[str]:
+def _not_tried(report: Report) -> list[str]:
+    extent, is_log = report.extent, report.settings.level == LOG
     longer = [f"faults longer than {extent.fault_ms:,} ms"] if extent.fault_ms else []
-    more = [f"more than {counted(extent.messages, 'multicast')} in a run", f"more than {extent.nodes} nodes"]
-    return [*longer, *more, *extent.absent_faults]
+    messages = counted(extent.messages, "proposal" if is_log else "multicast")
+    more = [f"more than {messages} in a run", f"more than {extent.nodes} nodes"]
+    if not is_log:
+        return [*longer, *more, *extent.absent_faults]
+    absent = [name for name in extent.absent_faults if name != "suspicion"]
+    absent += [] if "read" in report.features else ["reads"]
+    return [*longer, *more, *absent, *(name for name in SITUATIONS if name not in extent.situations)]
 
 
 def _costs(report: Report) -> Table:

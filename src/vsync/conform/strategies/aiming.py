@@ -24,13 +24,14 @@ from vsync.conform.moves import (
 from vsync.conform.novelty import TO_SEVERAL, Knowledge, Observations, Signature, is_request, signature_of
 from vsync.conform.protocol import Packet
 from vsync.conform.run import Run, Step
+from vsync.conform.strategies.choices import Choices
 
 T = TypeVar("T")
 
 SHORT_MS: Final = (1, 2, 3, 4, 5, 6, 8, 10)
 
 
-class Aiming:
+class Aiming(Choices):
     """The part of an `Adversary` that lets time pass and makes choices.
 
     Attributes:
@@ -176,12 +177,3 @@ class Aiming:
         """Choose each option in turn, across runs and seeds. Chance would leave out some of a rare question."""
         self.observed.questions.append(question)
         return options[(self._knowledge.turn(question) + self.observed.questions.count(question)) % len(options)]
-
-    def _pick(self, options: Sequence[T]) -> T:
-        return self._chance.choice(options)
-
-    def _some(self, options: Sequence[T], count: int) -> list[T]:
-        return self._chance.sample(options, min(count, len(options)))
-
-    def _odds(self, probability: float) -> bool:
-        return self._chance.random() < probability

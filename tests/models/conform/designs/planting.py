@@ -16,7 +16,7 @@ from vsync.conform import Scenario, Settings
 from vsync.conform.moves import Move
 
 SOURCE = Path(__file__).parent
-LEVELS = {"sequencer": "state", "ring": "views", "raft": "total"}
+LEVELS = {"sequencer": "state", "ring": "views", "raft": "log"}
 """The programs, each with the level at which it is tested."""
 HALVES = ("open", "held-out")
 
@@ -59,7 +59,7 @@ def _move(word: str, *values: str) -> dict[str, object]:
     """Return a move from its name and its fields in order. A list of nodes has commas, or is `-` if it is empty."""
     move: dict[str, object] = {"move": word}
     for field, value in zip(_MOVES[word].__struct_fields__[: len(values)], values, strict=True):
-        move[field] = re.findall(r"\w+", value) if field in ("side", "reaching") else value
+        move[field] = re.findall(r"\w+", value) if field in ("side", "reaching", "nodes") else value
     return move
 
 

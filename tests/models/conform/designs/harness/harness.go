@@ -28,11 +28,12 @@ type Input struct {
 	Message string   `json:"message"`
 	Timer   string   `json:"timer"`
 	Node    string   `json:"node"`
-	NowMS   int      `json:"-"`
 
-	// Only in the init after a restart.
-	Stored    map[string]json.RawMessage `json:"stored"`
-	Delivered []string                   `json:"delivered"`
+	// Only at the level log.
+	ID      string                     `json:"id"`
+	Joining bool                       `json:"joining"`
+	Seed    int64                      `json:"seed"`
+	Stored  map[string]json.RawMessage `json:"stored"`
 }
 
 // A Node is a program's state in one run. P is the type of its packets.
@@ -55,9 +56,8 @@ func Run[P any](start func(init Input) Node[P], features ...string) {
 	var node Node[P]
 	for decoder := json.NewDecoder(os.Stdin); ; Must(output.Flush()) {
 		var line struct {
-			Src   string          `json:"src"`
-			NowMS int             `json:"now_ms"`
-			Body  json.RawMessage `json:"body"`
+			Src  string          `json:"src"`
+			Body json.RawMessage `json:"body"`
 		}
 		err := decoder.Decode(&line)
 		if err == io.EOF {
@@ -71,7 +71,7 @@ func Run[P any](start func(init Input) Node[P], features ...string) {
 			tell("done", fields{})
 			continue
 		}
-		input := Input{NowMS: line.NowMS}
+		var input Input
 		Must(json.Unmarshal(line.Body, &input))
 		if input.Type == "init" {
 			me = input.NodeID
@@ -133,3 +133,18 @@ func Join(view View, state []string) {
 
 // Excluded says that the group continues without this node. The harness then stops it.
 func Excluded() { tell("excluded", fields{}) }
+
+// Apply says that the state machine of a log has appended an entry to its list.
+func Apply(index int, entry string) { tell("apply", fields{"index": index, "entry": entry}) }
+
+// Snapshot says that the list was replaced.
+func Snapshot(entries []string) { tell("snapshot", fields{"entries": entries}) }
+
+// OK says that a proposal or a change of membership has succeeded. The harness ignores it at other nodes.
+func OK(id string) { tell("ok", fields{"id": id}) }
+
+// Answer returns the list to a read.
+func Answer(id string, entries []string) { tell("ok", fields{"id": id, "entries": entries}) }
+
+// Refused says that a request has had no effect, and never will.
+func Refused(id string) { tell("refused", fields{"id": id}) }

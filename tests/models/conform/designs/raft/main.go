@@ -1,60 +1,60 @@
-// This program is total order multicast on etcd's Raft library, for the level "total" with restarts.
-//
-//	main.go      drives the library: ticks, packets, and what it asks for in return
-//	storage.go   what survives a restart
-//	sessions.go  delivers each message once and in its sender's order, although proposals are lost and repeated
+// This program adapts etcd's Raft library to the level "log" (docs/reference/conform-log.md). It only translates:
+// it repeats no request, and drops no duplicate. storage.go has what survives a restart.
 package main
 
 import (
 	"crypto/rand"
+	"encoding/json"
+	"fmt"
 	"io"
 	"log"
 	seeded "math/rand"
 	"slices"
+	"strconv"
 
 	"designs/harness"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 const tickMS = 100 // as in etcd: a heartbeat every tick, and an election after 10 to 19 without one
 
-// A Packet is a message of the library, with the name of its type for those who read a run.
+// A Packet is a message of the library, with the name of its type for the search and for those who read a run.
 type Packet struct {
-	Type string         `json:"type"`
-	Raft raftpb.Message `json:"raft"`
+	Type string          `json:"type"`
+	Raft *raftpb.Message `json:"raft"`
 }
 
-// A Node is a member. Its Raft ID is its position in members, from 1.
+// A Node is a member. The Raft ID of n3 is 3.
 type Node struct {
-	members  []string
-	raft     *raft.RawNode
-	storage  *raft.MemoryStorage
-	sessions *sessions
+	raft    *raft.RawNode
+	storage *raft.MemoryStorage
+	list    []string // the state machine
+	applied uint64   // an index of the library, which also counts empty entries and changes of membership
+	members *raftpb.ConfState
+	reads   []raft.ReadState // each waits until its index is applied
 }
 
 func main() {
 	raft.SetLogger(&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)})
-	harness.Run(start, "restart", "uniform")
+	harness.Run(start, "restart", "read", "compact", "membership")
 }
 
 func start(init harness.Input) harness.Node[Packet] {
-	id := slices.Index(init.NodeIDs, init.NodeID) + 1
 	// The library draws its election timeouts from crypto/rand, so a run would never repeat.
-	rand.Reader = seeded.New(seeded.NewSource(int64(100*init.NowMS + id)))
-
-	n := &Node{members: init.NodeIDs, storage: restore(init), sessions: newSessions(init, countBoot(init))}
-	config := raft.Config{
-		ID:              uint64(id),
-		Storage:         n.storage,
-		ElectionTick:    10,
-		HeartbeatTick:   1,
-		MaxSizePerMsg:   4096,
-		MaxInflightMsgs: 256,
-	}
-	var err error
-	n.raft, err = raft.NewRawNode(&config)
-	harness.Must(err)
+	rand.Reader = seeded.New(seeded.NewSource(init.Seed))
+	n := &Node{storage: restore(init)}
+	n.install(must(n.storage.Snapshot()))
+	n.raft = must(raft.NewRawNode(&raft.Config{
+		ID:                raftID(init.NodeID),
+		Storage:           n.storage,
+		ElectionTick:      10,
+		HeartbeatTick:     1,
+		MaxSizePerMsg:     64, // so that a follower catches up in several messages
+		MaxInflightMsgs:   256,
+		StepDownOnRemoval: true,
+	}))
 	harness.SetTimer("tick", tickMS)
 	n.advance()
 	return n
@@ -62,44 +62,109 @@ func start(init harness.Input) harness.Node[Packet] {
 
 // Handle takes an input of the harness.
 func (n *Node) Handle(input harness.Input) {
+	var refusal error
 	switch input.Type {
-	case "multicast":
-		harness.Begin(input.Message)
-		n.propose(n.sessions.add(input.Message))
 	case "timer":
 		harness.SetTimer("tick", tickMS)
 		n.raft.Tick()
-		n.propose(n.sessions.pending)
+	case "propose":
+		refusal = n.raft.Propose([]byte(input.ID))
+	case "read":
+		n.raft.ReadIndex([]byte(input.ID))
+	case "compact":
+		n.takeSnapshot()
+		_ = n.storage.Compact(n.applied) // it fails if there is nothing to discard
+	case "add_node":
+		refusal = n.change(raftpb.ConfChangeAddNode, input)
+	case "remove_node":
+		refusal = n.change(raftpb.ConfChangeRemoveNode, input)
+	}
+	if refusal != nil {
+		harness.Refused(input.ID)
 	}
 	n.advance()
 }
 
-// Receive takes a packet. The library refuses a proposal if it knows no leader, which is like a loss.
+func (n *Node) change(kind raftpb.ConfChangeType, input harness.Input) error {
+	return n.raft.ProposeConfChange(&raftpb.ConfChange{Type: &kind, NodeId: new(raftID(input.Node)), Context: []byte(input.ID)})
+}
+
+// Receive takes a packet. The library refuses those of strangers, and proposals if it knows no leader: that is a loss.
 func (n *Node) Receive(from string, packet Packet) {
 	_ = n.raft.Step(packet.Raft)
 	n.advance()
-}
-
-// propose may fail without notice, so each tick repeats what is pending.
-func (n *Node) propose(batch Batch) {
-	if len(batch.Messages) > 0 {
-		_ = n.raft.Propose(batch.encode())
-	}
 }
 
 // advance does what the library asks for. The order matters: a packet may promise what was to be stored.
 func (n *Node) advance() {
 	for n.raft.HasReady() {
 		ready := n.raft.Ready()
-		save(n.storage, ready.HardState, ready.Entries)
+		save(n.storage, ready)
 		n.send(ready.Messages)
-		n.sessions.apply(ready.CommittedEntries)
+		if !raft.IsEmptySnap(ready.Snapshot) {
+			n.install(ready.Snapshot)
+		}
+		for _, entry := range ready.CommittedEntries {
+			n.apply(entry)
+		}
+		n.reads = slices.DeleteFunc(append(n.reads, ready.ReadStates...), n.answer)
 		n.raft.Advance(ready)
 	}
 }
 
-func (n *Node) send(messages []raftpb.Message) {
+func (n *Node) send(messages []*raftpb.Message) {
 	for _, m := range messages {
-		harness.Send(n.members[m.To-1], Packet{m.Type.String(), m})
+		harness.Send(fmt.Sprint("n", m.GetTo()), Packet{m.GetType().String(), m})
+		if m.GetType() == raftpb.MsgSnap { // until it is told so, the library sends that follower nothing more
+			n.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish)
+		}
 	}
+}
+
+func (n *Node) apply(entry *raftpb.Entry) {
+	n.applied = entry.GetIndex()
+	if entry.GetType() == raftpb.EntryConfChange {
+		change := &raftpb.ConfChange{}
+		harness.Must(proto.Unmarshal(entry.Data, change))
+		n.members = n.raft.ApplyConfChange(change)
+		n.takeSnapshot() // a new node rejects a snapshot in which it is no member
+		harness.OK(string(change.Context))
+	} else if len(entry.Data) > 0 { // each leader begins with an empty entry
+		n.list = append(n.list, string(entry.Data))
+		harness.Apply(len(n.list), string(entry.Data))
+		harness.OK(string(entry.Data))
+	}
+}
+
+// answer answers a read if that is possible yet, and returns whether it was.
+func (n *Node) answer(read raft.ReadState) bool {
+	if read.Index > n.applied {
+		return false
+	}
+	harness.Answer(string(read.RequestCtx), n.list)
+	return true
+}
+
+func (n *Node) takeSnapshot() {
+	snapshot, err := n.storage.CreateSnapshot(n.applied, n.members, must(json.Marshal(n.list)))
+	if err != raft.ErrSnapOutOfDate {
+		harness.Store(map[string]any{"snapshot": must(snapshot, err)})
+	}
+}
+
+func (n *Node) install(snapshot *raftpb.Snapshot) {
+	n.applied, n.members, n.list = snapshot.GetMetadata().GetIndex(), snapshot.GetMetadata().GetConfState(), nil
+	if len(snapshot.Data) > 0 {
+		harness.Must(json.Unmarshal(snapshot.Data, &n.list))
+	}
+	harness.Snapshot(n.list)
+}
+
+func raftID(name string) uint64 {
+	return must(strconv.ParseUint(name[1:], 10, 64))
+}
+
+func must[T any](value T, err error) T {
+	harness.Must(err)
+	return value
 }

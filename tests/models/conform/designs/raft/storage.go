@@ -11,60 +11,66 @@ import (
 
 // The library reads from a MemoryStorage, and stable storage has a copy of that under these keys:
 //
-//	"state"    the term, the vote, and the commit index
-//	"entry 2"  and so on: the log, which is never compacted
-//	"last"     the index at which the log ends
-//	"boots"    how often the node has started
+//	"state"     the term, the vote, and the commit index
+//	"snapshot"  the latest snapshot
+//	"entry 2"   and so on: the log. Entries that the snapshot covers are ignored.
+//	"last"      the index at which the log ends
 
-func save(storage *raft.MemoryStorage, state raftpb.HardState, entries []raftpb.Entry) {
+func save(storage *raft.MemoryStorage, ready raft.Ready) {
 	values := map[string]any{}
-	if !raft.IsEmptyHardState(state) {
+	if !raft.IsEmptySnap(ready.Snapshot) {
+		harness.Must(storage.ApplySnapshot(ready.Snapshot))
+		values["snapshot"], values["last"] = ready.Snapshot, ready.Snapshot.Metadata.Index
+	}
+	if state := ready.HardState; !raft.IsEmptyHardState(state) {
 		harness.Must(storage.SetHardState(state))
 		values["state"] = state
 	}
-	for _, entry := range entries {
-		values[entryKey(entry.Index)] = entry
+	for _, entry := range ready.Entries {
+		values[entryKey(entry.GetIndex())] = entry
 		values["last"] = entry.Index // a new leader may have replaced a longer log
 	}
-	harness.Must(storage.Append(entries))
+	harness.Must(storage.Append(ready.Entries))
 	if len(values) > 0 {
 		harness.Store(values)
 	}
 }
 
-// restore begins with an empty snapshot at index 1, which tells the library who the members are.
+// restore begins with a snapshot at index 1, which names the first members. A joiner has none, and waits for a leader.
 func restore(init harness.Input) *raft.MemoryStorage {
-	var members raftpb.ConfState
-	for i := range init.NodeIDs {
-		members.Voters = append(members.Voters, uint64(i+1))
+	storage, snapshot := raft.NewMemoryStorage(), load[raftpb.Snapshot](init, "snapshot")
+	if raft.IsEmptySnap(snapshot) && !init.Joining {
+		members := &raftpb.ConfState{}
+		for _, name := range init.NodeIDs {
+			members.Voters = append(members.Voters, raftID(name))
+		}
+		snapshot.Metadata = &raftpb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: members}
 	}
-	storage := raft.NewMemoryStorage()
-	first := raftpb.SnapshotMetadata{Index: 1, Term: 1, ConfState: members}
-	harness.Must(storage.ApplySnapshot(raftpb.Snapshot{Metadata: first}))
-
-	state, last := load(init, "state", raftpb.HardState{Term: 1, Commit: 1}), load(init, "last", first.Index)
+	if !raft.IsEmptySnap(snapshot) {
+		harness.Must(storage.ApplySnapshot(snapshot))
+	}
+	first := snapshot.GetMetadata().GetIndex()
+	state, last := load[raftpb.HardState](init, "state"), *load[uint64](init, "last")
+	if raft.IsEmptyHardState(state) {
+		state.Term, state.Commit = new(first), new(first)
+	}
 	harness.Must(storage.SetHardState(state))
-	for index := first.Index + 1; index <= last; index++ {
-		entry := load(init, entryKey(index), raftpb.Entry{})
-		harness.Must(storage.Append([]raftpb.Entry{entry}))
+	for index := first + 1; index <= last; index++ {
+		entry := load[raftpb.Entry](init, entryKey(index))
+		harness.Must(storage.Append([]*raftpb.Entry{entry}))
 	}
 	return storage
-}
-
-func countBoot(init harness.Input) int {
-	boot := load(init, "boots", 0) + 1
-	harness.Store(map[string]any{"boots": boot})
-	return boot
 }
 
 func entryKey(index uint64) string {
 	return fmt.Sprint("entry ", index)
 }
 
-// load returns the value of a key, or the given one if none is stored.
-func load[T any](init harness.Input, key string, value T) T {
+// load returns the value of a key, or the zero value if none is stored.
+func load[T any](init harness.Input, key string) *T {
+	value := new(T)
 	if stored, ok := init.Stored[key]; ok {
-		harness.Must(json.Unmarshal(stored, &value))
+		harness.Must(json.Unmarshal(stored, value))
 	}
 	return value
 }

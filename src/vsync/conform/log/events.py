@@ -1,0 +1,34 @@
+"""What the clients and the operator of a log see, as lines of a trace.
+
+Each is a `mark`, so every tool for traces can read and draw it. Its `label` is a predicate for people, and `log` says
+what kind of event it is:
+
+- `propose`, `read`, `add_node`, `remove_node`: a node gets the request `id`.
+- `ok`, `refused`: it answers. A read returns `entries`, and a proposal perhaps its `index`.
+- `apply`: it appends `entry` at `index`. `snapshot`: its list becomes `entries`.
+- `duplicate`: the network duplicates one of its packets.
+- `crash`, `restart`, `stop`, `start`.
+
+`step` counts the inputs of all nodes, up to the one that caused the event.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+Event = dict[str, Any]
+
+LISTED_MAX: Final = 8
+
+
+def event(node: str, kind: str, label: str, step: int, at_ms: int, **fields: object) -> Event:
+    """Return an event."""
+    return {"event": "mark", "process": node, "label": label, "log": kind, **fields, "step": step, "at_ms": at_ms}
+
+
+def listed(entries: Sequence[str]) -> str:
+    """Return a list of entries as text. Of a long one, only the end is shown."""
+    if len(entries) <= LISTED_MAX:
+        return f"[{', '.join(entries)}]"
+    return f"[{len(entries) - LISTED_MAX + 1} entries, then {', '.join(entries[1 - LISTED_MAX :])}]"

@@ -1,0 +1,406 @@
+"""A run of a replicated log: the harness also plays the clients and the operator."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+import attrs
+from msgspec import UNSET
+
+from vsync.conform import moves, protocol
+from vsync.conform.application import Breach
+from vsync.conform.extent import Extent
+from vsync.conform.levels import JOINS_MAX, Settings
+from vsync.conform.log.connections import Connections
+from vsync.conform.log.events import event, listed
+from vsync.conform.log.rules import Log
+from vsync.conform.moves import Move, Scenario, node_names
+from vsync.conform.processes import Nodes, Processes
+from vsync.conform.protocol import HARNESS, Misbehaviour, Output, encode
+from vsync.conform.run import Engine, RealTime
+
+TRIES: Final = 40
+"""How often the clients try again within the patience."""
+
+
+@attrs.define
+class Request:
+    """What a client has asked of a node. `answer` is "ok", "refused", or empty while it is unknown."""
+
+    name: str
+    kind: str
+    node: str
+    member: str = ""
+    answer: str = ""
+    is_open: bool = True
+    """Whether the client still waits. It does not after an answer, or after a crash of the node."""
+
+
+class LogRun(Engine):
+    """A run at the level `log`.
+
+    Attributes:
+        log: The list that the nodes agree on so far.
+        lists: The list of each node's state machine.
+        requests: All requests, by their names.
+        leader: The node that was first to apply the latest entry. The harness takes it for the leader.
+    """
+
+    def __init__(self, nodes: Nodes, settings: Settings, scenario: Scenario) -> None:
+        super().__init__(nodes, settings, scenario)
+        self.log = Log(self.events, settings.without)
+        self.lists: dict[str, list[str]] = {}
+        self.requests: dict[str, Request] = {}
+        self.leader = "n1"
+        self._founders = node_names(scenario.nodes)
+        self._running: set[str] = set()
+        self._crashed: set[str] = set()  # for good
+        self._peers: dict[str, tuple[str, ...]] = {}  # the `node_ids` of each node
+        self._restarts = Counter[str]()
+        self._names = Counter[str]()  # how many requests have each first letter
+        self._changes: list[Request] = []
+        self._situations: set[str] = set()
+        self._inputs = 0
+        self._has_heard_packet: set[str] = set()  # since their last start
+        self._connections = Connections(self, self._network, self._at, self._tell_of_peer)
+
+    def running(self) -> list[str]:
+        """Return the nodes that run, whether or not they are members."""
+        return [name for name in self.nodes if name in self._running]
+
+    def is_running(self, name: str) -> bool:
+        """Return whether a node runs."""
+        return name in self._running
+
+    def members(self) -> list[str]:
+        """Return the nodes that are sure to be members, and have not crashed for good."""
+        doubtful = self._removed("") | self._crashed
+        return [name for name in self._configuration() if name not in doubtful]
+
+    def extent(self) -> Extent:
+        """Return how far the run has gone."""
+        return attrs.evolve(super().extent(), situations=frozenset(self._situations))
+
+    def exercised(self) -> Iterator[str]:
+        """Yield the rules that this run has put to use."""
+        answers = [(each.kind, each.answer) for each in self.requests.values()]
+        if sum(map(bool, self.lists.values())) > 1:
+            yield from ("Agreement", "Validity", "AtMostOnce")
+        if ("propose", "ok") in answers:
+            if answers.count(("propose", "ok")) > 1:
+                yield "Durability"
+            if ("read", "ok") in answers:
+                yield "FreshReads"
+        if self.was_progress_due:
+            yield "Progress"
+
+    def _begin(self) -> None:
+        self.nodes |= self._copies.start(self._founders)
+        for name in self._founders:
+            self._start(name, self._founders)
+
+    def _finish(self) -> None:
+        self._resume()
+        has_settled = bool(self.made) and isinstance(self.made[-1].move, moves.Settle)
+        if not (self.has_failed or has_settled):
+            self.make(moves.Settle())
+
+    def _message_count(self) -> int:
+        return self._names["e"]
+
+    def _record(self, node: str, kind: str, label: str, *, ahead: int = 0, **fields: object) -> None:
+        self.events.append(event(node, kind, label, self._inputs + ahead, self.now_ms, **fields))
+        if len(self.events) > protocol.RUN_EVENTS_MAX and kind in ("apply", "snapshot"):
+            limit = f"a run may have {protocol.RUN_EVENTS_MAX:,} events"
+            raise Misbehaviour(f"floods its state machine: {limit}", is_costly=True)
+        self.log.take(len(self.events) - 1)
+        self.has_failed |= self.log.violation is not None
+
+    # -- Moves ----------------------------------------------------------------------------------
+
+    def _applies(self, move: Move) -> bool:
+        if not self.allows(move):
+            return False
+        match move:
+            case moves.Propose(node=node) | moves.Read(node=node) | moves.Compact(node=node):
+                return self.is_running(node)
+            case moves.AddNode(node=node):
+                return self.is_running(node) and len(self.nodes) < self.scenario.nodes + JOINS_MAX
+            case moves.RemoveNode(node=node, member=member):
+                remaining = {*self.members()} - {member}
+                return self.is_running(node) and member in self._configuration() and len(remaining) >= 2
+            case moves.Crash() | moves.Restart():
+                return self._may_crash(move)
+            case _:
+                return True
+
+    def _may_crash(self, crash: moves.Crash | moves.Restart) -> bool:
+        keeps_majority = len({*self.members()} - {crash.node}) > len(self._crashed) + 1
+        is_allowed = isinstance(crash, moves.Restart) or keeps_majority
+        return is_allowed and self.is_running(crash.node) and self._is_within_limit(crash.node)
+
+    def _make(self, move: Move) -> None:
+        match move:
+            case moves.Propose(node=node):
+                self._ask(node, "propose")
+            case moves.Read(node=node):
+                self._ask(node, "read")
+            case moves.Commit(nodes=nodes, ms=ms):
+                self._retry("propose", nodes, self.now_ms + ms)
+            case moves.Compact(node=node):
+                self._request(node, "compact")
+            case moves.AddNode(node=node):
+                name = node_names(len(self.nodes) + 1)[-1]
+                self.nodes |= self._copies.start([name])
+                self._record(name, "start", "starts as a new node", ahead=1)
+                self._start(name, (*self._configuration(), name))
+                self._ask(node, "add_node", name)
+            case moves.RemoveNode(node=node, member=member):
+                self._ask(node, "remove_node", member)
+            case moves.Heal():
+                self._network.heal(self.now_ms)
+                self._connections.heal()
+            case _:
+                super()._make(move)
+                if isinstance(move, moves.Partition) and self._is_noticed(move):
+                    self._connections.cut(move.side)
+
+    def _is_noticed(self, fault: Move) -> bool:
+        breaks = "connections" in self.features and "loss" in self._faults
+        return breaks and isinstance(fault, moves.Partition) and fault.suspected
+
+    # -- Clients --------------------------------------------------------------------------------
+
+    def _ask(self, node: str, kind: str, member: str = "") -> Request:
+        """Give a node a new request. Entries are e1, e2 and so on, reads r1, and changes of membership m1."""
+        letter = {"propose": "e", "read": "r"}.get(kind, "m")
+        self._names[letter] += 1
+        name = f"{letter}{self._names[letter]}"
+        request = self.requests[name] = Request(name, kind, node, member)
+        labels = {
+            "propose": f"gets the proposal {name}",
+            "read": f"gets the read {name}",
+            "add_node": f"is asked to add {member}",
+            "remove_node": f"is asked to remove {member}",
+        }
+        fields = {"id": name, "node": member} if member else {"id": name}
+        self._changes += [request] if member else []
+        self._record(node, kind, labels[kind], ahead=1, id=name)
+        self._request(node, kind, **fields)
+        return request
+
+    def _retry(
+        self, kind: str, nodes: Sequence[str], end_ms: int, is_done: Callable[[Request], bool] = lambda first: True
+    ) -> Request | None:
+        """Make new requests until one has succeeded and `is_done` with it, or the time is up. Return that request."""
+        asked: list[Request] = []
+        turn = refusals = 0
+        next_ms = self.now_ms
+        while True:
+            first = next((each for each in asked if each.answer == "ok"), None)
+            if self.has_failed or self.now_ms >= end_ms or (first and is_done(first)):
+                return first
+            is_refused = bool(asked) and asked[-1].answer == "refused"
+            # After a refusal the next node is asked at once, but each only once, or no time would pass.
+            if self.now_ms >= next_ms or (is_refused and refusals < len(nodes or self.nodes) - 1):
+                refusals = 0 if self.now_ms >= next_ms else refusals + 1
+                next_ms = self.now_ms + max(self.settings.patience_ms // TRIES, 1)
+                targets = sorted(filter(self.is_running, nodes or self.members()), key=lambda name: name != self.leader)
+                if targets:
+                    asked.append(self._ask(targets[turn % len(targets)], kind))
+                    turn += 1
+                continue
+            seen = len(self.events)
+            while len(self.events) == seen and self._next(min(next_ms, end_ms)):
+                pass
+
+    def _settle(self) -> None:
+        """Wait for the end of the faults. Then a proposal must reach all members, and a read must be answered."""
+        self._resume()
+        while not self.has_failed and (self._restarting or self.now_ms < self._calm_ms()):
+            self._next(self._calm_ms())
+        self._armed.clear()  # or a new fault would begin
+        patience_ms = self.settings.patience_ms
+        # A removed node may still be needed to tell the others so. But it may also disturb their elections for ever.
+        if not self._outsiders() or self._debt(patience_ms // 4):
+            self._stop_outsiders()
+            self.was_progress_due = self._is_progress_due()
+            debt = self._debt(patience_ms if self.was_progress_due else patience_ms // 4)
+            if debt and self.was_progress_due and not self.has_failed:
+                self.stuck, self.has_failed = Breach("Progress", debt), True
+        self._stop_outsiders()
+
+    def _calm_ms(self) -> int:
+        return max(self._faults_until_ms, self._network.faults_until_ms)
+
+    def _debt(self, ms: int) -> str:
+        """Let the clients try for so long, and return what the cluster has not done for them."""
+
+        def lagging(proposal: Request) -> list[str]:
+            return [name for name in self.members() if proposal.name not in self.lists[name]]
+
+        before = self._names["e"]
+        proposal = self._retry("propose", (), self.now_ms + ms, lambda first: not lagging(first))
+        if proposal is None:
+            return f"none of the proposals e{before + 1} to e{self._names['e']} is acknowledged"
+        if behind := lagging(proposal):
+            has = listed(self.lists[behind[0]])
+            return f"{behind[0]} has only {has}, and never gets {proposal.name}, which {proposal.node} has acknowledged"
+        if "read" in self.features and not self._retry("read", (), self.now_ms + ms):
+            return "no node answers a read"
+        return ""
+
+    # -- Membership -----------------------------------------------------------------------------
+
+    def _configuration(self) -> list[str]:
+        """Return the members after the changes that were acknowledged."""
+        added = [change.member for change in self._changes if change.kind == "add_node" and change.answer == "ok"]
+        removed = self._removed("ok")
+        return [name for name in (*self._founders, *added) if name not in removed]
+
+    def _removed(self, *answers: str) -> set[str]:
+        """Return the nodes whose removal has one of these answers."""
+        return {each.member for each in self._changes if each.kind == "remove_node" and each.answer in answers}
+
+    def _outsiders(self) -> list[str]:
+        """Return the running nodes that are sure to be no members."""
+        unwanted = {each.member for each in self._changes if each.kind == "add_node" and each.answer == "refused"}
+        return [name for name in self.running() if name in unwanted | self._removed("ok")]
+
+    def _stop_outsiders(self) -> None:
+        for name in [] if self.has_failed else self._outsiders():
+            self._stop(name)
+
+    def _is_progress_due(self) -> bool:
+        """Whether a majority runs, whichever configuration a node may be in, and no stranger can disturb it."""
+        if "Progress" in self.settings.without or any(not change.answer for change in self._changes):
+            return False
+        if self._changes and any(each["log"] == "duplicate" for each in self.events):
+            return False  # a late copy of a request may have added a node again that is shut down
+        founders = [name for name in self._founders if name in self.members()]
+        return not self._crashed or len(founders) > len(self._crashed | self._removed("ok"))
+
+    # -- Starts and crashes ---------------------------------------------------------------------
+
+    def _start(self, name: str, peers: tuple[str, ...]) -> None:
+        self._running.add(name)
+        self._has_heard_packet.discard(name)
+        self._peers[name], self.lists[name] = peers, []
+        restarts = self._restarts[name]
+        self._init(
+            name,
+            peers,
+            joining=name not in self._founders,
+            restarts=restarts,
+            stored=self._stored[name],
+            directory=name,
+            seed=1000 * int(name[1:]) + restarts,  # not the time, which shrinking changes
+        )
+        if "connections" in self.features:
+            self._connections.add(name, self.running())
+
+    def _as_sent(self, name: str, init: bytes) -> bytes:
+        if not isinstance(self._copies, Processes):
+            return init
+        path = self._copies.directory(name, is_empty=not self._restarts[name])
+        before, _, after = init.rpartition(b'"directory":' + encode(name))
+        return b'%b"directory":%b%b' % (before, encode(str(path)), after)
+
+    def _stopped(self, name: str, crash: moves.Crash | moves.Restart | None) -> None:
+        self._running.remove(name)
+        self._connections.crash(name)
+        for request in self.requests.values():
+            request.is_open &= request.node != name
+        if crash is None:
+            self._record(name, "stop", "is no member, and is shut down")
+        else:
+            self._record(name, "crash", "crashes")
+        if isinstance(crash, moves.Crash):
+            self._crashed.add(name)
+
+    def _restarted(self, name: str) -> None:
+        self._restarts[name] += 1
+        self._record(name, "restart", "restarts", ahead=1)
+        self._start(name, self._peers[name])
+
+    # -- Inputs and outputs ---------------------------------------------------------------------
+
+    def _input(
+        self, source: str, name: str, body: bytes, depth: int = 0, sent_in: int = -1, *, is_init: bool = False
+    ) -> None:
+        if self.is_running(name):
+            self._inputs += 1
+            if source != HARNESS:
+                self._has_heard_packet.add(name)
+            super()._input(source, name, body, depth, sent_in, is_init=is_init)
+
+    def _tell_of_peer(self, name: str, kind: str, peer: str) -> None:
+        self._request(name, kind, node=peer)
+
+    def _request(self, name: str, kind: str, **fields: object) -> None:
+        if not self.has_failed:
+            super()._request(name, kind, **fields)
+
+    def _transmit(self, source: str, dest: str, arrive: Callable[[], None]) -> tuple[int, ...]:
+        if "connections" in self.features and source != dest:
+            return self._connections.transmit(source, dest, arrive)
+        arrivals = super()._transmit(source, dest, arrive)
+        if len(arrivals) > 1:
+            self._record(source, "duplicate", f"sends a packet to {dest} that will arrive twice")
+        return arrivals
+
+    def _told(self, name: str, output: Output) -> None:
+        match output:
+            case protocol.Apply(index=index, entry=entry):
+                self._apply(name, index, entry)
+            case protocol.Snapshot():
+                self.lists[name] = entries = [*(output.entries or ())]
+                if name in self._has_heard_packet:  # before that, it can only be the node's own
+                    self._situations.add("snapshot transfer")
+                self._record(name, "snapshot", f"installs the snapshot {listed(entries)}", entries=[*entries])
+            case protocol.Ok() | protocol.Refused():
+                self._answer(name, output)
+            case _:
+                raise Misbehaviour(f"wrote {protocol.type_of(output)}, which the level log does not have")
+
+    def _apply(self, name: str, index: int, entry: str) -> None:
+        entries = self.lists[name]
+        if index != len(entries) + 1:
+            raise Misbehaviour(
+                f"applied {entry} at index {index}, but its list was {listed(entries)}, so the next index is "
+                f"{len(entries) + 1}. An index is a position in that list, not in the library's log. The list is empty "
+                "after init; write snapshot whenever it is restored or replaced"
+            )
+        entries.append(entry)
+        if index > len(self.log.entries):
+            self.leader = name
+        self._record(name, "apply", f"applies {entry} at index {index}", entry=entry, index=index)
+
+    def _answer(self, node: str, answer: protocol.Ok | protocol.Refused) -> None:
+        request = self.requests.get(answer.id)
+        if request is None:
+            raise Misbehaviour(f'wrote {protocol.type_of(answer)} for "{answer.id}", which is the id of no request')
+        if request.node != node or not request.is_open:
+            return  # no client listens
+        request.answer, request.is_open = protocol.type_of(answer), False
+        change = f"the {'addition' if request.kind == 'add_node' else 'removal'} of {request.member}"
+        what = change if request.member else request.name
+        if isinstance(answer, protocol.Refused):
+            self._record(node, "refused", f"refuses {what}", id=request.name)
+        elif request.kind == "read":
+            if answer.entries is UNSET:
+                raise Misbehaviour(f'answered the read {answer.id} without "entries", which is the list that it reads')
+            entries = [*(answer.entries or ())]
+            self._record(node, "ok", f"answers {what} with {listed(entries)}", id=request.name, entries=entries)
+        elif request.kind == "propose" and answer.index:
+            self._record(node, "ok", f"acknowledges {what} at index {answer.index}", id=what, index=answer.index)
+        else:
+            if request.member:
+                self._situations.add("added node" if request.kind == "add_node" else "removed node")
+            self._record(node, "ok", f"acknowledges {what}", id=request.name)
+
+
+class RealTimeLogRun(RealTime, LogRun):
+    """A run of a log in real time."""

@@ -1,0 +1,69 @@
+"""Tells a run of a log to people: each move, and below it what the clients have seen until the next."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+
+from vsync.conform import moves
+from vsync.conform.log.events import Event, listed
+from vsync.conform.run import Made
+
+_REQUESTS = ("propose", "read", "add_node", "remove_node")
+
+
+def timeline(made: Sequence[Made], events: Sequence[Event]) -> Iterator[str]:
+    """Yield the lines, each with its time."""
+    ends = [each.first_event for each in made[1:]] + [len(events)]
+    effective = _effective_requests(events)
+    yield from _lines(events[: made[0].first_event] if made else events)
+    for each, end in zip(made, ends, strict=False):
+        following = [*events[each.first_event : end]]
+        yield f"{each.at_ms:>5} ms  {_words(each.move, following)}"
+        if isinstance(each.move, moves.Commit | moves.Settle):  # most of their tries come to nothing
+            idle = {event["id"] for event in following if event["log"] in _REQUESTS} - effective
+            following = [event for event in following if event.get("id") not in idle]
+        elif isinstance(each.move, moves.LogRequest):
+            following = [event for event in following if event["log"] not in (*_REQUESTS, "start")]
+        elif isinstance(each.move, moves.Crash | moves.Restart) and each.move.when == "now":
+            following = following[1:]
+        yield from _lines(following)
+
+
+def _effective_requests(events: Sequence[Event]) -> set[str]:
+    """Return the requests that have succeeded, and the proposals that any node has applied."""
+    names = {event["id"] for event in events if event["log"] == "ok"}
+    names |= {event["entry"] for event in events if event["log"] == "apply"}
+    return names | {entry for event in events for entry in event.get("entries", ())}
+
+
+def _words(move: moves.Move, following: Sequence[Event]) -> str:
+    match move:
+        case moves.Propose(node=node) if following:
+            return f"a client proposes {following[0]['id']} at {node}"
+        case moves.Read(node=node) if following:
+            return f"a client begins the read {following[0]['id']} at {node}"
+        case moves.AddNode(node=node) if following:
+            return f"{following[0]['process']} starts, and {node} is asked to add it"
+        case moves.Settle():
+            return "the faults run out, and clients try until the cluster has recovered"
+        case moves.Partition(side=side, ms=ms, suspected=True):
+            return f"a partition separates {', '.join(side)} for {ms} ms, and its connections are closed"
+        case _:
+            return str(move).replace("delivers", "applies an entry").replace("installs", "installs a snapshot")
+
+
+def _lines(events: Sequence[Event]) -> Iterator[str]:
+    """Yield a line for each event, but only one for the applies of a step, and for nodes that do the same."""
+    told: list[tuple[int, str, str]] = []
+    for (node, _, is_apply), group in groupby(events, lambda e: (e["process"], e["step"], e["log"] == "apply")):
+        same = [*group]
+        if is_apply and len(same) > 1:
+            entries = listed([each["entry"] for each in same])
+            told.append((same[0]["at_ms"], node, f"applies {entries} at {same[0]['index']} to {same[-1]['index']}"))
+        else:
+            told += [(each["at_ms"], node, each["label"]) for each in same]
+    for (at_ms, label), alike in groupby(told, lambda each: (each[0], each[2])):
+        first, *others = (node for _, node, _ in alike)
+        likewise = f", and so {'do' if others[1:] else 'does'} {', '.join(others)}" if others else ""
+        yield f"{at_ms:>5} ms    ({first} {label}{likewise})"

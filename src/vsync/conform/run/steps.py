@@ -1,0 +1,77 @@
+"""The records of a run: the steps of the nodes, and the moves of the harness."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import attrs
+from msgspec import Struct, field
+
+from vsync.conform import protocol
+from vsync.conform.moves import Move
+from vsync.conform.protocol import Misbehaviour, Output, Packet
+
+MOMENTS: Final[dict[type, str]] = {
+    Packet: "send",
+    protocol.Deliver: "deliver",
+    protocol.Install: "install",
+    protocol.Store: "store",
+    protocol.Apply: "deliver",
+    protocol.Snapshot: "install",
+}
+
+
+class Step(Struct):
+    """An input of a node, with the outputs that took effect or would have, but for a crash."""
+
+    at_ms: int
+    node: str
+    line: bytes
+    outputs: list[Output]
+    sent_in: int = -1
+    """If the input is a packet, the index of the step that sent it."""
+    first_event: int = 0
+    event_count: int = 0
+    arrivals: list[tuple[int, ...]] = field(default_factory=list)
+    """For each packet among the outputs, the times at which it is due; none if it is lost."""
+
+    @property
+    def events(self) -> range:
+        """The indexes of the service events of this step."""
+        return range(self.first_event, self.first_event + self.event_count)
+
+    @property
+    def source_and_body(self) -> tuple[str, bytes]:
+        """Who has sent the input, and its body."""
+        return self.line.split(b'"', 4)[3].decode(), self.line.partition(b'"body":')[2][:-2]
+
+    @property
+    def moments(self) -> set[str]:
+        """Which of `send`, `deliver`, `install` and `store` the step does."""
+        return {MOMENTS[type(output)] for output in self.outputs if type(output) in MOMENTS}
+
+    def has(self, kind: str) -> bool:
+        """Return whether this is a step that an `Until` waits for."""
+        packets = (each for each in self.outputs if type(each) is Packet)
+        return kind in self.moments or any({*kind.split()} <= {*each.kind.split()} for each in packets)
+
+
+class BadNode(Exception):
+    """A node has broken the protocol; `line` is its last input."""
+
+    def __init__(self, node: str, line: bytes, cause: Misbehaviour) -> None:
+        super().__init__(f"{node} {cause}")
+        self.node, self.line, self.is_costly = node, line, cause.is_costly
+
+
+@attrs.frozen
+class Made:
+    """A move that took effect, with its time, and the message or node that it created."""
+
+    at_ms: int
+    move: Move
+    created: str = ""
+    reactions: list[tuple[int, str]] = attrs.field(factory=list)
+    """What else the harness did before the next move, each with its time."""
+    first_event: int = 0
+    """How many events there were before it."""

@@ -1,0 +1,24 @@
+"""The random choices of an adversary."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from random import Random
+from typing import TypeVar
+
+T = TypeVar("T")
+
+
+class Choices:
+    """Draws from a generator that a block of Hypothesis's draw has seeded."""
+
+    _chance: Random
+
+    def _pick(self, options: Sequence[T]) -> T:
+        return self._chance.choice(options)
+
+    def _some(self, options: Sequence[T], count: int) -> list[T]:
+        return self._chance.sample(options, min(count, len(options)))
+
+    def _odds(self, probability: float) -> bool:
+        return self._chance.random() < probability
