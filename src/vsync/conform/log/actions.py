@@ -226,5 +226,6 @@ class LogActions(Choices):
         if dests.count(dest) > 1 and "loss" in self._faults and self._odds(0.5):  # perhaps the pieces of a snapshot
             self._run.make(drop)
         else:
-            back = self._pick((Delay, Lose))(dest, self._pick((step.node, ANY)), ms)
-            self._make_one_of(drop, Delay(*link, ms), Lose(*link, ms), Reorder(*link, ms), Duplicate(*link, ms), back)
+            lasting = self._pick((link, link, (dest, step.node), (dest, ANY)))  # or it hits the answers
+            once = (drop, Reorder(*link, ms), Duplicate(*link, ms))
+            self._make_one_of(*once, Delay(*lasting, ms), Delay(*lasting, ms), Lose(*lasting, ms))
