@@ -1,9 +1,16 @@
 """ABCAST: all destinations deliver these multicasts in one order, also where destination lists overlap.
 
-Each destination proposes a number for the message. The sender takes the greatest of them and tells the destinations,
-which deliver in the order of these numbers. A uniform ABCAST waits longer: until all its destinations know its number
-and have delivered what must come before it. If the sender fails, the flush of the next view completes its ABCASTs:
-first those that have a number, in the order of the numbers; then the rest, in the order of their senders' clocks.
+1. The sender multicasts the message, and each destination proposes a number above all that it has seen.
+2. The sender takes the greatest proposal as the message's number, and tells the destinations.
+3. Only for a uniform ABCAST: each destination *notes* that it has the number and has delivered the message's causes.
+   When all have, the sender *releases* the message. So if anyone delivers it, even just before a crash, all do.
+
+A destination delivers in the order of the numbers. A message without a number stands in the queue at the number that
+was proposed here, and blocks those behind it. Its final number cannot be smaller, so it never belongs before a message
+that was already delivered.
+
+If the sender fails, the flush of the next view completes its ABCASTs: first those that have a number, in the order of
+the numbers; then the rest, in the order of their senders' clocks.
 
 Spec: Abcast (over CbcastLists and Flush).
 Paper: Birman and Joseph 1987, sections 3.1 and 3.4; Birman and Joseph, Reliable Communication in the Presence of
@@ -24,8 +31,13 @@ from vsync.protocols.cbcast_lists import CbcastListsMachine, in_order
 from vsync.types import Address, MessageId
 
 Place = tuple[int, int, int, int]
+"""A position in the total order: (phase, number, rank of the sender, the sender's count of its multicasts).
+
+All of phase 1 come before those of phase 2, which have no number. The last two items break ties.
+"""
+
 NumberPacket = NumberProposed | NumberGiven | NumberNoted | Released
-"""Spec: Abcast!About. There all four have a number; here the last two do not, since no action reads it."""
+"""The packets about the number of a message. In Abcast!About all four carry it; here only the two that need it do."""
 
 
 def ordered(m: Message) -> bool:
@@ -34,7 +46,8 @@ def ordered(m: Message) -> bool:
 
 
 def numbered(m: Message, number: int) -> Message:
-    """The message with this number.  Spec: Abcast!Numbered."""
+    """Return the message with this number in its stamp.  Spec: Abcast!Numbered."""
+    # The test only saves a copy.
     return m if m.stamp.number == number else replace(m, stamp=replace(m.stamp, number=number))
 
 
@@ -50,15 +63,19 @@ class AbcastMachine(CbcastListsMachine):
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
-        self.clock = 0
-        self.proposals: dict[MessageId, dict[Address, int]] = {}  # by message: the number that each member proposes
+        self.clock = 0  # a Lamport clock: at least every number that this member has proposed, given or delivered
+        # By message: the number that each member proposes. Only the sender knows all proposals; a destination knows its
+        # own.
+        self.proposals: dict[MessageId, dict[Address, int]] = {}
+        # (message, q): q has noted the number of this uniform ABCAST.
         self.noted: set[tuple[MessageId, Address]] = set()
-        self.released: set[MessageId] = set()
+        self.released: set[MessageId] = set()  # the uniform ABCASTs that may be delivered
 
     # -- Decisions ------------------------------------------------------------------------------
 
     def number(self, id: MessageId) -> int:
         """The number of a message, or 0 if this member does not know it.  Spec: Abcast!Number."""
+        # The number may be on the message itself, or on a later message that names it as a predecessor.
         held = [m.stamp.number for m in self.received.values() if m.id == id]
         named = [y.number for x in self.received.values() for y in x.stamp.after if y.id == id]
         return max([0, *held, *named])
@@ -72,7 +89,10 @@ class AbcastMachine(CbcastListsMachine):
         return in_order(filter(self.is_queued, self.received.values()))
 
     def is_queued(self, m: Message) -> bool:
-        """Whether a held message is one of them.  Spec: Abcast!Queue."""
+        """Whether a held message is an ABCAST of this epoch that this member has yet to deliver.
+
+        Spec: Abcast!Queue.
+        """
         return self.present(m) and ordered(m) and self.who in m.to and not self.has_delivered(m.id)
 
     def place(self, phase: int, number: int, m: Message) -> Place:
@@ -82,11 +102,17 @@ class AbcastMachine(CbcastListsMachine):
     def own_place(self, m: Message) -> Place:
         """The sort key in normal operation: the number, or else what this member proposed.  Spec: Abcast!OwnPlace."""
         number = self.number(m.id) or self.proposed(m.id, self.who)
+        # A message without a number blocks those behind its proposal. If it were skipped, it could get a smaller number
+        # than one that was delivered here, and another destination would deliver the two the other way round. One
+        # without a proposal goes last, since it will get a number above all that are known here.
         return self.place(1, number, m) if number else self.place(2, 0, m)
 
     def final_place(self, m: Message) -> Place:
         """The sort key when a flush is complete: messages with a number come first.  Spec: Abcast!FinalPlace."""
         number = self.number(m.id)
+        # A crashed or excluded member may have delivered by these numbers, and so may a survivor before the flush.
+        # Nobody has delivered the others, so any order that all survivors compute alike and that respects causality
+        # will do.
         return self.place(1, number, m) if number else self.place(2, m.stamp.clock, m)
 
     def first_in_queue(self) -> Message | None:
@@ -99,12 +125,16 @@ class AbcastMachine(CbcastListsMachine):
         The member must hold the message together with its number: otherwise its own flush could not pass the number on.
         """
         m = self.first_in_queue()
+        # A uniform ABCAST also waits for its release. Otherwise this member could deliver it and be excluded, and the
+        # others, who never learned the number, would deliver it in another place.
         if m is None or not m.stamp.number or (m.stamp.kind == "uniform" and m.id not in self.released):
             return None
+        # It may still wait for a cause, such as a CBCAST that has not arrived.
         return m if self.deliverable(m) else None
 
     def next_of_rest(self) -> Message | None:
         """The next ABCAST to deliver when a flush is complete, if there is one.  Spec: Abcast!NextOfRest."""
+        # A message whose cause was lost in a crash is skipped, or it would block the next view forever.
         return min(filter(self.deliverable, self.queue()), key=self.final_place, default=None)
 
     def ready_in_order(self) -> Message | None:
@@ -119,10 +149,14 @@ class AbcastMachine(CbcastListsMachine):
         return in_order(m for m in mine if self.present(m) and not self.number(m.id))
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
-        """Whether each unnumbered ABCAST of this member goes to all of these, too.  Spec: Abcast!MayBegin.
+        """Whether these destinations also get each ABCAST of this member that has no number yet.
 
         For a CBCAST, ``super`` adds the other guard of Abcast!MulticastAtOnce, which is ``settled``.
+
+        Spec: Abcast!MayBegin.
         """
+        # Otherwise an outsider could learn of a message that depends on an unnumbered one. A later message could then
+        # get the smaller number, and the two would wait for each other forever: one for its cause, one for its turn.
         for m in self.unordered():
             if not to <= m.to:
                 return False
@@ -139,9 +173,12 @@ class AbcastMachine(CbcastListsMachine):
 
     def may_order(self, m: Message) -> bool:
         """Whether all have proposed, and all earlier ABCASTs of this member have a number.  Spec: Abcast!MayOrder."""
+        # A destination that has not proposed yet may have delivered a message with a greater number than the one
+        # chosen.
         for q in m.to:
             if not self.proposed(m.id, q):
                 return False
+        # Oldest first: if a later ABCAST got the smaller number, it would wait for its cause, which waits behind it.
         return self.unordered()[:1] == [m]  # it is the oldest of this member's ABCASTs without a number
 
     def may_note(self, m: Message) -> bool:
@@ -152,6 +189,7 @@ class AbcastMachine(CbcastListsMachine):
             and m.stamp.number > 0
             and (m.id, self.who) not in self.noted
             and self.is_queued(m)
+            # Without this, a cause could still be lost in a crash, and this member could never deliver the message.
             and self.deliverable(m)
         )
 
@@ -163,6 +201,7 @@ class AbcastMachine(CbcastListsMachine):
             and m.stamp.number > 0
             and m.id not in self.released
             and self.present(m)
+            # The sender sends itself no note, so if it is a destination it checks its own part directly.
             and all(self.deliverable(m) if q == self.who else (m.id, q) in self.noted for q in m.to)
         )
 
@@ -197,6 +236,7 @@ class AbcastMachine(CbcastListsMachine):
         """Propose a number that is greater than all numbers seen so far."""
         assert not self.frozen
         assert self.may_propose(m)
+        # So the message comes after all that this member has delivered, and after all that its sender had.
         self.clock = max(self.clock, m.stamp.clock) + 1
         self.proposals.setdefault(m.id, {})[self.who] = self.clock
         return self.send((m.id.sender,), NumberProposed(view=self.current, id=m.id, number=self.clock))
@@ -204,6 +244,7 @@ class AbcastMachine(CbcastListsMachine):
     @action("Abcast!ReceiveProposal")
     def receive_proposal(self, q: Address, k: int, id: MessageId, number: int) -> list[ProcessEffect]:
         """Take the number that q proposes for a message of this member."""
+        # Proposals are reset with the view, so a late one would only leave a useless entry.
         if k == self.current:
             self.proposals.setdefault(id, {})[q] = max(number, self.proposed(id, q))
         return []
@@ -213,6 +254,7 @@ class AbcastMachine(CbcastListsMachine):
         """Give a message its number: the second phase."""
         assert not self.frozen
         assert self.may_order(m)
+        # The greatest proposal is the only safe choice: each destination may have delivered up to just below its own.
         number = max(self.clock, m.stamp.clock, *[self.proposed(m.id, q) for q in m.to])
         self.store(numbered(m, number))
         self.clock = number
@@ -251,7 +293,7 @@ class AbcastMachine(CbcastListsMachine):
 
     @action("Abcast!ReceiveRelease")
     def receive_release(self, q: Address, k: int, id: MessageId) -> list[ProcessEffect]:
-        """Learn that a uniform message may be delivered."""
+        """Learn that a uniform ABCAST may be delivered."""
         if k == self.current:
             self.released.add(id)
         return []
@@ -278,8 +320,10 @@ class AbcastMachine(CbcastListsMachine):
     # -- Parts of actions, also of those above --------------------------------------------------
 
     def hold(self, messages: Iterable[Message]) -> None:
-        """A flush may bring a message once more without its number: keep the number.  Spec: Abcast!Queue."""
+        """Hold these messages, but never replace a numbered copy by one without its number.  Spec: Abcast!Queue."""
         held = self.received
+        # A flush may bring either copy, and the numbered one must win. Otherwise this member would put the message
+        # among the unnumbered ones, while others deliver it by its number.
         super().hold([m for m in messages if m.id not in held or held[m.id].stamp.number < m.stamp.number])
 
     def complete_in_order(self, m: Message) -> list[ProcessEffect]:
@@ -301,7 +345,7 @@ class AbcastMachine(CbcastListsMachine):
     def forget_numbers(self, ids: Collection[MessageId] | None = None) -> None:
         """Forget what is known of the numbers of these messages, or of all.  Spec: Abcast!ForgetNumbers.
 
-        It is a part of CbcastLists!Forget, and ``ids`` are those that are not held any more (Abcast!Matters).
+        This is a part of CbcastLists!Forget, where ``ids`` are the messages that are no longer held (Abcast!Matters).
         """
         if ids is None:
             self.proposals, self.noted, self.released = {}, set(), set()
@@ -335,6 +379,8 @@ class AbcastMachine(CbcastListsMachine):
             return taken
         if (m := self.ready_in_order()) is not None:
             return self.deliver_in_order(m)
+        # A frozen member has told the others all that it knows. A number that it gave now would be missing from that,
+        # so the survivors could order the message differently.
         return None if self.frozen else self.act_on_numbers()
 
     def act_on_numbers(self) -> list[ProcessEffect] | None:

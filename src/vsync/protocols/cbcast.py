@@ -28,8 +28,8 @@ from vsync.types import Address, MessageId, View
 Time = tuple[int, ...]
 """A vector timestamp: a count of multicasts for each rank."""
 
-ACKNOWLEDGE = "acknowledge"
-ACKNOWLEDGE_MS = (10, 40)
+ACKNOWLEDGE = "acknowledge"  # the name of the only timer
+ACKNOWLEDGE_MS = (10, 40)  # the least and the greatest delay; the deliveries in that time share one acknowledgement
 
 
 def deliverable(time: Time, rank: int, delivered: Time) -> bool:
@@ -39,27 +39,31 @@ def deliverable(time: Time, rank: int, delivered: Time) -> bool:
     here. Ranks count from 0.
     Spec: Cbcast!Deliverable.
     """
+    # For the sender's own rank, this must be the very next message: an earlier one is a duplicate, and a later one
+    # would leave a gap. For any other rank r, all that the sender had delivered of r must be delivered here too, since
+    # this message may answer it.
     return all(count == delivered[r] + 1 if r == rank else count <= delivered[r] for r, count in enumerate(time))
 
 
 class CbcastMachine:
-    """One process that multicasts in causal order, and over the flush protocol in virtual synchrony.
+    """One process of a group, which multicasts in causal order. The flush protocol below it changes the views.
 
     Inputs: ``multicast``, ``flush``, ``packet_received``, ``told``, ``timer_fired``. Each returns its effects, to be
     carried out in that order.
     """
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
-        self.who = who
-        self.recording = recording
-        self.below = FlushMachine(who, recording=recording)
-        self.time: Time = ()
-        self.heard: dict[Address, Time] = {}
-        self.sent = 0  # multicasts that have begun, over all views
-        self.sent_before = 0  # those of them in earlier views
-        self.outgoing: deque[str] = deque()  # multicasts that wait for the next view
-        self.flush_tickets: deque[tuple[int, int]] = deque()  # (ticket, number of the last multicast)
-        self.timer_set = False
+        self.who = who  # the address of this process
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.below = FlushMachine(who, recording=recording)  # holds the views and the messages
+        self.time: Time = ()  # by rank: how many multicasts of the installed view it has delivered
+        self.heard: dict[Address, Time] = {}  # the last `time` that each member, this one included, has acknowledged
+        self.sent = 0  # how many multicasts it has begun, over all views
+        self.sent_before = 0  # how many of those were in earlier views
+        self.outgoing: deque[str] = deque()  # the payloads of the multicasts that wait for the next view
+        # The waiting calls of `flush`, oldest first: (ticket, number of the last multicast before the call).
+        self.flush_tickets: deque[tuple[int, int]] = deque()
+        self.timer_set = False  # whether the timer for an acknowledgement is running
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -86,6 +90,8 @@ class CbcastMachine:
     def packet_received(self, q: Address, packet: Packet) -> list[ProcessEffect]:
         """Take a packet from process q. Raises ``RemoteProtocolError`` for one that no correct process sends."""
         self.below.check(q, packet)
+        # Without this, a late message of a failed sender could arrive after this process has sent its Flush, and it
+        # alone would deliver that message.
         if self.below.from_excluded(q, packet):
             return self.below.discard(q)
         match packet:
@@ -124,6 +130,8 @@ class CbcastMachine:
         if view is None or message.view != view.id:
             return False
         rank = view.rank(message.id.sender)
+        # One member is not enough. If the sender crashes, those that lack the message get it only from the Flush of a
+        # member that still holds it.
         return all(self._delivered_by(q)[rank] >= message.time[rank] for q in view.members)
 
     # -- Actions --------------------------------------------------------------------------------
@@ -155,6 +163,7 @@ class CbcastMachine:
         """Install the next view, when all that can be delivered in this one has been delivered."""
         assert self.ready() is None
         view = self.below.advance()
+        # Ranks change with the view, so all counts start again.
         self.time = (0,) * len(view.members)
         self.heard = {}
         self.sent_before = self.sent
@@ -172,6 +181,7 @@ class CbcastMachine:
     @action("Cbcast!ReceiveAcknowledgement")
     def receive_acknowledgement(self, q: Address, k: int, time: Time) -> list[ProcessEffect]:
         """Learn what q has delivered, unless the packet is about another view."""
+        # The vector of another view has other ranks and counts. It could make a message look stable that q still lacks.
         if k == self.below.current:
             self.heard[q] = time
         return []
@@ -197,6 +207,8 @@ class CbcastMachine:
         return effects
 
     def _next_action(self) -> list[ProcessEffect] | None:
+        """Take one enabled action and return its effects; return None if there is none."""
+        # Deliveries come first: installing a view drops the messages of the old one, delivered or not.
         if (message := self.ready()) is not None:
             return self.deliver(message)
         if (k := self.below.to_confirm()) is not None:
@@ -210,14 +222,17 @@ class CbcastMachine:
         return None
 
     def _may_acknowledge(self) -> bool:
+        """Whether this process has deliveries to acknowledge, and no view change is in progress."""
         return not self.below.blocked and self.heard.get(self.who, (0,) * len(self.time)) != self.time
 
     def _delivered_by(self, q: Address) -> Time:
+        """Return how many multicasts of each rank q is known to have delivered."""
         if q == self.who:
             return self.time
         return self.heard.get(q, (0,) * len(self.time))
 
     def _forgettable(self) -> list[Message]:
+        """Return the held messages that are stable."""
         return [m for m in self.below.held(self.below.current) if self.stable(m)]
 
     def _complete_flushes(self) -> list[ProcessEffect]:
@@ -227,6 +242,7 @@ class CbcastMachine:
         if view is None or not self.flush_tickets:
             return effects
         rank = view.rank(self.who)
+        # The multicasts of earlier views count as stable, since a view change has brought them to all survivors.
         stable = self.sent_before + min(self._delivered_by(q)[rank] for q in view.members)
         while self.flush_tickets and self.flush_tickets[0][1] <= stable:
             effects.append(CompleteFlush(ticket=self.flush_tickets.popleft()[0]))
@@ -239,4 +255,5 @@ class CbcastMachine:
 
 
 def _counted(time: Time, rank: int) -> Time:
+    """Return the vector with one more multicast counted for this rank."""
     return (*time[:rank], time[rank] + 1, *time[rank + 1 :])

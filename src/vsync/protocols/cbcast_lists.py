@@ -1,8 +1,15 @@
 """CBCAST to destination lists: causal order also across overlapping lists, and so across groups.
 
-Each multicast goes to some members of the view. It names its direct predecessors and where they may not have been
-delivered yet. A destination delivers the message when it has delivered those that were sent to it. A multicast also
-carries the unstable messages that its destinations may lack, so that no message survives a crash without its causes.
+Each multicast goes to some members of the view. It names its direct predecessors, and for each of them the destinations
+that may not have delivered it yet. A member's *context* is the set of such entries that its next multicast will name. A
+destination delivers a message when it has delivered those of its predecessors that were sent to it.
+
+For example, A multicasts x to B and C. B delivers x, and multicasts m to C and D. Then m names x for C, so C delivers x
+first, while D waits for nothing. If A crashed before x reached C, D would deliver m and C never could. So a multicast
+also piggybacks the unstable messages that its destinations may lack, and no message survives without its causes.
+
+A message is *stable* when all its destinations are known to have delivered it. An *epoch* is the part of a view between
+two GBCASTs; without ``gbcast``, each view has only one.
 
 A member names and carries only messages that it holds because they are not stable, so both are bounded. It begins no
 further multicast while ``UNSTABLE_MAX`` of its own, or ``UNSTABLE_BYTES_MAX``, are not known to be stable.
@@ -50,8 +57,8 @@ from vsync.wire.sizes import weight
 
 Predecessors = frozenset[Predecessor]
 
-ACKNOWLEDGE = "acknowledge"
-ACKNOWLEDGE_MS = (10, 40)  # after a delivery
+ACKNOWLEDGE = "acknowledge"  # the name of the only timer
+ACKNOWLEDGE_MS = (10, 40)  # the least and the greatest delay between a delivery and its acknowledgement
 ACKNOWLEDGE_SITES = 8  # a view with more members is large.  Spec: CbcastLists!Few
 KINDS = ("cbcast",)
 
@@ -66,11 +73,11 @@ _ID = attrgetter("id")
 
 @frozen(kw_only=True)
 class Request:
-    """A multicast that waits to begin: its content, its destinations (None for the whole view), its kind."""
+    """A multicast that waits to begin."""
 
-    payload: Content
-    to: frozenset[Address] | None
-    kind: Primitive
+    payload: Content  # what the destinations deliver
+    to: frozenset[Address] | None  # the destinations; None for the whole view
+    kind: Primitive  # the order in which it is delivered
 
 
 def in_order(messages: Iterable[Message]) -> list[Message]:
@@ -79,12 +86,15 @@ def in_order(messages: Iterable[Message]) -> list[Message]:
 
 
 def covered(context: Iterable[Predecessor], to: frozenset[Address]) -> list[Predecessor]:
-    """The context without these destinations, where a later message stands in for it.  Spec: CbcastLists!Covered."""
+    """Remove these destinations from each entry of the context.  Spec: CbcastLists!Covered.
+
+    A new message goes to them, and waits there for these entries. So later messages need to name only the new one.
+    """
     return [Predecessor(id=y.id, to=y.to - to, number=y.number) for y in context]
 
 
 def beyond(context: Iterable[Predecessor], to: frozenset[Address]) -> Predecessors:
-    """What is left of the context then.  Spec: CbcastLists!Beyond."""
+    """Return ``covered`` without the entries that have no destination left.  Spec: CbcastLists!Beyond."""
     return frozenset(x for x in covered(context, to) if x.to)
 
 
@@ -94,7 +104,7 @@ def predecessor(m: Message) -> Predecessor:
 
 
 def behind(context: Iterable[Predecessor], m: Message) -> Predecessors:
-    """The context after a message has been added to it.  Spec: CbcastLists!Behind."""
+    """Return the context of a sender after it has multicast m.  Spec: CbcastLists!Behind."""
     return beyond(context, m.to) | {predecessor(m)}
 
 
@@ -108,6 +118,8 @@ def merged(one: Iterable[Predecessor], other: Iterable[Predecessor]) -> Predeces
     both: dict[MessageId, Predecessor] = {}
     for x in (*one, *other):
         y = both.get(x.id, x)
+        # The intersection is enough: a destination that is missing from one entry has delivered the message, or waits
+        # for it through another entry.
         both[x.id] = Predecessor(id=x.id, to=x.to & y.to, number=max(x.number, y.number))
     return frozenset(x for x in both.values() if x.to)
 
@@ -123,7 +135,7 @@ class CbcastListsMachine(FlushMachine):
         recording: Whether each action adds a record of itself to its effects.
     """
 
-    kinds: tuple[str, ...] = KINDS
+    kinds: tuple[str, ...] = KINDS  # the kinds of multicast that `multicast` accepts
 
     __slots__ = (
         "closing", "context", "epoch", "flush_tickets", "heard", "large", "lent", "outgoing", "reached", "sent", "time",
@@ -132,19 +144,23 @@ class CbcastListsMachine(FlushMachine):
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
-        self.time: dict[Address, int] = {}
-        self.context: Predecessors = frozenset()
+        self.time: dict[Address, int] = {}  # by sender: the number of its last multicast that was delivered here
+        self.context: Predecessors = frozenset()  # what the next multicast of this member must wait for, and where
+        # What this member knows of the `time` of each other member. Its own entry is what it has acknowledged.
         self.heard: dict[Address, dict[Address, int]] = {}
-        self.lent: dict[Address, set[MessageId]] = {}  # by the member that has to be told; no entry is empty
-        self.epoch = 0
-        self.closing = False
-        self.large = False  # Spec: CbcastLists!Large
-        # The rest are no variables of the specification.
+        # In a large view: the messages of which each member got a copy from this one, and must be told when they are
+        # stable. No entry is empty.
+        self.lent: dict[Address, set[MessageId]] = {}
+        self.epoch = 0  # how many epochs of the installed view are over
+        self.closing = False  # whether it is closing the epoch for a GBCAST, and so begins no multicast
+        self.large = False  # whether the view has more than ACKNOWLEDGE_SITES members.  Spec: CbcastLists!Large
+        # The rest are not variables of the specification.
         self.reached: set[Address] = set()  # in a large view: the destinations of its multicasts in this epoch
-        self.sent = 0  # multicasts that have begun, over all views
-        self.outgoing: deque[Request] = deque()
-        self.flush_tickets: deque[tuple[int, int]] = deque()  # (ticket, number of the last multicast)
-        self.timer_set = False
+        self.sent = 0  # how many multicasts it has begun, over all views
+        self.outgoing: deque[Request] = deque()  # the multicasts that may not begin yet, oldest first
+        # The waiting calls of `flush`, oldest first: (ticket, number of the last multicast before the call).
+        self.flush_tickets: deque[tuple[int, int]] = deque()
+        self.timer_set = False  # whether the timer for an acknowledgement is running
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -168,6 +184,8 @@ class CbcastListsMachine(FlushMachine):
         if kind not in self.kinds:
             raise InputError(f"unknown kind of multicast {kind!r}: use one of {', '.join(self.kinds)}")
         wanted = None if to is None else frozenset(to)
+        # This shortcut only saves the trip through the queue. It needs an empty queue, or the message would overtake
+        # earlier ones of the same sender.
         if not self.outgoing and self.current and self.may_begin_now(kind, members := self._destinations(wanted)):
             return self.begin_request(kind, members, payload) + self.take_due_actions()
         self.outgoing.append(Request(payload=payload, to=wanted, kind=kind))
@@ -189,6 +207,8 @@ class CbcastListsMachine(FlushMachine):
 
     def take(self, q: Address, packet: Packet) -> list[ProcessEffect]:
         """Take a packet that has passed ``check``."""
+        # Without this, a late message of a failed sender could arrive after this member has sent its Flush, and it
+        # alone would deliver that message.
         if self.from_excluded(q, packet):
             return self.discard(q)
         return self.handle(q, packet) + self.take_due_actions()
@@ -210,6 +230,7 @@ class CbcastListsMachine(FlushMachine):
 
     def has_delivered(self, id: MessageId) -> bool:
         """Whether this member, a destination of the message, has delivered it.  Spec: CbcastLists!HasDelivered."""
+        # One number for each sender is enough, because a sender's messages are delivered in the order of their numbers.
         return self.time.get(id.sender, 0) >= id.number
 
     def delivered_at(self, q: Address, id: MessageId) -> bool:
@@ -219,15 +240,20 @@ class CbcastListsMachine(FlushMachine):
 
     def deliverable(self, m: Message) -> bool:
         """Whether everything that the message waits for here has been delivered.  Spec: CbcastLists!Deliverable."""
+        # A member also holds piggybacked copies that are not for it, and a flush may bring a message a second time.
         if self.who not in m.to or self.has_delivered(m.id):
             return False
         for x in m.stamp.after:
+            # A predecessor that is not addressed to this member is never delivered here, so to wait for it would block
+            # m forever.
             if self.who in x.to and not self.has_delivered(x.id):
                 return False
         return True
 
     def present(self, m: Message) -> bool:
         """Whether the message belongs to this member's view and epoch.  Spec: CbcastLists!Present."""
+        # A message may arrive before its view or epoch has begun here. Delivered at once, it would come before a view
+        # change or a GBCAST here, and after it at its sender.
         return m.view == self.current and m.stamp.epoch == self.epoch
 
     @property
@@ -260,15 +286,20 @@ class CbcastListsMachine(FlushMachine):
     def forgettable(self) -> set[MessageId]:
         """The messages that need not be held any longer.  Spec: CbcastLists!Forget."""
         stable = filter(self.stable, self.received.values())
+        # A stable message is kept while it may be the only source here for the ABCAST number of a message that it
+        # names. This member needs that number to order the other message, and its Flush must pass the number on.
         return {m.id for m in stable if not self.names_pending(m) and not self.names_number(m)}
 
     def pending(self, context: Iterable[Predecessor]) -> Predecessors:
-        """The context, without this member where it has delivered the message.  Spec: CbcastLists!Pending."""
+        """Remove this member from the entries whose message it has delivered.  Spec: CbcastLists!Pending."""
         left = [replace(y, to=y.to - {self.who}) if self.has_delivered(y.id) else y for y in context]
         return frozenset(x for x in left if x.to)
 
     def unforgotten(self, context: Iterable[Predecessor]) -> Predecessors:
-        """The context, without the messages that are not held any more.  Spec: CbcastLists!Unforgotten."""
+        """Remove the entries whose message is no longer held. It is stable, so nobody has to wait for it.
+
+        Spec: CbcastLists!Unforgotten.
+        """
         return frozenset(x for x in context if x.id in self.received)
 
     def context_after_multicast(self, m: Message) -> Predecessors:
@@ -287,11 +318,11 @@ class CbcastListsMachine(FlushMachine):
         return True
 
     def own(self) -> Collection[MessageId]:
-        """The multicasts of this member that it still holds."""
+        """Return the identifiers of this member's own multicasts that it still holds."""
         return [id for id in self.received if id.sender == self.who]
 
     def own_bytes(self) -> int:
-        """About how many bytes these have together."""
+        """Return the approximate size of those multicasts, in bytes."""
         return sum(weight(self.received[id].payload) for id in self.own())
 
     def held_back(self) -> bool:
@@ -303,15 +334,23 @@ class CbcastListsMachine(FlushMachine):
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
         """Whether this member's earlier multicasts allow one of this kind.  Spec: CbcastLists!Multicast."""
+        # A sender delivers its own CBCAST at once. It must not do so while an earlier ABCAST of its own still waits for
+        # delivery here, or it would deliver the two in the wrong order.
         return kind != "cbcast" or self.who not in to or self.settled()
 
     def carried(self, to: frozenset[Address]) -> tuple[Message, ...]:
         """The messages that a multicast to these destinations carries.  Spec: CbcastLists!Carried."""
         unstable = [m for m in self.received.values() if m.view == self.current and not self.stable(m)]
+        # If every unstable message is addressed to all these destinations, each of them waits for the same causes, and
+        # nothing needs to be carried. Otherwise all are carried, even undelivered ones: a copy that arrived without its
+        # own cause could block one survivor forever.
         return tuple(in_order(unstable)) if any(not to <= m.to for m in unstable) else ()
 
     def lending(self, m: Message, carried: Iterable[Message]) -> list[tuple[MessageId, Address]]:
-        """Who gets a copy of what with m, and must be told when it is stable.  Spec: CbcastLists!Lending."""
+        """Return a pair (message, member) for each copy that goes out with m, and whose stability must be reported.
+
+        Spec: CbcastLists!Lending.
+        """
         others = m.to - {self.who}
         return [(m.id, q) for q in others] + [(x.id, q) for x in carried for q in others - x.to - {x.id.sender}]
 
@@ -321,6 +360,8 @@ class CbcastListsMachine(FlushMachine):
 
     def to_tell(self) -> set[Address]:
         """The members of a large view for which there is news.  Spec: CbcastLists!TellStability."""
+        # There is news for the senders of messages that were delivered since the last report, and for the members that
+        # got a copy of a message that has since been forgotten here.
         unacknowledged = {q for q, _ in self.time.items() - self.heard[self.who].items() if q != self.who}
         return unacknowledged | {q for q, ids in self.lent.items() if not ids <= self.received.keys()}
 
@@ -362,6 +403,8 @@ class CbcastListsMachine(FlushMachine):
     @action("CbcastLists!ReceiveAcknowledgement")
     def receive_acknowledgement(self, q: Address, k: int, time: tuple[tuple[Address, int], ...]) -> list[ProcessEffect]:
         """Learn what q has delivered, unless the view is over; q may be in the next view already."""
+        # q reports each delivery only once. If a report from the next view were dropped, its messages might never
+        # become stable here. Numbers continue across views, so it is true in this view as well.
         if k >= self.current:
             self.hear(q, time)
         return []
@@ -382,9 +425,11 @@ class CbcastListsMachine(FlushMachine):
 
     @action("CbcastLists!ReceiveStability")
     def receive_stability(self, q: Address, k: int, number: int, stable: tuple[MessageId, ...]) -> list[ProcessEffect]:
-        """Learn that, unless the view is over: the destinations of a stable message have delivered it."""
+        """Learn how many of this member's messages q has delivered, and which of the copies from q are stable."""
         if k >= self.current:
             self.hear(q, ((self.who, number),))
+            # Stability is stored as deliveries by all destinations, so that a copy that arrives again is known as
+            # stable.
             for m in [self.received[id] for id in stable if id in self.received]:
                 for destination in m.to - {self.who}:
                     self.hear(destination, ((m.id.sender, m.id.number),))
@@ -440,9 +485,10 @@ class CbcastListsMachine(FlushMachine):
         self.time[m.id.sender] = m.id.number
 
     def hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
-        """Note that q has delivered at least so much.  Spec: CbcastLists!Latest."""
+        """Note that q has delivered each sender's messages up to the given number.  Spec: CbcastLists!Latest."""
         heard = self.heard.setdefault(q, {})
         for sender, number in time:
+            # The news may have come by another route first, and a late acknowledgement must not lower the count.
             if number > heard.get(sender, 0):
                 heard[sender] = number
 
@@ -453,6 +499,7 @@ class CbcastListsMachine(FlushMachine):
         view = self.advance()
         self.begin_epoch(0)
         self.forget_departed(before, view)
+        # Nobody keeps messages of the old view, so its deliveries need no acknowledgement.
         self.heard[self.who] = dict(self.time)
         self.large = len(view.members) > ACKNOWLEDGE_SITES
         return [InstallView(view=view)]
@@ -472,7 +519,10 @@ class CbcastListsMachine(FlushMachine):
                 numbers.pop(q, None)
 
     def forget_numbers(self, ids: Collection[MessageId] | None = None) -> None:
-        """Forget what is known of the numbers of these messages; here there are none.  Spec: Abcast!ForgetNumbers."""
+        """Do nothing. ``AbcastMachine`` overrides this to forget the numbers of these messages.
+
+        Spec: Abcast!ForgetNumbers.
+        """
 
     # -- Choosing the next action ---------------------------------------------------------------
 
@@ -506,6 +556,7 @@ class CbcastListsMachine(FlushMachine):
 
     def next_action(self) -> list[ProcessEffect] | None:
         """Take one enabled action and return its effects; return None if there is none."""
+        # Messages come first: installing a view drops the messages of the old one, delivered or not.
         if (taken := self.act_on_messages()) is not None:
             return taken
         if (taken := self.act_on_flush()) is not None:
@@ -518,6 +569,7 @@ class CbcastListsMachine(FlushMachine):
 
     def act_on_flush(self) -> list[ProcessEffect] | None:
         """Take a step of the flush, or else forget what is stable, if that is enabled."""
+        # Both tests of `blocked` only save work: a member that is not blocked awaits no view.
         if self.blocked and (k := self.to_confirm()) is not None:
             return self.confirm(k)
         if self.blocked and self.may_install():
@@ -554,6 +606,8 @@ class CbcastListsMachine(FlushMachine):
         effects: list[ProcessEffect] = []
         while self.current and self.flush_tickets:
             ticket, number = self.flush_tickets[0]
+            # The call waits while an earlier multicast is still queued, or is still held because a destination may lack
+            # it. Otherwise the caller could act on a message that a crash then loses.
             if self.sent < number or any(id.number <= number for id in self.own()):
                 break
             self.flush_tickets.popleft()
@@ -573,7 +627,7 @@ class CbcastListsMachine(FlushMachine):
         }
 
     def _destinations(self, to: frozenset[Address] | None) -> frozenset[Address]:
-        """Those of these addresses that are members; all members for None."""
+        """Return those of these addresses that are members of the view, or all members for None."""
         members = self._members[self.current]
         return members if to is None else to if to <= members else to & members
 

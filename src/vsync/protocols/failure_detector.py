@@ -48,7 +48,7 @@ from vsync.errors import LocalProtocolError
 from vsync.messages import Heartbeat, Unheard
 from vsync.types import Address
 
-BEAT = "heartbeat"
+BEAT = "heartbeat"  # the name of the only timer
 
 
 @frozen(kw_only=True)
@@ -84,12 +84,12 @@ class Estimator:
     the same intervals give the same estimate everywhere.
     """
 
-    eighths: int
-    quarters: int
+    eighths: int  # eight times the mean interval, in milliseconds
+    quarters: int  # four times its mean deviation, in milliseconds
 
     @classmethod
     def beginning(cls, interval_ms: int) -> Estimator:
-        """An estimator before its first interval: the expected interval, with half of it as the deviation."""
+        """Return a new estimator, which starts from the expected interval, with half of it as the deviation."""
         return cls(eighths=8 * interval_ms, quarters=2 * interval_ms)
 
     def learn(self, interval_ms: int) -> None:
@@ -141,20 +141,21 @@ class FailureDetectorMachine:
     """
 
     def __init__(self, who: Address, pace: Pace | None = None, *, recording: bool = False) -> None:
-        self.who = who
-        self.pace = pace or Pace()
-        self.apart = 2 * self.pace.period_ms  # how far apart silences may begin to count as one
-        self.recording = recording
-        self.view: tuple[Address, ...] = ()
-        self.non_voters: frozenset[Address] = frozenset()
-        self.suspected: set[Address] = set()
-        self.blamed: set[Address] = set()
+        self.who = who  # the address of this site
+        self.pace = pace or Pace()  # the heartbeat interval and the bounds of the timeouts
+        # Silences that begin within so many milliseconds count as one; a shorter gap is no silence at all.
+        self.apart = 2 * self.pace.period_ms
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.view: tuple[Address, ...] = ()  # the sites of its view, oldest first, including this one
+        self.non_voters: frozenset[Address] = frozenset()  # those of them that do not count towards a majority
+        self.suspected: set[Address] = set()  # the sites that it suspects
+        self.blamed: set[Address] = set()  # those of them that it suspects because of a partial or one-way partition
         self.unheard: dict[Address, tuple[Address, ...]] = {}  # whom each site last reported as unheard
         self.told_ms: dict[Address, int] = {}  # when each other site reported that
         self.mute: dict[Address, int] = {}  # for how many heartbeats a site has been heard, and has answered nothing
-        self.records: dict[Address, Record] = {}
-        self.now_ms = 0
-        self.due_ms: int | None = None  # when the timer fires
+        self.records: dict[Address, Record] = {}  # what it knows of each other site of the view
+        self.now_ms = 0  # the time of the latest input
+        self.due_ms: int | None = None  # when the timer is due; None before the first view
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -171,11 +172,12 @@ class FailureDetectorMachine:
         self._advance_clock(now_ms)
         self.non_voters = frozenset(non_voters)
         effects = self._watch(sites)
+        # The timer is set with the first view, and from then on sets itself again.
         return effects if self.due_ms is not None else [*effects, self._set_timer()]
 
     def heard(self, site: Address, now_ms: int) -> list[FailureDetectorEffect]:
         """Note that a packet has arrived from a site: a heartbeat, or any other packet."""
-        if now_ms != self.now_ms:
+        if now_ms != self.now_ms:  # the test only saves work
             self._advance_clock(now_ms)
         return self._attend(site)
 
@@ -191,6 +193,7 @@ class FailureDetectorMachine:
     def told(self, site: Address, unheard: tuple[Address, ...], now_ms: int) -> list[FailureDetectorEffect]:
         """Learn which sites another site does not hear."""
         self._advance_clock(now_ms)
+        # A report from outside the view is ignored, so that an excluded site cannot get others blamed.
         if site in self.records:
             self.unheard[site], self.told_ms[site] = unheard, now_ms
         return self._update_blame()
@@ -202,6 +205,7 @@ class FailureDetectorMachine:
         """
         if not sites and not self.mute:
             return
+        # A site that is not heard either is left to its timeout. One that answers again starts from 0.
         heard = [site for site in sites if site in self.records and self.silence(site) <= self.apart]
         self.mute = {site: self.mute.get(site, 0) + 1 for site in heard}
 
@@ -247,8 +251,10 @@ class FailureDetectorMachine:
         return all(self.silence(site) > self.apart for site in self.records)
 
     def due(self) -> tuple[Address, ...]:
-        """The sites to suspect.  Spec: FailureDetector!Due."""
+        """Return the sites that must be suspected now.  Spec: FailureDetector!Due."""
         late = tuple(filter(self.overdue, self.records))
+        # A site that hears nobody is probably cut off itself. If it suspected only the one that it has missed longest,
+        # the others could later receive and complete its proposal to exclude that healthy site.
         if late and self.hears_nobody() and len(late) + len(self.suspected) < len(self.records):
             return ()
         return late and tuple(site for site in late if all(other in late for other in self.silent_with(site)))
@@ -256,8 +262,11 @@ class FailureDetectorMachine:
     def excused_by(self, site: Address) -> tuple[Address, ...]:
         """The sites that are excused when this one is heard.  Spec: FailureDetector!Excused."""
         silence = self._capped(site)
+        # That was only the gap between two heartbeats. If it excused others, every heartbeat could restart the timeout
+        # of a crashed site.
         if silence <= self.apart:
             return ()
+        # The network may just have come back, and the heartbeats of the others may be a moment behind.
         return tuple(
             other
             for other in self.watched
@@ -266,31 +275,36 @@ class FailureDetectorMachine:
 
     def all_silent_with(self, site: Address) -> bool:
         """Whether all other watched sites were silent with this one.  Spec: FailureDetector!AllSilentWith."""
+        # With a single peer there is no telling an outage from a slow site, so its timeout must adapt.
         return 1 < len(self.records) == 1 + len(self.excused_by(site))
 
     def trusted_by(self, site: Address) -> tuple[Address, ...]:
         """The sites that are trusted again when this one is heard.  Spec: FailureDetector!Trusted."""
+        # A blamed site is heard all along, so a packet from it proves nothing.
         return tuple(other for other in (site, *self.excused_by(site)) if other in self.suspected - self.blamed)
 
     def missed(self) -> tuple[Address, ...]:
         """The sites that this one has not heard for two timeouts. Without a majority, it reports nothing new."""
+        # A site in a minority is probably the one that is cut off, and its report would get healthy sites blamed.
         if 2 * (len(self.view) - len(self.suspected)) <= len(self.view):
             return self.unheard.get(self.who, ())
         return tuple([site for site, of in self.records.items() if self.now_ms - of.since_ms >= 2 * of.timeout])
 
     def to_blame(self) -> tuple[Address, ...]:
         """The sites to exclude: the unresponsive ones, and one of two that cannot reach each other."""
+        # The pairs (reporter, unheard site).
         told = [(site, other) for site in self.told_ms for other in self.unheard[site] if other in self.view]
         blamed = {max(pair, key=self.dispensability) for pair in told if self.confirmed(*pair)} | self.unresponsive()
         return tuple(site for site in self.watched if site in blamed)
 
     def dispensability(self, site: Address) -> tuple[bool, int]:
-        """Which of two sites to exclude: a non-voter before a voter, and then the younger."""
+        """Return the sort key by which one of two sites is excluded: a non-voter before a voter, then the younger."""
         return site in self.non_voters, self.view.index(site)
 
     def unresponsive(self) -> set[Address]:
-        """The sites that have answered nothing for two timeouts; if half of the voters have, this one is at fault."""
+        """Return the sites that are heard, but have answered nothing for two timeouts."""
         mute = {site for site in self.mute if self.muted_ms(site) >= 2 * self.records[site].timeout}
+        # If that is half of the voters or more, it is more likely that this site's own packets are lost.
         return mute if 2 * len(mute - self.non_voters) < len(self.view) - len(self.non_voters) else set()
 
     def confirmed(self, site: Address, other: Address) -> bool:
@@ -316,10 +330,12 @@ class FailureDetectorMachine:
 
     def heard_as(self, site: Address) -> Address | None:
         """The watched site that a packet from this site shows to be alive, if any.  Spec: FailureDetector!HeardAs."""
+        # Only that very incarnation counts. A packet of its successor must not keep a crashed site trusted.
         return site if site in self.records else None
 
     def least(self, broken: int) -> int:
         """The shortest timeout for a site that was heard again after such a silence.  Spec: FailureDetector!Least."""
+        # A quarter more than the silence, so that the same silence never leads to a second wrong suspicion.
         longer, pace = broken + broken // 4 + 1, self.pace
         return pace.floor_ms if longer < pace.floor_ms else min(longer, pace.cap_ms)
 
@@ -332,6 +348,7 @@ class FailureDetectorMachine:
         """How long this site itself was paused: how late its timer is.  Spec: FailureDetector!Measures."""
         if self.due_ms is None or now_ms <= self.due_ms:
             return 0
+        # The time before the latest input has been accounted for already.
         late = now_ms - max(self.due_ms, self.now_ms)
         return late if late > self.pace.slack_ms else 0
 
@@ -395,6 +412,7 @@ class FailureDetectorMachine:
     def _blame(self, Q: tuple[Address, ...]) -> list[FailureDetectorEffect]:
         """Suspect the sites Q because of a partial partition, and trust those that are no longer blamed."""
         released = [t for t in self.watched if t in self.blamed and t not in Q]
+        # A site that is no longer blamed stays suspected if it has timed out meanwhile, or its crash would be missed.
         trusted = [t for t in released if self.waited(t) < self.records[t].timeout]
         new = [t for t in Q if t not in self.suspected]
         self.blamed = set(Q)
@@ -426,14 +444,15 @@ class FailureDetectorMachine:
         return self._trust(alive) if self.suspected and self.trusted_by(alive) else self._hear(alive)
 
     def _capped(self, site: Address) -> int:
-        """The silence of a site; beyond the longest timeout, all silences are alike."""
+        """Return the silence of a site, counting all silences beyond the longest timeout as equal."""
         return min(self.silence(site), self.pace.cap_ms + 1)
 
     def _end_silence(self, site: Address) -> None:
         """Adapt the timeout of a site that was heard from, and excuse others.  Spec: FailureDetector!Broken."""
         record, now_ms = self.records[site], self.now_ms
         silence_ms, interval_ms = now_ms - record.heard_ms, now_ms - record.since_ms
-        excused = self.excused_by(site) if silence_ms > self.apart else ()
+        excused = self.excused_by(site) if silence_ms > self.apart else ()  # the test only saves work
+        # An outage says nothing about this peer's speed. If it raised the timeout, later crashes would be found slowly.
         if not excused or not self.all_silent_with(site):
             if interval_ms > record.longest:
                 record.longest = interval_ms
@@ -454,6 +473,7 @@ class FailureDetectorMachine:
             raise LocalProtocolError(f"time went backwards, from {self.now_ms} ms to {now_ms} ms")
         slept_ms = self.slept_ms(now_ms)
         self.now_ms = now_ms
+        # All times move forward by the pause. Otherwise a site that was suspended would wake up and suspect everyone.
         if slept_ms:
             assert self.due_ms is not None
             self.due_ms += slept_ms  # so that the delay is counted only once
@@ -464,11 +484,13 @@ class FailureDetectorMachine:
                 record.back_ms += slept_ms
 
     def _set_timer(self) -> SetTimer:
+        """Return the timer for the next heartbeat, and note when it is due."""
         period = self.pace.period_ms
         self.due_ms = self.now_ms + period
         return SetTimer(timer=BEAT, min_ms=period, max_ms=period)
 
     def _new_record(self) -> Record:
+        """Return the record of a site that has just entered the view, which counts as heard now."""
         estimator = Estimator.beginning(self.pace.period_ms)
         now_ms, timeout = self.now_ms, self.least(0)
         return Record(heard_ms=now_ms, since_ms=now_ms, back_ms=now_ms, estimator=estimator, timeout=timeout)

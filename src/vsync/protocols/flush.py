@@ -7,7 +7,10 @@ The site tells a process of the agreed views one after the other. When a process
 3. installs the views up to k when it has ``Ready(k)`` from all of them.
 
 If another member fails meanwhile, view k may never complete. Then view k + 1 does, and its flush includes that of k.
-The head of the TLA+ module says why there are two rounds.
+
+Why the second round? After step 1 alone, A might have every Flush while its own is still in flight. A would deliver a
+message m that only it holds, and install k. If A were then excluded by view k + 1, the others would ignore its Flush,
+and pass through view k without m. A's peers send ``Ready(k)`` only when they have its Flush, and so have m.
 
 The class holds the part of a process's state that the flush needs. The protocol above it decides what is delivered,
 and calls ``advance`` to install the next view. In a site that protocol is ``cbcast_lists``, with ``abcast`` and
@@ -31,6 +34,7 @@ from vsync.messages import Data, Flush, Message, Packet, Ready, messages_in
 from vsync.types import Address, MessageId, View
 
 Mark = tuple[Address, int]
+"""``(q, k)``: process q has taken some step of the flush for view k."""
 
 _ID = attrgetter("id")
 
@@ -49,16 +53,17 @@ class FlushMachine:
     )  # fmt: skip
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
-        self.who = who
-        self.recording = recording
-        self.views: dict[int, View] = {}
-        self.known = 0
-        self.current = 0
+        self.who = who  # the address of this process
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.views: dict[int, View] = {}  # by number: the installed view, and the later ones that it was told of
+        self.known = 0  # the number of the last view that it was told of; 0 before the first
+        self.current = 0  # the number of the view that it has installed; 0 before the first
+        # The messages that it holds, of the installed view or a later one, whether or not it has delivered them.
         self.received: dict[MessageId, Message] = {}
-        self.flushes: set[Mark] = set()
-        self.readies: set[Mark] = set()
-        self._members: dict[int, frozenset[Address]] = {}
-        self._continuing: dict[int, tuple[Address, ...]] = {}
+        self.flushes: set[Mark] = set()  # (q, k): it has Flush(k) from q, or is q and has sent it
+        self.readies: set[Mark] = set()  # (q, k): it has Ready(k) from q, or is q and has sent it
+        self._members: dict[int, frozenset[Address]] = {}  # the members of each of `views`, as a set for quick lookup
+        self._continuing: dict[int, tuple[Address, ...]] = {}  # for each of `views`: its members that are not joiners
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -73,6 +78,9 @@ class FlushMachine:
 
     def from_excluded(self, q: Address, packet: Packet) -> bool:
         """Whether the latest view that this process was told of excludes the sender.  Spec: Flush!FromExcluded."""
+        # Such packets are dropped. Otherwise a late message of a failed sender could reach this process after it has
+        # sent its Flush, and it alone would deliver that message. A packet of a view that this process has not been
+        # told of is kept, since its sender may be a joiner.
         return packet.view <= self.known and q not in self._members[self.known]
 
     def genuine(self, q: Address, packet: Packet) -> bool:
@@ -89,6 +97,7 @@ class FlushMachine:
         """Whether a member q of the packet's view may send it.  Spec: Flush!Genuine."""
         match packet:
             case Data():
+                # A member multicasts only in its own name.
                 return packet.message.id.sender == q and self.are_of_its_view(packet)
             case Flush():
                 return self.are_of_earlier_views(packet)
@@ -113,6 +122,8 @@ class FlushMachine:
     @property
     def blocked(self) -> bool:
         """Whether multicasts must wait, because the next view is not installed yet.  Spec: Flush!Blocked."""
+        # A message is delivered in the view in which it was multicast. One that began after this process had sent its
+        # Flush would be in no Flush, and could reach the others after they have left the view.
         return not 0 < self.current == self.known
 
     def has_flushes(self, k: int) -> bool:
@@ -125,11 +136,14 @@ class FlushMachine:
 
     def may_install(self) -> bool:
         """Whether the flush of some later view is complete.  Spec: Flush!MayInstall."""
+        # Any awaited view will do. If a member of view k fails, k may never complete, and k + 1 completes for both.
         return any(map(self.has_readies, self._awaited()))
 
     def to_confirm(self) -> int | None:
         """A view for which the process may send ``Ready`` now, if there is one.  Spec: Flush!Confirm."""
         for k in self._awaited():
+            # Ready promises that this process has all that any survivor held, so it must wait for every Flush. If it
+            # were sent earlier, another member could install the view with a message that this one never gets.
             if (self.who, k) not in self.readies and self.who in self.continuing(k) and self.has_flushes(k):
                 return k
         return None
@@ -142,7 +156,7 @@ class FlushMachine:
 
     @action("Flush!Receive")
     def receive(self, q: Address, message: Message, carried: tuple[Message, ...] = ()) -> list[ProcessEffect]:
-        """Take a message from its sender q, with the other messages that it carries."""
+        """Hold a message from its sender q, and the other messages that are piggybacked on it."""
         self.hold((*carried, message))
         return []
 
@@ -163,16 +177,20 @@ class FlushMachine:
         self.views[k] = view
         self._members[k] = frozenset(view.members)
         self._continuing[k] = continuing
+        # A joiner has no messages of the old view, and nobody waits for its Flush.
         if self.who not in continuing:
             return []
         self.flushes.add((self.who, k))
+        # This includes messages of views that are not installed here yet. Their senders may have installed such a view,
+        # multicast in it, and crashed.
         unstable = tuple(m for _, m in sorted(self.received.items()) if m.view < k)
         return self.send(continuing, Flush(view=k, unstable=unstable))
 
     @action("Flush!ReceiveFlush")
     def receive_flush(self, q: Address, k: int, unstable: tuple[Message, ...]) -> list[ProcessEffect]:
-        """Take ``Flush(k)`` from q, with all messages that q held."""
+        """Hold the messages in q's ``Flush(k)``, and note that it has arrived."""
         self.hold(unstable)
+        # Nothing reads a mark for a view that is already installed.
         if k > self.current:
             self.flushes.add((q, k))
         return []
@@ -183,11 +201,12 @@ class FlushMachine:
         assert self.has_flushes(k)
         assert (self.who, k) not in self.readies
         self.readies.add((self.who, k))
+        # Joiners get it too: they send no Ready, but wait for those of the others.
         return self.send(self.views[k].members, Ready(view=k))
 
     @action("Flush!ReceiveReady")
     def receive_ready(self, q: Address, k: int) -> list[ProcessEffect]:
-        """Take ``Ready(k)`` from q."""
+        """Note that q has sent ``Ready(k)``."""
         if k > self.current:
             self.readies.add((q, k))
         return []
@@ -209,8 +228,10 @@ class FlushMachine:
     def advance(self) -> View:
         """Install the next view and forget the old one.  Spec: Flush!Advance."""
         assert self.may_install()
+        # Views are installed one at a time, even if only a later flush is complete. A joiner begins with its first.
         k = self.current + 1 if self.current else min(self.views)
         self.current = k
+        # Every survivor has the messages of the old view now, so no later flush needs to carry them.
         self.keep(m for m in self.received.values() if m.view >= k)
         self.flushes = {mark for mark in self.flushes if mark[1] > k}
         self.readies = {mark for mark in self.readies if mark[1] > k}
@@ -222,12 +243,13 @@ class FlushMachine:
     def hold(self, messages: Iterable[Message]) -> None:
         """Add these messages to those held, unless their view is over.  Spec: Flush!Holding."""
         for message in messages:
+            # A message is delivered only in its own view, so a late copy from an earlier view is of no use.
             if message.view >= self.current:
                 self.store(message)
 
     def send(self, to: tuple[Address, ...], packet: Packet) -> list[ProcessEffect]:
         """Send a packet to these processes, but not to this one.  Spec: Flush!SendTo."""
-        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to
+        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to  # the test only saves a copy
         return [Send(to=others, packet=packet)] if others else []
 
     def store(self, message: Message) -> None:
@@ -265,9 +287,11 @@ class FlushMachine:
     def _have_all(self, marks: set[Mark], k: int) -> bool:
         """Whether there is a mark for view k of each member that continues into it."""
         continuing = self._continuing[k]
+        # The comparison of the lengths only saves work.
         return len(marks) >= len(continuing) and marks.issuperset(zip(continuing, repeat(k)))
 
     def _awaited(self) -> range:
         """The views that the process was told of and has not installed, latest first."""
+        # A joiner has installed nothing, and awaits all the views that it was told of.
         first = self.current + 1 if self.current else min(self.views, default=1)
         return range(self.known, first - 1, -1)

@@ -1,16 +1,19 @@
 """GBCAST: a multicast that is ordered relative to every other multicast.
 
-A view is divided into epochs, and a GBCAST ends one. Its sender stops multicasting and sends the other members every
-message that it holds; each of them does the same. A member that has heard from all announces that it has everything. A
-member that has received this announcement from all delivers the remaining messages of the epoch, then the GBCASTs, and
-begins the next epoch. If a member fails meanwhile, the flush of the next view completes the epoch.
+A view is divided into epochs, and a GBCAST ends one. The steps are those of a flush, without a change of view:
 
-In a large view, only a GBCAST goes to all. Another member hands its messages over just to those to whom it has sent
-something in the epoch. When they have taken them, it tells the oldest member, which tells all when all have done so. So
-the work of a member for a GBCAST depends on whom it talks to, and not on the size of the view.
+1. *Close.* The sender stops multicasting, and sends the other members every message that it holds. Each of them does
+   the same.
+2. *Settle.* A member that has heard from all announces that it has everything.
+3. *End.* A member that has this announcement from all delivers the remaining messages of the epoch, then the GBCASTs,
+   and begins the next epoch.
 
-Whoever has something to multicast begins it before it closes the next epoch. So a member that makes one GBCAST after
-the other does not keep the others from multicasting.
+If a member fails meanwhile, the flush of the next view completes the epoch.
+
+In a large view, only the GBCAST itself goes to all. Each other member *hands over* its messages just to those to whom
+it has sent something in the epoch. When they have acknowledged that, it settles, and tells only the oldest member, the
+*gatherer*. The gatherer tells everyone when all have settled. So the work of a member for a GBCAST depends on whom it
+talks to, and not on the size of the view.
 
 Spec: Gbcast (over Abcast, CbcastLists and Flush).
 Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of Failures, 1987.
@@ -28,6 +31,8 @@ from vsync.protocols.abcast import AbcastMachine
 from vsync.types import Address, MessageId
 
 Mark = tuple[Address, int, int]
+"""``(q, k, e)``: member q has closed, or has settled, epoch e of view k."""
+
 EpochPacket = Close | Settled | Handover | Taken | AllSettled
 
 
@@ -43,12 +48,13 @@ class GbcastMachine(AbcastMachine):
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
+        # Who has sent this member what it holds of an epoch; its own mark says that it has done so too.
         self.closes: set[Mark] = set()
-        self.settles: set[Mark] = set()
-        self.awaited: set[Address] = set()
+        self.settles: set[Mark] = set()  # who is known to have settled an epoch
+        self.awaited: set[Address] = set()  # in a large view: who has yet to acknowledge this member's handover
         self.is_kept_open = False  # whether the layer above has a multicast to begin before the epoch closes
-        self._marks: frozenset[Mark] = frozenset()  # those of all members for this epoch.  Spec: Gbcast!Mark
-        self._own: Mark = (who, 0, 0)
+        self._marks: frozenset[Mark] = frozenset()  # the marks of all members for this epoch.  Spec: Gbcast!Mark
+        self._own: Mark = (who, 0, 0)  # this member's own mark for this epoch
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -59,7 +65,7 @@ class GbcastMachine(AbcastMachine):
     def allow_close(self) -> list[ProcessEffect]:
         """Close the epoch if others are closing it: the layer above has begun what it could."""
         self.is_kept_open = False
-        return self.take_due_actions() if self.to_close() else []
+        return self.take_due_actions() if self.to_close() else []  # the test only saves work
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -68,12 +74,16 @@ class GbcastMachine(AbcastMachine):
         return self.large and self.views[self.current].members[0] == self.who
 
     def listeners(self) -> tuple[Address, ...]:
-        """Whom this member tells that it has settled.  Spec: Gbcast!Listeners."""
+        """Return the members that this one tells when it has settled.  Spec: Gbcast!Listeners."""
         members = self.views[self.current].members
         return members[:1] if self.large else members
 
     def contacts(self) -> frozenset[Address]:
-        """To whom this member of a large view has sent something that may matter.  Spec: Gbcast!Contacts, or more."""
+        """Return the members to which this one must hand over in a large view.  Spec: Gbcast!Contacts, or more.
+
+        They are the destinations of its multicasts in this epoch, and the senders for which it has proposed a number.
+        That may be more than the specification requires, since a real member cannot see what is in flight.
+        """
         return frozenset(self.reached.union([id.sender for id in self.proposals]) - {self.who})
 
     def may_send(self, q: Address, packet: Packet) -> bool:
@@ -89,26 +99,31 @@ class GbcastMachine(AbcastMachine):
         return not self.closes.isdisjoint(self._marks) and not self.frozen
 
     def has_begun(self) -> bool:
-        """Whether this member has begun what it was to multicast while it could not.  Spec: Gbcast!HasBegun."""
+        """Whether this member has begun the multicasts that were waiting, as far as it can.  Spec: Gbcast!HasBegun."""
+        # A member joins in closing an epoch only after that. Otherwise one that sends GBCASTs back to back could keep
+        # the others from ever multicasting.
         return not self.is_kept_open and not self.may_begin_next()
 
     def may_settle(self) -> bool:
-        """Whether all members have sent their messages; in a large view, taken its own.  Spec: Gbcast!MaySettle."""
+        """Whether this member may announce that it has settled the epoch.  Spec: Gbcast!MaySettle."""
         if not self.closing or (self.awaited if self.large else not self.closes >= self._marks):
             return False
         return self._own not in self.settles and not self.blocked
 
     def all_settled(self) -> bool:
         """Whether every member has settled, so that all have their messages.  Spec: Gbcast!AllSettled."""
+        # Before the first view there are no marks, and the comparison alone would be true.
         return self.settles >= self._marks and self.current > 0
 
     def closed(self) -> bool:
         """Whether all remaining members have the same messages of the epoch.  Spec: Gbcast!Closed."""
+        # A failed member never settles, so a complete flush must close the epoch too.
         return self.all_settled() or (self.current > 0 and self.blocked and self.may_install())
 
     def gbcasts(self) -> list[Message]:
         """The GBCASTs of the epoch, that of the oldest sender first.  Spec: Gbcast!Gbcasts, InTurn."""
         held = [m for m in self.received.values() if m.stamp.kind == "gbcast" and self.present(m)]
+        # All members sort alike, so that concurrent GBCASTs are delivered in one order everywhere.
         return sorted(held, key=lambda m: self.place(0, 0, m)) if len(held) > 1 else held
 
     def beginnings(self) -> bool:
@@ -119,8 +134,11 @@ class GbcastMachine(AbcastMachine):
         """Whether only the GBCASTs of the epoch are left to deliver.  Spec: Gbcast!End."""
         return (
             self.closed()
+            # Every other message of the epoch comes before its GBCASTs, at every destination.
             and not self.ready()
             and self.next_of_rest() is None
+            # After a flush, an epoch ends only if there is a GBCAST to deliver, or a message shows that another member
+            # has begun the next epoch. That message could not be delivered here otherwise.
             and (self.all_settled() or bool(self.gbcasts()) or self.beginnings())
         )
 
@@ -139,6 +157,7 @@ class GbcastMachine(AbcastMachine):
         )
         self.sent = n
         self.store(m)
+        # The whole view must close the epoch, even if the GBCAST is addressed to only a part of it.
         return [RecordMulticast(message=m), *self._tell_all(self.views[self.current].members)]
 
     @action("Gbcast!Close")
@@ -157,13 +176,13 @@ class GbcastMachine(AbcastMachine):
 
     @action("Gbcast!ReceiveClose")
     def receive_close(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> list[ProcessEffect]:
-        """Take all messages that q holds."""
+        """Hold the messages that q has sent as it closes an epoch."""
         self._gather(q, k, e, messages)
         return []
 
     @action("Gbcast!ReceiveHandover")
     def receive_handover(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> list[ProcessEffect]:
-        """Take all messages that q holds, and say so."""
+        """Hold the messages that q hands over, and acknowledge them at once, in whatever epoch this member is."""
         self._gather(q, k, e, messages)
         return self.send((q,), Taken(view=k, epoch=e))
 
@@ -190,6 +209,8 @@ class GbcastMachine(AbcastMachine):
     @action("Gbcast!ReceiveAllSettled")
     def receive_all_settled(self, q: Address, k: int, e: int) -> list[ProcessEffect]:
         """Learn from the gatherer that all members have settled."""
+        # A late announcement about an earlier view must not end the present epoch, which the others may not have
+        # settled.
         if (k, e) == (self.current, self.epoch):
             self.settles |= self._marks
         return []
@@ -206,11 +227,13 @@ class GbcastMachine(AbcastMachine):
         """Deliver the GBCASTs, forget the epoch, and begin the next. The gatherer says that all have settled."""
         assert self.may_end()
         told: list[ProcessEffect] = []
+        # If a flush has closed the epoch, not all have settled, and the gatherer must not say that they have.
         if self.gathers() and self.all_settled():
             told = self.send(self.views[self.current].members, AllSettled(view=self.current, epoch=self.epoch))
         mine = [m for m in self.gbcasts() if self.who in m.to]
         for m in mine:
             self.time[m.id.sender] = max(self.time.get(m.id.sender, 0), m.id.number)
+        # All members forget the epoch as they end it, so its deliveries need no acknowledgement.
         self.keep([*filterfalse(self.present, self.received.values())])
         self.heard[self.who] = dict(self.time)
         self.begin_epoch(self.epoch + 1)
@@ -276,9 +299,10 @@ class GbcastMachine(AbcastMachine):
     # -- Parts of actions -----------------------------------------------------------------------
 
     def _tell_all(self, to: tuple[Address, ...]) -> list[ProcessEffect]:
-        """Close the epoch, and tell these members all that is held.  Spec: Gbcast!TellAll."""
+        """Close the epoch, and send these members all held messages of the view.  Spec: Gbcast!TellAll."""
         self.closing = True
         self.closes.add(self._own)
+        # The GBCAST alone would not do: on a network that reorders, it could overtake a message of its own epoch.
         held = tuple(self.held(self.current))
         if not self.large:
             return self.send(to, Close(view=self.current, epoch=self.epoch, messages=held))
@@ -286,7 +310,8 @@ class GbcastMachine(AbcastMachine):
         return self.send(to, Handover(view=self.current, epoch=self.epoch, messages=held))
 
     def _gather(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> None:
-        """Take what q holds as it closes an epoch.  Spec: Gbcast!Gather."""
+        """Hold the messages that q has sent as it closes an epoch, and note that it has.  Spec: Gbcast!Gather."""
+        # Epochs are counted from 0 in each view, so a message of a later view is kept whatever its epoch.
         self.hold([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch])
         self.closes.add((q, k, e))
 
@@ -294,8 +319,9 @@ class GbcastMachine(AbcastMachine):
         """Reset what lasts for one epoch only, and keep only the marks of this epoch and of later ones."""
         super().begin_epoch(epoch)
         k, e = self.current, self.epoch
+        # A quicker member may already have closed the new epoch. It says so only once, so its mark must be kept.
         for marks in (self.closes, self.settles):
-            marks -= self._marks
+            marks -= self._marks  # only saves work: the next statement would remove these too
             if marks:
                 marks -= {mark for mark in marks if mark[1:] < (k, e)}
         self.awaited.clear()

@@ -38,50 +38,58 @@ VOUCHES_MAX: Final = 8
 """Up to this many fragments may be queued for a stalled peer that still gets vouches: its latency may be high."""
 
 Sign = Literal["nothing", "beat", "probe", "vouch"]
+"""What a peer gets in one period: nothing, a bare heartbeat, one that it must acknowledge, or a vouch."""
 
 
 class Heartbeats:
-    """The heartbeats of one site. ``stalled`` are the peers that have left data unacknowledged for a period."""
+    """Decides which heartbeats one site sends, and which vouches it believes."""
 
     def __init__(self, detector: FailureDetectorMachine, links: Links) -> None:
-        self.detector = detector
-        self.links = links
-        self.stalled: set[Address] = set()
+        self.detector = detector  # read for the view and the silences, and told who does not answer
+        self.links = links  # read for what each peer has acknowledged
+        self.stalled: set[Address] = set()  # the peers that have left data unacknowledged for a whole period
         self.doubted: set[Address] = set()  # the sites to probe in the next period
-        self._periods = 0
-        self._acknowledged: dict[Address, int] = {}  # how much each peer had acknowledged a period ago
+        self._periods = 0  # how many periods have passed
+        # For each peer with unacknowledged data: how much it had acknowledged when the last period ended.
+        self._acknowledged: dict[Address, int] = {}
 
     def period_over(self) -> None:
         """Note who has not answered in this period, and tell the detector."""
         before = self._acknowledged
         self._acknowledged = {peer: link.acknowledged for peer, link in self.links.linked.items() if link.queue}
+        # A busy link always has something in flight, so only a peer that has made no progress counts.
         self.stalled = {peer for peer, number in self._acknowledged.items() if before.get(peer) == number}
         self.detector.unanswered(self.stalled)
         self._periods += 1
         view = self.detector.view
         if self._periods % TURN_PERIODS == 0 and len(view) > 1:
+            # The distance to the probed site goes round from 1 to n - 1, so each other site has its turn.
             ahead = 1 + self._periods // TURN_PERIODS % (len(view) - 1)
             self.doubt([view[(view.index(self.detector.who) + ahead) % len(view)]])
 
     def doubt(self, sites: Iterable[Address]) -> None:
-        """Find out whether these sites hear this one.  Spec: Heartbeats!Wait."""
+        """Probe these sites in the next period, to find out whether they hear this one.  Spec: Heartbeats!Wait."""
         self.doubted = self.detector.records.keys() & {*self.doubted, *sites}
 
     def sign(self, to: Address, link: LinkMachine | None) -> Sign:
-        """What this site gets in the current period, over this link.  Spec: Heartbeats!Round."""
+        """Decide what the peer ``to`` gets in the current period, over this link.  Spec: Heartbeats!Round."""
         detector = self.detector
         if to not in detector.records:
             return "beat"
         if is_doubted := to in self.doubted:
             self.doubted.remove(to)
         is_large, oldest, queued = len(detector.view) > FEW, detector.view[0], len(link.queue) if link else 0
+        # Vouches go through the link. Without a bound they would pile up for a peer that does not answer.
         if is_large and detector.who == oldest and (to not in self.stalled or queued < VOUCHES_MAX):
             return "vouch"
+        # The data that it has not acknowledged already serves as a probe.
         if to in self.stalled:
             return "beat"
         if not queued:
+            # Without this probe, all sites of a large view would seem to have failed when the oldest one crashes.
             if is_doubted or not self.lately(to):
                 return "probe"
+            # The oldest site vouches for this one.
             if is_large and to != oldest:
                 return "nothing"
         is_busy = link is not None and BUSY * (detector.now_ms - link.spoke_ms) < detector.pace.period_ms
@@ -92,12 +100,18 @@ class Heartbeats:
         return self.detector.silence(site) <= self.detector.apart
 
     def vouched(self, view: SiteView) -> Vouch:
-        """What the oldest site tells the others.  Spec: Heartbeats!Vouched."""
+        """Return the oldest site's vouch, which names the sites that it has *not* heard recently.
+
+        Spec: Heartbeats!Vouched.
+        """
         return Vouch(view=view.id, but=tuple([site for site in self.detector.watched if not self.lately(site)]))
 
     def believed(self, source: Address, vouch: Vouch, view: SiteView | None) -> list[Address]:
         """The sites that count as heard when this vouch arrives.  Spec: Heartbeats!Hears, Believes."""
+        # A vouch stands for all sites of its view that it does not name. In another view it could cover a site that its
+        # sender does not even watch.
         if view is None or (view.id, view.sites[0]) != (vouch.view, source):
             return []
+        # If a vouch counted for a stalled peer, it would hide a partition between that peer and this site.
         unheard = {source, *vouch.but, *self.stalled}
         return [site for site in self.detector.watched if site not in unheard]

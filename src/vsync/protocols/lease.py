@@ -39,12 +39,12 @@ def promise_ms(lease_ms: int) -> int:
 
 @frozen(kw_only=True)
 class Request:
-    """A site asks, in this view and at this time on its own clock, for a lease of this length."""
+    """A site's request for a lease. A grant repeats it."""
 
-    site: Address
-    view: int
-    asked_ms: int
-    lease_ms: int
+    site: Address  # the requester
+    view: int  # the number of its view
+    asked_ms: int  # when it asked, on its own clock
+    lease_ms: int  # how long the lease is to last
 
     def as_json(self) -> dict[str, Any]:
         """The request as it appears in a trace."""
@@ -55,15 +55,15 @@ class Request:
 class SendRequest:
     """Send a request to another site."""
 
-    to: Address
-    request: Request
+    to: Address  # the site that is asked
+    request: Request  # what it is asked for
 
 
 @frozen(kw_only=True)
 class SendGrant:
     """Tell another site that its request is granted."""
 
-    request: Request
+    request: Request  # the granted request, which names the site to tell
 
 
 LeaseEffect = SendRequest | SendGrant | ActionTaken
@@ -73,7 +73,10 @@ class LeaseMachine:
     """The lease of one site, and its promises to the others. Call ``observe`` before each other input.
 
     Attributes:
+        who: The address of the site.
+        recording: Whether each action adds a record of itself to its effects.
         lease_ms: The length of this site's leases.
+        view: The site's view; None before its first.
         ends_ms: When the lease that it holds expires.
         excludable: The sites that it may vote out of this view.
     """
@@ -93,7 +96,7 @@ class LeaseMachine:
     def observe(
         self, now_ms: int, *, has_accepted: bool = False, unwanted: Collection[Address] = (), voters_min: int = 0
     ) -> None:
-        """Take the time, and the state of the agreement on views. This is no step.
+        """Store the time, and the state of the agreement on views, for the inputs that follow. This is not an action.
 
         Args:
             now_ms: The time on a monotonic clock.
@@ -120,6 +123,7 @@ class LeaseMachine:
 
     def grant_received(self, by: Address, request: Request) -> list[LeaseEffect]:
         """Count a grant, if it answers a request of this site in its present view."""
+        # A late grant of an earlier view is ignored: the majority that it belonged to may no longer be one.
         counts = request.site == self.who and self.is_in_view(by, request.view)
         return self._receive_grant(by, request, self.voters_min) if counts else []
 
@@ -137,8 +141,9 @@ class LeaseMachine:
     # -- Decisions ------------------------------------------------------------------------------
 
     def active_until_ms(self) -> float:
-        """Until when the site may act. If it is a quorum alone, nobody can exclude it.  Spec: SystemLease!Active."""
+        """Return the time until which the site may act for its processes.  Spec: SystemLease!Active."""
         assert self.view is not None
+        # Nobody can exclude a site that is a quorum by itself.
         return math.inf if len(self.view.sites) == 1 and self.voters_min <= 1 else self.ends_ms
 
     def is_in_view(self, site: Address, view: int) -> bool:
@@ -147,7 +152,9 @@ class LeaseMachine:
 
     def may_grant(self, request: Request) -> bool:
         """Whether a request may be granted.  Spec: Lease!MayGrant."""
+        # A site that kept renewing its promise to one that it wants out could never vote for the exclusion.
         wants_out = request.site in self.unwanted or request.site in self.excludable
+        # After accepting a proposal it grants nothing, since that view may be committed at any moment.
         return self.is_in_view(request.site, request.view) and not self.has_accepted and not wants_out
 
     def may_exclude(self, site: Address) -> bool:
@@ -164,8 +171,11 @@ class LeaseMachine:
     @action("Lease!Install")
     def _install(self, view: SiteView, lengths_ms: Mapping[Address, int]) -> list[LeaseEffect]:
         """Make a promise to each site of a new view that has not ended."""
+        # The promises to all sites of a view are made here, so a missing one was released because its site has ended.
         ended = set(self.view.sites) - self.promises.keys() if self.view else set()
         self.view, self.grants, self.excludable = view, {}, frozenset()
+        # A lease from an earlier view may still run, and this view's majorities need not include any of its grantors.
+        # So every site waits out a full lease before it excludes anybody.
         self.promises = {site: self.now_ms + promise_ms(lengths_ms[site]) for site in view.sites if site not in ended}
         self.waiting = {site: request for site, request in self.waiting.items() if request.view >= view.id}
         return []
@@ -187,11 +197,15 @@ class LeaseMachine:
     def _receive_grant(self, by: Address, m: Request, voters_min: int) -> list[LeaseEffect]:
         """Extend the lease for as long as the grants of a quorum last."""
         assert self.view is not None
+        # A lease counts from the request, which is certainly before the promise. Counted from the arrival of a delayed
+        # grant, it could outlast the promise.
         self.grants[by] = max(self.grants.get(by, m.asked_ms), m.asked_ms)
         voters = self.view.voters
+        # Only voters count, since only they are sure to be in a majority that could exclude this site.
         latest = sorted((self.grants[site] for site in voters if site in self.grants), reverse=True)
         quorum = max(len(voters) // 2 + 1, voters_min)
         if len(latest) >= quorum:
+            # The lease ends with the oldest of the newest `quorum` grants.
             self.ends_ms = max(self.ends_ms, latest[quorum - 1] + self.lease_ms)
         return []
 
@@ -210,8 +224,10 @@ class LeaseMachine:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _grant_waiting(self) -> list[LeaseEffect]:
+        """Grant all waiting requests that may be granted now."""
         effects: list[LeaseEffect] = []
         for request in [*filter(self.may_grant, self.waiting.values())]:
+            # The site's grant of its own request counts at once. `grant_received` ignores the requests of others.
             effects += self._grant(request) + self.grant_received(self.who, request)
         return effects
 

@@ -45,7 +45,11 @@ class WatermarksMachine:
 
     Attributes:
         who: The node's last site. Until it has one, any address stands for it.
-        system: With ``view``, where that site is.
+        recording: Whether each action adds a record of itself to its effects.
+        values: The greatest known value of each watermark, by name.
+        logs: The positions that the node's own logs have reached, by the name of their watermark.
+        system: The system of that site, which is one run of the cluster from a bootstrap on.
+        view: The view of that site, with which the node announces its values.
     """
 
     def __init__(self, who: Address, *, recording: bool = False) -> None:
@@ -63,11 +67,12 @@ class WatermarksMachine:
         return self._restart(values)
 
     def offered(self, values: Mapping[str, int], written: Mapping[str, int]) -> list[WatermarksEffect]:
-        """Take those of these values, and of these positions of own logs, that are greater than the node's."""
+        """Adopt the offered watermarks, and the ``written`` positions of own logs, where they exceed the node's."""
         greater, farther = gains(values, self.values), gains(written, self.logs)
         if not (greater or farther):
             return []
         self.logs = self.logs | farther
+        # A value that was announced before it is stored could be lost in a restart, after a raise has relied on it.
         return [*self._adopt(values), StoreValues()]
 
     def view_shown(self, system: str, site: Address, view: SiteView) -> list[WatermarksEffect]:
@@ -89,10 +94,13 @@ class WatermarksMachine:
         """
         assert self.view is not None
         others = [site for site in self.view.sites if site != self.who and site not in old]
+        # A majority is not enough, since any one site of the view may be the only one that goes on. And an announcement
+        # counts only for this view. Otherwise a site that is a view behind could complete the raise without a joiner.
         is_everywhere = self.values.get(name, 0) >= value and all(
             site in announced and announced[site][0] == self.view.id and announced[site][1].get(name, 0) >= value
             for site in others
         )
+        # With fewer voters, a majority that restarts the cluster might include none that has the value.
         has_enough = len(self.view.voters) >= voters_min
         return self._complete(name, value, old, voters_min) if is_everywhere and has_enough else []
 
@@ -127,5 +135,5 @@ class WatermarksMachine:
 
 
 def gains(offered: Mapping[str, int], own: Mapping[str, int]) -> dict[str, int]:
-    """Return the offered values that are greater than the own ones."""
+    """Return the offered values that are greater than those in ``own``."""
     return {name: value for name, value in offered.items() if value > own.get(name, 0)}

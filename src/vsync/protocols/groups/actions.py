@@ -1,4 +1,7 @@
-"""The actions of Groups: one method for each.
+"""The actions of Groups: one method for each step that a site can take.
+
+A call that changes a group does not change the directory itself. It adds a change to ``changes``, which the site later
+sends to all sites in a GBCAST. The change takes effect in ``apply_changes``, at the same point at every site.
 
 Spec: Groups, its actions.
 Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
@@ -78,7 +81,8 @@ class GroupsActions(GroupsState):
 
     @action("Groups!AskAgain")
     def ask_again(self, p: Address, g: Address) -> list[GroupsEffect]:
-        """Ask the sites where the group has got a member since, because they have not received the request."""
+        """Repeat a request to join, for the sites that have entered the group since it was sent."""
+        # Such a site may become the one that decides. If it had never seen the request, the joiner would wait forever.
         asking = self.asking[g, p]
         sites = self.sites_to_ask(p, g)
         self.asking[g, p] = attrs.evolve(asking, sites=asking.sites | sites)
@@ -88,7 +92,7 @@ class GroupsActions(GroupsState):
 
     @action("Groups!Enrol")
     def enrol(self, p: Address, q: Address, g: Address) -> list[GroupsEffect]:
-        """Add another process to a group, for a member."""
+        """Have process q added to a group, on behalf of its member p."""
         self.changes.append(EnrolProcess(group=g, process=q, by=p))
         return []
 
@@ -100,7 +104,7 @@ class GroupsActions(GroupsState):
 
     @action("Groups!Configure")
     def configure(self, p: Address, g: Address, key: str, value: str) -> list[GroupsEffect]:
-        """Set a part of a group's configuration, for a member."""
+        """Have a key of a group's configuration set, on behalf of its member p."""
         self.changes.append(Configure(group=g, process=p, key=key, value=value))
         return []
 
@@ -140,12 +144,14 @@ class GroupsActions(GroupsState):
         """Hand messages to the local processes that they are for."""
         _, here = self.reached(m.to)
         messages = multicasts_in(m)
+        # If a newcomer's join is later taken back, it must lose just the messages that it got as a member of that
+        # group. So note the groups through which each message reaches it.
         if self.newcomers.unwelcomed:
             for p in here:
                 groups = [g for g in m.to if p in self.view_of(g).members]
                 for message in messages:
                     self.newcomers.delivered(p, message, groups)
-        if len(here) == 1:
+        if len(here) == 1:  # the usual case; this branch only saves work
             (only,) = here
             return [ForProcess(process=only, effect=Deliver(message=message)) for message in messages]
         return [ForProcess(process=p, effect=Deliver(message=message)) for message in messages for p in here]
@@ -153,6 +159,8 @@ class GroupsActions(GroupsState):
     @action("Groups!ReceiveRequest")
     def receive_request(self, p: Address, g: Address, request: JoinAsked) -> list[GroupsEffect]:
         """Keep a request to join: the site of the oldest member decides, the others are ready to take over."""
+        # Every site of the group keeps it. If only the deciding site did, the request would be lost when that site
+        # fails.
         if g in self.directory and p not in self.directory[g].view.members:
             self.asked[g, p] = request
         return []
@@ -163,6 +171,7 @@ class GroupsActions(GroupsState):
         request = self.asked.pop((g, p))
         change: GroupChange = AddMember(group=g, process=p, with_state=request.with_state)
         if not self.accepts(request):
+            # A refusal is agreed on like a change. Otherwise the other sites would keep the request forever.
             change = JoinRefused(group=g, process=p, credentials=request.credentials, reason=WRONG_CREDENTIALS)
         self.announce(change)
         return []
@@ -182,6 +191,7 @@ class GroupsActions(GroupsState):
         """Remove the processes of failed sites from their groups, and note the new sites that need the directory."""
         old, self.site_view = self.site_view, view
         new = {site for site in view.members if site not in old.members}
+        # A new site stays uninformed until the oldest site has multicast the directory.
         self.uninformed = (self.uninformed | new) & set(view.members) - {self.who}
         before = self.with_members_outside(view.members)
         return replace_directory(self, before, without_failed_sites(before, view.members, self.newcomers.unwelcomed))
@@ -189,11 +199,13 @@ class GroupsActions(GroupsState):
     @action("Groups!TellDirectory")
     def tell_directory(self) -> list[GroupsEffect]:
         """As the oldest site, send the directory to all sites; it is empty if this site never got one."""
+        # If even the oldest site lacks the directory, all sites that had it have failed, and their groups with them.
         if not self.informed:
             self.beginning = self.site_view.id
         self.informed = True
         self.uninformed = set()
         groups = tuple(group for _, group in sorted(self.directory.items()))
+        # It goes to all sites, and not only to the new ones, so that all know that all have it.
         unwelcomed = tuple(sorted(self.newcomers.unwelcomed))
         return self.to_all_sites(
             "cbcast", DirectoryShown(groups=groups, unwelcomed=unwelcomed, beginning=self.beginning)
@@ -222,7 +234,7 @@ class GroupsActions(GroupsState):
 
     @action("Groups!Kill")
     def kill(self, g: Address) -> list[GroupsEffect]:
-        """Stop the members of a group at this site: each when it has been told all that comes before (``stopped``)."""
+        """Tell the local members of a group to stop. Each stops after it has got its earlier events (``stopped``)."""
         here = sorted(p for p in self.view_of(g).members if p in self.running and p not in self.killed)
         self.killed.update(here)
         for p in here:
@@ -232,6 +244,7 @@ class GroupsActions(GroupsState):
     # -- Parts of actions -------------------------------------------------------------------------
 
     def _welcomed(self, newcomers: Iterable[Newcomer]) -> list[GroupsEffect]:
+        """Mark these newcomers as welcomed, and tell those of them that run here."""
         welcomed = self.newcomers.welcomed(newcomers)
         return [Welcomed(process=p, group=g) for g, p in welcomed if p in self.running]
 

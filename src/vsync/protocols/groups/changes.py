@@ -55,13 +55,17 @@ def replace_directory(
 
     Spec: Groups!ReplaceDirectory.
     """
+    # Monitors are told who has left on purpose, as opposed to who has failed.
     left = frozenset([(c.group, c.process) for c in changes if isinstance(c, LeaveGroup)])
+    # The test only skips the groups that have not changed.
     groups = [group for g, group in sorted(after.items()) if group is not before.get(g)]
     state.before = before
     state.enter(groups)
+    # `before` has only the groups that these changes concern. The newcomers of all other groups go on waiting.
     unconcerned = [newcomer for newcomer in state.newcomers.unwelcomed if newcomer[0] not in before]
     state.newcomers.update(unwelcomed_in(before, state.newcomers.unwelcomed, after).union(unconcerned))
     effects: list[GroupsEffect] = []
+    # A change welcomes nobody, so whoever no longer waits has been removed from its group without a welcome.
     for g, p in sorted(state.newcomers.before - state.newcomers.unwelcomed):
         if p in state.running:
             effects += _never_joined(state, g, p)
@@ -83,6 +87,7 @@ def notice(
                 return _name_taken(state, p, name)
         case JoinRefused(group=g, process=p, credentials=credentials, reason=reason):
             asking = state.asking.get((g, p))
+            # A late refusal of an earlier attempt with other credentials must not end the present one.
             if asking is not None and sealed(asking.joining.credentials, g) == credentials:
                 del state.asking[g, p]
                 return state.refuse(p, asking.joining.name, reason)
@@ -102,6 +107,7 @@ def report_view(
     g, view = group.address, group.view
     gone = frozenset(p for p in old.members if p not in view.members and (g, p) in left)
     new = [p for p in view.members if p in state.running and p not in old.members]
+    # This comes before the view, so that the view itself is held back until the welcome.
     effects: list[GroupsEffect] = [
         AwaitWelcome(process=p, group=g) for p in new if (g, p) in state.newcomers.unwelcomed
     ]
@@ -112,24 +118,28 @@ def report_view(
     for p in sorted(state.running.keys() & {*view.members, *old.members}):
         if p in view.members:
             effects.append(ForProcess(process=p, effect=InstallView(view=view, group=g)))
+        # A process that was never welcomed has never seen the group, so it is not told that it has left.
         elif (g, p) not in state.newcomers.before:
             effects.append(ForProcess(process=p, effect=Leave(group=g)))
     return effects
 
 
 def _has_joined(state: GroupsState, group: Group, p: Address) -> list[GroupsEffect]:
-    """Complete a join. If the process has crashed meanwhile, its site removes it again.
+    """Complete the join of p, which is a new member of the group.
 
-    A join that has neither asked this group nor created it is still to be carried out, and gets its answer then.
+    If p was added by a member before its own request had reached this group, that request is not answered here. It is
+    still to be carried out, and gets its answer then.
     """
     is_answered = state.asking.pop((group.address, p), None) is not None or group.view.id == 1
     joining = state.joining.pop((p, group.name), None) if is_answered else None
+    # The process crashed after it had asked. Without this it would stay a member forever.
     if p.at == state.who and p not in state.running:
         state.announce(FailProcess(process=p))
     if joining is None:
         return []
     if joining.with_state and p not in group.sharing:
         return state.refuse(p, group.name, IS_MEMBER)  # a member has added it meanwhile, without the state
+    # The request is kept, so that it can be tried again if the group fails before the welcome.
     if (group.address, p) in state.newcomers.unwelcomed:
         state.newcomers.joining[group.address, p] = joining
     state.end_call(p)
@@ -154,7 +164,7 @@ def _never_joined(state: GroupsState, g: Address, p: Address) -> list[GroupsEffe
 
 
 def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupsEffect]:
-    """End the calls that are done by these changes; whoever has added a process that has failed is told so."""
+    """End the calls that these changes have carried out. A call that enrolled a failed process is refused."""
     effects: list[GroupsEffect] = []
     for change in changes:
         match change:
@@ -166,6 +176,7 @@ def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[Gro
                 state.end_call(p)
             case _:
                 pass
+    # A call to kill ends when all who were members at the time of the call have left the group.
     for p, view in list(state.killing.items()):
         request = state.calling[p]
         assert isinstance(request, Killing)
@@ -175,9 +186,10 @@ def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[Gro
 
 
 def _drop_what_is_answered(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupChange]:
-    """Forget answered requests and pointless answers, which it returns; retry requests to lost groups."""
+    """Forget the requests that these changes have answered, and return this site's changes that are now pointless."""
     known, sites = state.directory, state.site_view.members
     state.asked = {key: asked for key, asked in state.asked.items() if unanswered(asked, known, changes, sites)}
+    # Two sites may decide the same request, one after the other. The second answer need not be sent.
     pointless: list[GroupChange] = [
         c
         for c in state.changes
@@ -186,6 +198,7 @@ def _drop_what_is_answered(state: GroupsState, changes: tuple[GroupChange, ...])
     ]
     state.changes = [c for c in state.changes if c not in pointless]
     for (g, p), asking in sorted(state.asking.items()):
+        # The group has ended, so nobody will answer. The join begins again, and may create the group.
         if g not in state.directory:
             del state.asking[g, p]
             state.retry_join(asking.joining)

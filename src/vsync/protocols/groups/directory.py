@@ -33,7 +33,7 @@ from vsync.types import Address, Group, View
 #: The groups by their addresses. A group without members appears only in the result of a change, never afterwards.
 Directory = Mapping[Address, Group]
 
-NO_VIEW = View(id=0, members=())
+NO_VIEW = View(id=0, members=())  # the view of a group that does not exist
 
 
 def decides(site: Address, group: Group) -> bool:
@@ -42,7 +42,10 @@ def decides(site: Address, group: Group) -> bool:
 
 
 def gone(changes: Iterable[GroupChange], g: Address | None = None) -> frozenset[Address]:
-    """The processes that the changes remove from a group; if none is named, those that fail.  Spec: Groups!Gone."""
+    """Return the processes that fail by these changes, and those that leave group g if it is given.
+
+    Spec: Groups!Gone.
+    """
     return frozenset([c.process for c in changes if type(c) is FailProcess or (type(c) is LeaveGroup and c.group == g)])
 
 
@@ -56,6 +59,7 @@ def name_already_taken(
 ) -> bool:
     """Whether the group's name is already taken, or an earlier change takes it.  Spec: Groups!NameAlreadyTaken."""
     failing = gone(changes)
+    # Two sites may create groups of one name in the same epoch. The first wins, unless its creator has failed.
     earlier = changes[: changes.index(creation)]
     return any(group.name == creation.name for group in known.values()) or any(
         isinstance(c, CreateGroup) and c.name == creation.name and may_come(c.process, failing, sites) for c in earlier
@@ -73,7 +77,9 @@ def next_view(
     Spec: Groups!NextView.
     """
     stay = tuple(p for p in view.members if p not in leaving)
+    # Two sites may have proposed the same joiner, and it must not be listed twice.
     new = tuple(p for p in joiners if p not in view.members)
+    # Joiners come last, so that ranks follow age. If no welcomed member stays, the group ends.
     members = stay + new if any(p not in unwelcomed for p in stay) else ()
     return view if members == view.members else View(id=view.id + 1, members=members)
 
@@ -98,6 +104,7 @@ def changed(
         if not isinstance(change, FailProcess) and change.group in known:
             concerned.setdefault(change.group, []).append(change)
     if failing:
+        # A failure names no group: it concerns every group that the process is in.
         concerned = {g: [] for g, group in known.items() if not failing.isdisjoint(group.view.members)} | concerned
     after = {g: _changed_group(known[g], own, failing, sites, of_group(unwelcomed, g)) for g, own in concerned.items()}
     return {**known, **after, **{group.address: group for group in created}}
@@ -109,6 +116,7 @@ def without_failed_sites(
     """The directory after all sites but these have failed.  Spec: Groups!WithoutFailedSites."""
     lost = {p for group in known.values() for p in group.view.members if p.at not in sites}
     hit = {g: group for g, group in known.items() if not lost.isdisjoint(group.view.members)}
+    # Otherwise the processes of a failed site would stay members, since no site is left to announce their failure.
     return {**known} | {g: _among(hit[g], next_view(hit[g].view, lost, (), of_group(unwelcomed, g))) for g in hit}
 
 
@@ -137,6 +145,7 @@ def refuses(refusal: JoinRefused, request: JoinAsked) -> bool:
 
 
 def _created(creation: CreateGroup) -> Group:
+    """Return a new group, whose only member is its creator."""
     return Group(
         address=creation.group,
         name=creation.name,
@@ -167,11 +176,12 @@ def _changed_group(
                 configuration[key] = value
             case _:
                 pass
+    # A process that is a member already is no joiner, so no state would be transferred to it.
     sharing = group.sharing | {p for p, with_state in joiners.items() if with_state and p not in group.view.members}
     after = replace(group, sharing=sharing, configuration=tuple(sorted(configuration.items())))
     return _among(after, next_view(group.view, failing | gone(changes, g), joiners, unwelcomed))
 
 
 def _among(group: Group, view: View) -> Group:
-    """The group with this view."""
+    """Return the group with this view, and with only its members among those that share the state."""
     return replace(group, view=view, sharing=group.sharing & frozenset(view.members))

@@ -84,7 +84,7 @@ class GroupsMachine(GroupsActions):
         return []
 
     def start(self, process: Address) -> list[GroupsEffect]:
-        """Start a process at this site; it is in no group."""
+        """Register a new process of this site, which is in no group yet."""
         if process.at != self.who or process.kind is not Kind.PROCESS or process in self.running:
             raise LocalProtocolError(
                 f"{process} is not a new process of site {self.who}: use a process number that is free"
@@ -119,7 +119,10 @@ class GroupsMachine(GroupsActions):
         return []
 
     def check(self, packet: Packet) -> list[Message]:
-        """Raise ``RemoteProtocolError`` if a site speaks for processes of another; return the calls to kill in it."""
+        """Validate a packet, and return the messages in it that kill a group.
+
+        Raises ``RemoteProtocolError`` if a site speaks for a process of another site.
+        """
         kills = []
         for m in messages_in(packet):
             content, site = m.payload, m.id.sender
@@ -145,12 +148,15 @@ class GroupsMachine(GroupsActions):
             return []
         match m.payload:
             case GroupChanges(changes=changes):
+                # Changes are only collected here. The directory must stay the same until all messages of the epoch are
+                # delivered, so that every receiver resolves a message's groups as its sender did.
                 self.agreed += (change for change in changes if self.genuine(site, change))
                 return []
             case JoinAsked() as asked:
                 return self.receive_request(asked.process, asked.group, asked)
             case DirectoryShown(groups=groups, unwelcomed=unwelcomed, beginning=beginning):
                 self.beginning = beginning
+                # The sender has made this update, and that for a welcome, when it sent the message.
                 return self.inform(groups, unwelcomed) if site != self.who else []
             case Welcome(newcomers=newcomers):
                 return self.receive_welcome(newcomers) if site != self.who else []
@@ -191,10 +197,13 @@ class GroupsMachine(GroupsActions):
             waiting: The local processes that wait for a state or a welcome. Their requests wait too.
             as_told: Gives a group as it was last shown to a local process.
         """
+        # The directory goes first: a new site can do nothing without it.
         if self._has_to_inform():
             return self.tell_directory() if may_begin("cbcast", frozenset(self.site_view.members)) else None
         if not self.informed:
             return None
+        # Welcomes wait until all sites have the directory. A welcome that overtook it would be lost at a new site,
+        # whose directory would then show the newcomer as still waiting.
         may_welcome = self.newcomers.unwelcomed and not self.uninformed
         if may_welcome and may_begin("cbcast", frozenset(self.site_view.members)):
             begun = self._begin_to_welcome(as_told)
@@ -205,6 +214,7 @@ class GroupsMachine(GroupsActions):
         request = self.next_request(waiting)
         if request is not None and not may_begin(*self._first_multicast(request)):
             request = None
+        # Changes wait for the requests that came before them, unless none of those can begin.
         if self.changes and (request is None or not self.ahead):
             return self._begin_changes(waiting)
         if (
@@ -218,7 +228,7 @@ class GroupsMachine(GroupsActions):
     # -- Choosing what begins next ----------------------------------------------------------------
 
     def is_idle(self) -> bool:
-        """Whether there is certainly nothing to begin."""
+        """Whether there is certainly nothing to begin. This is a quick test that saves the call of ``take_up``."""
         return self.informed and not (
             self.requests.length
             or self.changes
@@ -252,15 +262,17 @@ class GroupsMachine(GroupsActions):
         """
         if not self._is_free(request.process, waiting):
             return False
+        # If a member could leave before the welcome, one that adds its successor and then leaves would end the group.
         change = request.change if type(request) is Changing else None
         return not (type(change) is LeaveGroup and self.newcomers.waits_in(change.group))
 
     def _is_free(self, p: Address, waiting: frozenset[Address]) -> bool:
         """Whether a process may begin its next call: the one before has ended.  Spec: Groups!HasEnded."""
+        # Otherwise a multicast could overtake the join before it, and the outcome would depend on how busy the site is.
         return p not in self.calling and p not in waiting and p not in self.killed
 
     def _has_to_inform(self) -> bool:
-        """Spec: Groups!Informs."""
+        """Whether this is the oldest site, and some site of the view lacks the directory.  Spec: Groups!Informs."""
         return (bool(self.uninformed) or not self.informed) and self.site_view.members[:1] == (self.who,)
 
     def _unasked(self) -> tuple[Address, Address] | None:
@@ -294,13 +306,15 @@ class GroupsMachine(GroupsActions):
     def _begin(self, request: Request, waiting: frozenset[Address]) -> list[GroupsEffect]:
         """Begin a request; the process makes no other until it has ended (``end_call``)."""
         self.requests.take(request.process)
-        self.ahead = max(0, self.ahead - 1)
+        self.ahead = max(0, self.ahead - 1)  # one request fewer goes before the waiting changes
         if isinstance(request, Multicasting):
             return self.begin_multicast(request, waiting)
         if not isinstance(request, Flushing):
             self.calling[request.process] = request
         match request:
             case Creating(process=p, name=name, credentials=credentials):
+                # This only saves a GBCAST. Two sites that create the name at once are told apart in
+                # `name_already_taken`.
                 if self.lookup(name) is not None:
                     return self.refuse(p, name, NAME_IN_USE)
                 return self._create_group(p, name, credentials)
@@ -309,6 +323,7 @@ class GroupsMachine(GroupsActions):
             case Changing(process=p, change=change):
                 return self._begin_to_change(p, change)
             case Killing(process=p, group=g, credentials=credentials):
+                # A process that is not a member must show the credentials with which it could become one.
                 if g not in self.directory or not self.may_kill(p, g, sealed(credentials, g)):
                     return self.deny(p, g, WRONG_CREDENTIALS if g in self.directory else NO_SUCH_GROUP)
                 self.killing[p] = self.view_of(g)
@@ -319,6 +334,7 @@ class GroupsMachine(GroupsActions):
     def begin_multicast(self, request: Multicasting, waiting: frozenset[Address] = frozenset()) -> list[GroupsEffect]:
         """Begin a multicast whose turn it is, with those that the queue puts into one batch with it."""
         effects = self._correct(request.process, request.cached) if request.cached else []
+        # No site would deliver the message, so it comes back to its sender.
         if not self.reached(request.to)[0]:
             lacking = LackDestinations(to=request.to, payload=request.payload)
             return [*effects, ForProcess(process=request.process, effect=lacking)]
@@ -328,6 +344,7 @@ class GroupsMachine(GroupsActions):
             self.ahead = max(0, self.ahead + 1 - len(batch))
         running, ids = self.running, []
         for each in batch:
+            # Multicasts are numbered as they begin, so one that came back has used no number.
             running[each.process] = number = running[each.process] + 1
             ids.append(MessageId(each.process, number))
         return effects + self.multicast_batch(
@@ -363,11 +380,13 @@ class GroupsMachine(GroupsActions):
         reasons = {
             IS_NO_MEMBER: p not in members,
             IS_MEMBER: q in members,
+            # A site without the directory applies no changes, so it could not tell q that it has been added.
             IS_NOT_REACHED: q.at not in self.site_view.members or q.at in self.uninformed,
         }
         return next((reason for reason, holds in reasons.items() if holds), "")
 
     def _begin_to_join(self, joining: Joining) -> list[GroupsEffect]:
+        """Begin a join: ask the group's sites, or create the group if there is none and the request allows it."""
         p, name = joining.process, joining.name
         group = self.lookup(name)
         if group is None and not joining.create:
@@ -380,7 +399,7 @@ class GroupsMachine(GroupsActions):
         return self.ask_to_join(p, group.address, sealed(joining.credentials, group.address), joining.with_state)
 
     def _create_group(self, p: Address, name: str, credentials: str) -> list[GroupsEffect]:
-        """Create a group; nobody is told its credentials, not even other sites."""
+        """Create a group. Its credentials are sealed first, so that not even other sites learn them."""
         g = Address(self.who.site, self.who.incarnation, self.created + 1, Kind.GROUP)
         return self.create(p, g, name, sealed(credentials, g))
 
@@ -388,6 +407,7 @@ class GroupsMachine(GroupsActions):
         """Welcome newcomers, if it is the turn of this site; or leave that to others, if its members have to wait."""
         groups = {g for g, _ in self.newcomers.unwelcomed}
         turn = {g for g in groups if self.newcomers.turn(self.who, self.directory[g])}
+        # A member's leave waits for the welcome, so its site welcomes out of turn.
         leaving = {
             r.change.group for r in self.requests if isinstance(r, Changing) and isinstance(r.change, LeaveGroup)
         }
@@ -396,6 +416,8 @@ class GroupsMachine(GroupsActions):
         able = self.newcomers.able(self.directory, self.running, as_told)
         if now := tuple(newcomer for newcomer in able if newcomer[0] in turn | leaving):
             return self.welcome(now)
+        # It is this site's turn, but its members have not been told of the view yet. It says so once, and the next
+        # oldest site takes over.
         left = tuple(sorted(g for g in turn if self.who not in self.newcomers.left.get(g, ())))
         if not left:
             return None
@@ -407,5 +429,6 @@ class GroupsMachine(GroupsActions):
         return [ForProcess(process=p, effect=CorrectCache(group=g, view=self.view_of(g))) for g in stale]
 
     def _require_running(self, process: Address) -> None:
+        """Raise ``LocalProtocolError`` unless the process runs at this site."""
         if process not in self.running:
             raise LocalProtocolError(f"no process {process} at site {self.who}; there are {sorted(self.running)}")

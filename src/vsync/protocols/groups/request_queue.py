@@ -21,24 +21,28 @@ FRAME_BYTES: Final = 1 << 5
 REQUESTS_MAX: Final = 1 << 10
 """How many requests of a process may be queued, whatever their size. Then its multicasts are refused."""
 SMALL_REQUESTS_MAX: Final = 1 << 16
+"""How many requests of a process may be queued if they are small."""
 REQUESTS_BYTES_MIN: Final = 1 << 24
-"""``SMALL_REQUESTS_MAX`` may be queued as long as they have fewer bytes than this together."""
+"""Requests count as small as long as they have fewer bytes than this together."""
 
 
 class ProcessQueue:
-    """The requests of one process, each with its arrival number and its size; ``bytes`` is the size of all."""
+    """The queued requests of one process."""
 
     def __init__(self) -> None:
+        # (arrival number, request, size in bytes), oldest first.
         self.entries: deque[tuple[int, Request, int]] = deque()
-        self.bytes = 0
+        self.bytes = 0  # the sum of their sizes
 
 
 class RequestQueue:
-    """The queued requests of a site's processes; ``length`` is their number."""
+    """The queued requests of a site's processes."""
 
     def __init__(self) -> None:
-        self.length = 0
-        self.queues: dict[Address, ProcessQueue] = {}  # none is empty
+        self.length = 0  # how many there are in all
+        self.queues: dict[Address, ProcessQueue] = {}  # by process; none is empty
+        # The lowest and the highest arrival number so far. `append` counts up from 0 and `put_back` counts down, so no
+        # two entries have the same number, and sorting never compares the requests themselves.
         self._first = self._last = 0
 
     def __len__(self) -> int:
@@ -54,8 +58,9 @@ class RequestQueue:
         return len(queue.entries) if queue else 0
 
     def has_room(self, process: Address) -> bool:
-        """Whether this process may multicast."""
+        """Whether this process may queue another multicast."""
         queue = self.queues.get(process)
+        # Without a limit, a process that multicasts faster than its destinations deliver would fill the site's memory.
         if queue is None or len(queue.entries) < REQUESTS_MAX:
             return True
         return len(queue.entries) < SMALL_REQUESTS_MAX and queue.bytes < REQUESTS_BYTES_MIN
@@ -72,7 +77,7 @@ class RequestQueue:
         queue.bytes += size
 
     def put_back(self, request: Request) -> None:
-        """Put a request that has to begin again in front of all others."""
+        """Put a request that has to begin again in front of all others, so that later calls do not overtake it."""
         self._first -= 1
         self.length += 1
         self.queues.setdefault(request.process, ProcessQueue()).entries.appendleft((self._first, request, 0))
@@ -87,6 +92,7 @@ class RequestQueue:
         _, request, size = queue.entries.popleft()
         queue.bytes -= size
         self.length -= 1
+        # `firsts` reads the first entry of every queue, so an empty one must go.
         if not queue.entries:
             del self.queues[process]
         return request

@@ -59,10 +59,10 @@ HAS_FAILED = "the process has failed"
 
 @frozen(kw_only=True)
 class Asking:
-    """A process has asked these sites of a group to add it.  Spec: Groups!Joining."""
+    """A request to join that is waiting for its answer.  Spec: Groups!Joining."""
 
-    joining: Joining
-    sites: frozenset[Address]
+    joining: Joining  # the call of the local process
+    sites: frozenset[Address]  # the sites of the group that have been asked so far
 
 
 class GroupsState:
@@ -73,27 +73,30 @@ class GroupsState:
     """
 
     def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
-        self.who = who
-        self.recording = recording
-        self.site_view = NO_VIEW
-        self.directory: dict[Address, Group] = {}  # only ``enter`` changes it
-        self.revision = 0  # how often it has done so
+        self.who = who  # the address of this site
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.site_view = NO_VIEW  # the installed view of the sites
+        self.directory: dict[Address, Group] = {}  # all groups, by address; only `enter` changes it
+        self.revision = 0  # how often `enter` has been called, so that caches can tell when they are stale
         self.running: dict[Address, int] = {}  # the local processes, with how many multicasts each has made
         self.before: Directory = {}  # the groups that the last changes were about, as they were before
-        self.informed = False
+        self.informed = False  # whether this site has the directory; a new site does not
         self.beginning = 0  # the view of the sites in which they last started with an empty directory
         self.uninformed: set[Address] = set()  # the sites that lack the directory, as far as this one knows
-        self.asked: dict[tuple[Address, Address], JoinAsked] = {}  # by group and process
+        # The requests to join that this site may have to decide, by group and process.
+        self.asked: dict[tuple[Address, Address], JoinAsked] = {}
         self.failed_here: set[Address] = set()  # local processes that have failed, until all groups have excluded them
-        self.requests = RequestQueue() if requests is None else requests
+        self.requests = RequestQueue() if requests is None else requests  # the calls that have not begun
         self.calling: dict[Address, Request] = {}  # by process: its call that has begun and not ended
         self.killing: dict[Address, View] = {}  # by process: the view of the group that it kills
         self.killed: set[Address] = set()  # the local processes that have still to be told that they are killed
         self.changes: list[GroupChange] = []  # changes that wait to be multicast
-        self.ahead = 0  # how many requests came before these changes, and go first
-        self.agreed: list[GroupChange] = []  # changes to apply when the epoch is over
-        self.joining: dict[tuple[Address, str], Joining] = {}  # what local processes wait for, by the group's name
-        self.asking: dict[tuple[Address, Address], Asking] = {}  # the sites that they have asked, by group and process
+        self.ahead = 0  # how many queued requests came before those changes, and go first
+        self.agreed: list[GroupChange] = []  # the changes that were delivered, to apply when the epoch is over
+        # The joins of local processes that have begun, by process and the group's name.
+        self.joining: dict[tuple[Address, str], Joining] = {}
+        # Those of them that have asked a group's sites, by group and process.
+        self.asking: dict[tuple[Address, Address], Asking] = {}
         self.created = 0  # how many groups local processes have created
         self.newcomers = Newcomers()  # the members whom nobody has welcomed, as far as this site knows
 
@@ -155,6 +158,7 @@ class GroupsState:
         not asked, or configure the group. The oldest site says which groups exist.
         """
         match said:
+            # A change for a group that has ended falls through to the last case, and then changes nothing.
             case AddMember(group=g) | JoinRefused(group=g) if g in self.directory:
                 return decides(site, self.directory[g])
             case EnrolProcess(group=g, by=member) | Configure(group=g, process=member) if g in self.directory:
@@ -164,6 +168,7 @@ class GroupsState:
             case DirectoryShown():
                 return site == self.site_view.members[0]
             case Welcome(newcomers=newcomers):
+                # A newcomer cannot welcome itself.
                 return all(any(q.at == site and q != p for q in self.view_of(g).members) for g, p in newcomers)
             case _:
                 return True
@@ -178,7 +183,7 @@ class GroupsState:
         return p in group.view.members or credentials == group.credentials
 
     def sites_to_ask(self, p: Address, g: Address) -> frozenset[Address]:
-        """The sites where the group has got a member since p asked to join."""
+        """Return the sites that have entered the group since p asked to join it, and have not been asked."""
         return self.reached((g,))[0] - self.asking[g, p].sites
 
     def waits_for(self) -> list[str]:
@@ -199,7 +204,8 @@ class GroupsState:
         self.revision += 1
 
     def announce(self, change: GroupChange) -> None:
-        """Have a change of this site multicast, after the requests that wait already."""
+        """Queue a change for this site's next GBCAST, behind the requests that are already waiting."""
+        # Only the first change counts the requests. If each did, the earlier changes would be put off again and again.
         if not self.changes:
             self.ahead = len(self.requests)
         self.changes.append(change)
@@ -210,6 +216,7 @@ class GroupsState:
         """Forget a local process; announce its failure if it is in a group, or may be added to one."""
         del self.running[p]
         self.newcomers.forget(p)
+        # A process that is in no group needs no GBCAST, unless an answer to its request to join may be in flight.
         if self.drop_calls(p) or self.groups_of(p):
             self.announce(FailProcess(process=p))
 
@@ -242,7 +249,7 @@ class GroupsState:
         return [ForProcess(process=p, effect=Refuse(name=name, reason=reason))]
 
     def retry_join(self, joining: Joining) -> None:
-        """Put a request to join back in its place, because there is another group of this name, or none."""
+        """Queue a request to join again, because the name it asked for now belongs to another group, or to none."""
         self.end_call(joining.process)
         self.requests.put_back(joining)
 

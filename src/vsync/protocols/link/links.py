@@ -50,13 +50,13 @@ class Links:
         wide: bool = False,
         stream: bool = False,
     ) -> None:
-        self.who = who
-        self.window = window
-        self.queue_max = queue_max
-        self.recording = recording
-        self.wide = wide
-        self.stream = stream
-        self.linked: dict[Address, LinkMachine] = {}
+        self.who = who  # the address of this site
+        self.window = window  # how many fragments may be in flight on each link
+        self.queue_max = queue_max  # how many unacknowledged fragments make a link full
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.wide = wide  # whether the links send larger fragments
+        self.stream = stream  # whether they run over connections
+        self.linked: dict[Address, LinkMachine] = {}  # the open links by peer, at most one for each site
         self.oldest: dict[int, int] = {}  # for each site, the oldest incarnation that is not ignored
         self.damaged = 0  # how many datagrams were dropped because they could not be decoded
         self.heard: Address | None = None  # the sender of the last datagram, unless that was dropped
@@ -75,12 +75,13 @@ class Links:
         check_size(payload)
         if to.site == self.who.site or to.kind is not Kind.SITE:
             raise LocalProtocolError(f"{self.who} cannot have a link to {to}; the destination must be another site")
+        # Opening a link to an old incarnation would close that of the present one.
         if to.incarnation < self._oldest(to):
             return []
         return self.meet(to) + self.linked[to].send(payload, now_ms)
 
     def latest(self, peer: Address) -> Address:
-        """Return this incarnation of a site or, if it has ended, the one after it."""
+        """Return this incarnation of a site or, if it has ended, the oldest one that is not known to have ended."""
         oldest = self._oldest(peer)
         return peer if peer.incarnation >= oldest else Address.of_site(peer.site, oldest)
 
@@ -105,16 +106,21 @@ class Links:
             self.heard = self.overheard = q
             return link.packet_received(packet, now_ms)
         is_fresh = fresh(self._oldest(q), packet)
+        # The sender runs, but has not heard of this site's restart. The site may then have to dismiss it.
         if is_fresh and packet.to.site == self.who.site:
             self.overheard = q
+        # Each pair of incarnations counts from 1. A stray packet of another pair could be delivered a second time, or
+        # acknowledge data that has not arrived.
         if not is_fresh or not meant(self.who, packet):
             return self.discard(q.site, packet)
         self.heard = q
+        # The packet is checked on a throwaway link first, so that an invalid one does not close the older link.
         self._new(q).check(packet)
         return self.meet(q) + self.linked[q].packet_received(packet, now_ms)
 
     def timer_fired(self, timer: str, now_ms: int) -> list[LinkEffect]:
         """Pass a timer that has fired to its link. A stale timer is ignored."""
+        # The name of a timer is "KIND PEER NUMBER".
         match timer.split(" "):
             case [_, peer, _]:
                 machine = self.linked.get(Address.parse(peer))
@@ -137,6 +143,7 @@ class Links:
 
     def forget(self, peer: Address) -> list[LinkEffect]:
         """Drop the link to a peer that has failed or was excluded, and ignore that incarnation from now on."""
+        # Forgetting an older incarnation again would close the link to its successor.
         return self.forget_end(peer) if peer.incarnation >= self._oldest(peer) else []
 
     # -- Actions --------------------------------------------------------------------------------
@@ -154,6 +161,7 @@ class Links:
         """Close the link, and remember only which incarnations to ignore."""
         assert q.site != self.who.site
         self._drop(q.site)
+        # Without this mark, a late packet would open the link again and count from 1.
         self.oldest[q.site] = q.incarnation + 1
         return []
 
@@ -165,9 +173,11 @@ class Links:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _oldest(self, q: Address) -> int:
+        """Return the oldest incarnation of q's site that is not ignored."""
         return self.oldest.get(q.site, 1)
 
     def _new(self, q: Address) -> LinkMachine:
+        """Return a new link to q, without registering it."""
         return LinkMachine(
             self.who,
             q,
@@ -179,6 +189,7 @@ class Links:
         )
 
     def _drop(self, site: int) -> list[Address]:
+        """Remove the link to the site with this number, if there is one, and return the removed peers."""
         dropped = [q for q in self.linked if q.site == site]
         for q in dropped:
             del self.linked[q]

@@ -39,20 +39,21 @@ from vsync.wire.link_format import (
     shown,
 )
 
-WINDOW = 32
-QUEUE_MAX = 64
-FRAGMENTS_MAX = 256
+WINDOW = 32  # how many fragments may be in flight, by default
+QUEUE_MAX = 64  # how many unacknowledged fragments make a link full, by default
+FRAGMENTS_MAX = 256  # how many fragments one message may have
 MESSAGE_BYTES_MAX = FRAGMENTS_MAX * FRAGMENT_BYTES_MAX
 
-ACKNOWLEDGE_MS = 20
-ACKNOWLEDGE_EVERY = 2
-WIDE_ACKNOWLEDGE_EVERY = 4  # streams lose no acknowledgements
-REPEATS_MAX = 3
+ACKNOWLEDGE_MS = 20  # how long an acknowledgement may wait for a fragment that can carry it
+ACKNOWLEDGE_EVERY = 2  # after so many fragments it waits no longer
+WIDE_ACKNOWLEDGE_EVERY = 4  # the same for a wide link, since streams lose no acknowledgements
+REPEATS_MAX = 3  # after so many duplicate acknowledgements, the oldest fragment counts as lost
 
 #: A larger fragment is heavy. Heavy fragments have a smaller window, so that they do not congest a slow network.
 LIGHT_BYTES_MAX = WIDE_BYTES_MAX // 4
 HEAVY_WINDOW = 8
 
+# The two kinds of timer.
 RETRANSMIT = "retransmit"
 ACKNOWLEDGE = "acknowledge"
 _NEVER = ("", 1 << 63)  # in place of a timer that is not set
@@ -62,6 +63,7 @@ def fragments(payload: bytes, size: int = FRAGMENT_BYTES_MAX) -> tuple[Fragment,
     """Split a message into fragments, all of which are full except the last.  Spec: Link!Fragments."""
     if len(payload) <= size:
         return (Fragment(part=payload, last=True),)
+    # Large fragments are views of the message, which saves copying it.
     whole = payload if size <= FRAGMENT_BYTES_MAX else memoryview(payload)
     return tuple([Fragment(part=whole[i : i + size], last=i + size >= len(whole)) for i in range(0, len(whole), size)])
 
@@ -86,8 +88,8 @@ class LinkMachine:
     """One end of the link between two incarnations of sites.
 
     The inputs are ``send``, ``datagram_received``, ``packet_received``, ``timer_fired``, ``remind`` and
-    ``reconnected``. Each takes a monotonic time in milliseconds, and returns
-    the effects that the caller must carry out, in order.
+    ``reconnected``. Each takes a monotonic time in milliseconds, and returns the effects that the caller must carry
+    out, in order.
 
     Args:
         who: The site at this end.
@@ -113,33 +115,38 @@ class LinkMachine:
         assert who.kind is Kind.SITE
         assert peer.kind is Kind.SITE
         assert who.site != peer.site
-        self.who = who
-        self.peer = peer
-        self.window = window
-        self.queue_max = queue_max
-        self.recording = recording
-        self.fragment_bytes = WIDE_BYTES_MAX if wide else FRAGMENT_BYTES_MAX
+        self.who = who  # the site at this end
+        self.peer = peer  # the site at the other end
+        self.window = window  # how many fragments may be in flight
+        self.queue_max = queue_max  # how many unacknowledged fragments make the link full
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.fragment_bytes = WIDE_BYTES_MAX if wide else FRAGMENT_BYTES_MAX  # the size of a full fragment
+        # After how many fragments it acknowledges without waiting.
         self.acknowledge_every = min(WIDE_ACKNOWLEDGE_EVERY, window // 2) if wide else ACKNOWLEDGE_EVERY
         # The sender.
-        self.queue: deque[Fragment] = deque()  # the unacknowledged fragments
-        self.acknowledged = 0
-        self.sent = 0
+        # The unacknowledged fragments, sent or not; the first has the number acknowledged + 1.
+        self.queue: deque[Fragment] = deque()
+        self.acknowledged = 0  # the peer has all fragments up to this number
+        self.sent = 0  # the number of the last fragment that was sent
         # The receiver.
-        self.taken = 0
-        self.early: dict[int, Fragment] = {}
-        self.partial: list[bytes | memoryview] = []
-        self.owing = False
+        self.taken = 0  # all fragments up to this number have arrived, and were taken in order
+        self.early: dict[int, Fragment] = {}  # the fragments that have arrived but are not taken yet, by number
+        self.partial: list[bytes | memoryview] = []  # the parts of the message that is being assembled
+        self.owing = False  # whether a fragment has come since the last acknowledgement
         # Timeouts, which the specification leaves open.
-        self.now_ms = 0
+        self.now_ms = 0  # the time of the latest input
         self.spoke_ms = 0  # when it last sent a new fragment, or acknowledged one
-        self.round_trip = RoundTrip()
-        self.timed: tuple[int, int] | None = None  # a fragment that was sent once: its number, and when
-        self.deadlines: dict[str, int] = {}  # when each needed timer is due
-        self.timers: dict[str, tuple[str, int]] = {}  # the name of each timer that is set, and when it fires
-        self.timers_set = 0
+        self.round_trip = RoundTrip()  # the retransmission timeout
+        # The fragment whose round trip is being measured: (number, when sent).
+        self.timed: tuple[int, int] | None = None
+        self.deadlines: dict[str, int] = {}  # by kind of timer: when there is something to do
+        # By kind: the name of the timer that is running, and when it fires.
+        self.timers: dict[str, tuple[str, int]] = {}
+        self.timers_set = 0  # how many timers were set; it gives each a new name, so that a stale one is recognized
         self.told = 0  # the number last acknowledged to the peer
-        self.repeats = 0  # consecutive duplicate acknowledgements
+        self.repeats = 0  # how many duplicate acknowledgements have come in a row
         self.recover = 0  # the last fragment sent when a loss was noticed; earlier ones may be lost too
+        # The last fragment that may have been lost, once the peer has answered. Over datagrams, any may be.
         self.doubtful = 0 if stream else NUMBER_MAX  # the last fragment that may be lost, once the peer has answered
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -166,6 +173,7 @@ class LinkMachine:
             packet = decode(data)
         except RemoteProtocolError:
             return []
+        # Each pair of incarnations counts from 1, so the numbers of another pair would be mistaken for these.
         if packet.source != self.peer or not meant(self.who, packet):
             return []
         return self.packet_received(packet, now_ms)
@@ -190,6 +198,7 @@ class LinkMachine:
             effects += self._on_new_acknowledgement()
         elif packet.fragment is None and packet.acknowledgement == acknowledged:
             effects += self._on_duplicate_acknowledgement()
+        # After a gap or a duplicate, the sender needs the acknowledgement at once to repair the loss.
         out_of_order = packet.fragment is not None and (packet.number != taken + 1 or bool(self.early))
         return effects + self._send_due(at_once=out_of_order)
 
@@ -201,8 +210,10 @@ class LinkMachine:
         self._advance_clock(now_ms)
         del self.timers[kind]
         effects: list[LinkEffect] = []
+        # Timers are never cancelled. The deadline may have moved or gone since this one was set.
         if self.deadlines.get(kind, now_ms + 1) <= now_ms:
             if kind == RETRANSMIT and not self.may_be_lost():
+                # The stream will deliver it, and a copy would only delay what is behind it.
                 del self.deadlines[RETRANSMIT]
             elif kind == RETRANSMIT:
                 self.round_trip.back_off()
@@ -234,12 +245,14 @@ class LinkMachine:
     def may_transmit(self) -> bool:
         """Whether a fragment is waiting and the window has room for it.  Spec: Link!MayTransmit."""
         in_flight = self.sent - self.acknowledged
+        # The receiver refuses a fragment beyond the window, which is what bounds its buffer.
         if in_flight >= len(self.queue) or in_flight >= self.window:
             return False
         return in_flight < HEAVY_WINDOW or len(self.queue[in_flight].part) <= LIGHT_BYTES_MAX
 
     def may_be_lost(self) -> bool:
         """Whether it can help to retransmit the oldest unacknowledged fragment. The specification always allows it."""
+        # Until the first acknowledgement, the peer may not have started, and then even a stream loses what it is given.
         return not self.acknowledged or self.acknowledged < self.doubtful
 
     def check(self, packet: LinkPacket) -> None:
@@ -254,6 +267,8 @@ class LinkMachine:
             )
         if not self.partial and not self.early:
             return  # a single fragment cannot make a message too long
+        # Walk through the fragments that could be taken in order now, counting the length of each message. Without
+        # this, a faulty peer could send a message that never ends, and fill the memory.
         length = len(self.partial)
         arriving = {packet.number: packet.fragment} if packet.fragment else {}
         for number in range(self.taken + 1, self.taken + self.window + 1):
@@ -292,9 +307,10 @@ class LinkMachine:
     def retransmit(self, q: Address, n: int) -> list[LinkEffect]:
         """Send a fragment again, with an acknowledgement."""
         assert self.acknowledged < n <= self.sent
+        # Karn's rule: the acknowledgement could be for either copy, so it measures no round trip.
         self.timed = None
         if not self.acknowledged:
-            self.doubtful = max(self.doubtful, self.sent)
+            self.doubtful = max(self.doubtful, self.sent)  # all that was sent before the peer answered may be lost
         self.deadlines[RETRANSMIT] = self.now_ms + self.round_trip.timeout_ms
         return [self._datagram(n)]
 
@@ -320,6 +336,8 @@ class LinkMachine:
         if packet.fragment is not None:
             if within(packet.number, self.taken, self.window):
                 self.early.setdefault(packet.number, packet.fragment)
+            # A duplicate is acknowledged too. Otherwise, if the first acknowledgement was lost, the peer would
+            # retransmit forever.
             self.owing = True
         assert len(self.early) <= self.window
         return []
@@ -329,7 +347,7 @@ class LinkMachine:
         """Take the next fragment in order; if it is the last of its message, deliver the message."""
         fragment = self.early.pop(self.taken + 1)
         self.taken += 1
-        if fragment.last and not self.partial:
+        if fragment.last and not self.partial:  # the usual case; this branch only saves work
             return [DeliverPayload(source=self.peer, payload=bytes(fragment.part))]
         self.partial.append(fragment.part)
         if not fragment.last:
@@ -340,6 +358,7 @@ class LinkMachine:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _advance_clock(self, now_ms: int) -> None:
+        """Set the time. Raises ``LocalProtocolError`` if it goes backwards."""
         if now_ms < self.now_ms:
             raise LocalProtocolError(f"time went backwards, from {self.now_ms} ms to {now_ms} ms")
         self.now_ms = now_ms
@@ -363,6 +382,7 @@ class LinkMachine:
         self.deadlines.pop(RETRANSMIT, None)
         if self.acknowledged == self.sent:
             return []
+        # The timeout restarts for what is still in flight. Without it, the loss of a later fragment would go unnoticed.
         self.deadlines[RETRANSMIT] = self.now_ms + self.round_trip.timeout_ms
         if self.acknowledged < self.recover and self.may_be_lost():
             return self.retransmit(self.peer, self.acknowledged + 1)
@@ -370,10 +390,12 @@ class LinkMachine:
 
     def _on_duplicate_acknowledgement(self) -> list[LinkEffect]:
         """React to a duplicate acknowledgement: the next fragment may be lost while later ones arrived."""
+        # With nothing in flight, this is only a heartbeat.
         if self.acknowledged == self.sent:
             self.repeats = 0
             return []
         self.repeats += 1
+        # `recover` keeps the duplicates that one loss causes from starting a second recovery.
         if self.repeats == REPEATS_MAX and self.recover <= self.acknowledged and self.may_be_lost():
             self.recover = self.sent
             return self.retransmit(self.peer, self.acknowledged + 1)
@@ -390,6 +412,7 @@ class LinkMachine:
                 effects += self.acknowledge(self.peer)
             elif ACKNOWLEDGE not in deadlines:
                 deadlines[ACKNOWLEDGE] = self.now_ms + ACKNOWLEDGE_MS
+        # A new timer is needed only if the running one would fire too late. One that fires early is set again then.
         if RETRANSMIT in deadlines and timers.get(RETRANSMIT, _NEVER)[1] > deadlines[RETRANSMIT]:
             effects += self._set_timer(RETRANSMIT)
         if ACKNOWLEDGE in deadlines and timers.get(ACKNOWLEDGE, _NEVER)[1] > deadlines[ACKNOWLEDGE]:

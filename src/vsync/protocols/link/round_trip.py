@@ -13,9 +13,9 @@ from __future__ import annotations
 
 from attrs import define
 
-TIMEOUT_MS_FIRST = 1000
-TIMEOUT_MS_MIN = 100
-TIMEOUT_MS_MAX = 8000
+TIMEOUT_MS_FIRST = 1000  # the timeout before any round trip has been measured
+TIMEOUT_MS_MIN = 100  # the shortest timeout
+TIMEOUT_MS_MAX = 8000  # the longest timeout, even after backoff
 
 
 @define
@@ -41,9 +41,11 @@ class RoundTrip:
 
     def measure(self, round_trip_ms: int) -> None:
         """Update the estimate with the round-trip time of a fragment that was sent only once."""
+        # The first measurement becomes the mean, with half of it as the deviation.
         if self.mean_8 == 0 and self.deviation_4 == 0:
             self.mean_8, self.deviation_4 = 8 * round_trip_ms, 2 * round_trip_ms
         else:
+            # The mean moves by an eighth of the error, and the deviation by a quarter of its own.
             error = round_trip_ms - self.mean_8 // 8
             self.mean_8 += error
             self.deviation_4 += abs(error) - self.deviation_4 // 4
@@ -52,6 +54,7 @@ class RoundTrip:
 
     def back_off(self) -> None:
         """Double the timeout, because it was too short or a datagram was lost."""
+        # Doublings beyond the maximum would change nothing now, but each would take an acknowledgement to undo.
         if self.timeout_ms < TIMEOUT_MS_MAX:
             self.doubled += 1
 

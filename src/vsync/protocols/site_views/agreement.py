@@ -53,12 +53,13 @@ class Agreement(ViewHistory):
 
     def __init__(self, who: Address, initial_view: SiteView | None, *, recording: bool) -> None:
         super().__init__(who, initial_view, recording=recording)
-        self.wanted: tuple[Change, ...] = ()  # the changes that this site asks for
+        # The changes that this site asks for; to suspect a site is to want its failure.
+        self.wanted: tuple[Change, ...] = ()
         self.promised = FIRST_BALLOT  # it accepts no proposal with a lower ballot
         self.accepted: Proposal | None = None  # the proposal that it accepted last
         self.found: Proposal | None = None  # as a new coordinator: the latest proposal among the responses
         self.replies: set[Address] = set()  # as the coordinator: who has replied in this phase
-        self.ceased = False
+        self.ceased = False  # whether it has learned of its exclusion, and has shut down
         self.witnesses: frozenset[Address] = frozenset()  # crashed sites of this view whose witnesses vote
         self.evicted: frozenset[Address] = frozenset()  # sites of this view that an operator has declared lost
 
@@ -67,7 +68,7 @@ class Agreement(ViewHistory):
     @property
     def suspects(self) -> tuple[Address, ...]:
         """The sites of the view that this site considers gone.  Spec: SiteViews!Suspects."""
-        return gone(self.current.sites, self.wanted) if self.wanted else ()
+        return gone(self.current.sites, self.wanted) if self.wanted else ()  # the test only saves work
 
     @property
     def suspected(self) -> tuple[Address, ...]:
@@ -76,6 +77,7 @@ class Agreement(ViewHistory):
 
     def may_want(self, c: Change) -> bool:
         """Whether the change is new to this site, and can still be made."""
+        # A request to join may arrive long after the site has joined and failed. It must not bring the site back.
         return bool(self.known) and c not in self.wanted and self.is_open(c) and not self.is_forgotten(c)
 
     def leads(self) -> bool:
@@ -97,10 +99,14 @@ class Agreement(ViewHistory):
 
     def may_accept(self, ballot: int) -> bool:
         """Whether the site has not promised a higher ballot.  Spec: SiteViews!MayAccept."""
+        # This is the promise of Paxos. A new coordinator chooses by what the sites had accepted when they replied. If
+        # one accepted an older ballot afterwards, two different views could be committed under one number.
         return self.promised <= ballot
 
     def void(self, proposal: Proposal) -> bool:
         """Whether neither this proposal nor one with a lower ballot can be committed.  Spec: SiteViews!Void."""
+        # Only a ballot's owner commits under it, and by replying it has promised not to. If its choice was free, it had
+        # also made sure that no earlier proposal can be committed.
         return proposal.free and owner(self.current, proposal.ballot) in self.replies
 
     def bound(self) -> Proposal | None:
@@ -110,10 +116,13 @@ class Agreement(ViewHistory):
     def awaits(self) -> bool:
         """Whether the owner of the found proposal is not suspected, and must reply first.  Spec: SiteViews!Awaits."""
         found = self.bound()
+        # Its reply either makes the proposal void, or shows that it was committed. Without waiting, this site would
+        # complete a proposal from a network outage, and exclude sites that are reachable again.
         return found is not None and found.free and owner(self.current, found.ballot) not in self.suspects
 
     def overtaken(self) -> bool:
         """Whether this site's proposal excludes a site that it trusts again.  Spec: SiteViews!Overtaken."""
+        # A proposal that was not free may have been committed, so it must be completed as it is.
         if self.accepted is None or not self.accepted.free:
             return False
         return not {*self.accepted.view.sites, *self.suspects}.issuperset(self.current.sites)
@@ -123,6 +132,7 @@ class Agreement(ViewHistory):
         if self.accepted is None or not self.accepted.free:
             return False
         kept = set(self.accepted.view.sites)
+        # The proposed view might have no running majority, whereas the current one has the vote of the witness.
         return not kept.issuperset(self.witnesses.intersection(self.current.sites)) and bool(kept & set(self.suspects))
 
     def to_propose(self) -> SiteView | None:
@@ -131,14 +141,19 @@ class Agreement(ViewHistory):
             return None
         if not (self.wanted if self.promised == FIRST_BALLOT else self.enough()):
             return None
+        # That proposal may have been committed. To propose another could give two different views the same number.
         if found := self.bound():
             return found.view
         view = successor(self.current, self.wanted)
+        # A minority blocks instead of excluding the majority. Sites that are known to have ended count as staying,
+        # because they cannot continue elsewhere.
         keeps_majority = majority((*view.sites, *self.witnesses, *self.evicted), self.current.voters)
+        # A view without voters could never have a successor.
         return view if keeps_majority and view.voters else None
 
     def may_take_over(self) -> bool:
         """Whether this site is the successor of a coordinator that it suspects.  Spec: SiteViews!TakeOver."""
+        # A younger leader that is not suspected is left to finish.
         return (
             owner(self.current, self.promised) in self.suspects and coordinator(self.current, self.wanted) == self.who
         )
@@ -149,12 +164,17 @@ class Agreement(ViewHistory):
 
     def may_commit(self) -> bool:
         """Whether a majority has accepted this site's proposal.  Spec: SiteViews!Commit."""
+        # With less than a majority, both sides of a partition could commit a view.
         return self.proposing() and not self.overtaken() and self.enough()
 
     def may_overrule(self) -> bool:
-        """Whether all missing replies are those of evicted suspects.  Spec: SiteViews!AllLeftReplied."""
+        """Whether the only missing replies are those of sites that are both evicted and suspected.
+
+        Spec: SiteViews!AllLeftReplied.
+        """
         if not self.evicted or self.enough():
             return False
+        # Every other site must have replied, since any one of them may know a later view.
         return set(self.current.sites) - self.replies <= self.evicted.intersection(self.suspects)
 
     # -- Actions: asking for changes ------------------------------------------------------------
@@ -180,6 +200,7 @@ class Agreement(ViewHistory):
     @action("SiteViews!ReceiveReport")
     def _receive_report(self, q: Address, wanted: tuple[Change, ...]) -> list[SiteViewsEffect]:
         """Adopt the changes that q asks for, except its suspicions, which are only a hint for the failure detector."""
+        # If suspicions were adopted, one site with a bad link could have healthy sites excluded.
         self.wanted += tuple(change for change in wanted if change.change != "fail" and change not in self.wanted)
         return []
 
@@ -214,7 +235,7 @@ class Agreement(ViewHistory):
         """Ask the sites of the current view what they have accepted.  Spec: SiteViews!Interrogate."""
         ballot = self.next_ballot()
         self.promised = ballot
-        self.found = self.accepted
+        self.found = self.accepted  # this site's own vote is the first response
         self.replies = {self.who}
         return self._to_others(lambda views: Interrogation(views=views, ballot=ballot))
 
@@ -228,6 +249,7 @@ class Agreement(ViewHistory):
     @action("SiteViews!ReceiveResponse")
     def _receive_response(self, q: Address, proposal: Proposal | None) -> list[SiteViewsEffect]:
         """Learn what q has accepted."""
+        # Of several proposals, it is the one with the highest ballot that may have been committed.
         self.found = later(self.found, proposal)
         self.replies.add(q)
         return []
@@ -245,6 +267,8 @@ class Agreement(ViewHistory):
 
     def _follow(self, ballot: int) -> list[SiteViewsEffect]:
         """Promise a ballot. A site that led a lower one tells the others.  Spec: SiteViews!Follow, GivenUp."""
+        # Without the announcement, an older site could wait forever for this one to finish, if the owner of the higher
+        # ballot crashes. Nobody waits for the first ballot in that way.
         gives_up = self.leads() and FIRST_BALLOT < self.promised < ballot
         self.promised = ballot
         self.found = None
@@ -283,7 +307,7 @@ class Agreement(ViewHistory):
     def _summon(self, q: Address) -> list[SiteViewsEffect]:
         """Send a witness the request of the current phase."""
         assert q in self.witnesses
-        if self.accepted and self.proposing():
+        if self.accepted and self.proposing():  # the first operand is only for the type checker
             return [SendToSite(to=q, payload=ViewProposal(views=tuple(self.known), proposal=self.accepted))]
         return [SendToSite(to=q, payload=Interrogation(views=tuple(self.known), ballot=self.promised))]
 
@@ -302,6 +326,7 @@ class Agreement(ViewHistory):
         assert self.may_commit()
         assert self.accepted is not None
         view = self.accepted.view
+        # The old view includes the excluded sites, which must learn to shut down. The new one includes the joiners.
         sites = dict.fromkeys((*self.current.sites, *view.sites))
         others = tuple(site for site in sites if site != self.who)
         return self._to(others, lambda views: Commitment(views=views), (*self.known, view))
@@ -339,7 +364,9 @@ class Agreement(ViewHistory):
     def _pass_on(self, q: Address, previous: SiteView) -> list[SiteViewsEffect]:
         """Forward the view to the sites that might never get it if q fails now.  Spec: SiteViews!PassedOn."""
         view = self.current
+        # No later view is sent to the excluded sites, so one that missed q's packet would wait forever.
         excluded = [site for site in previous.sites if site not in view.sites] if q != self.who else []
+        # If q has excluded itself, its failure causes no further view from which the others could learn this one.
         orphaned = view.sites if q not in view.sites else ()
         missing = tuple(site for site in (*excluded, *orphaned) if site not in (self.who, q))
         return self._to(missing, lambda views: Commitment(views=views))

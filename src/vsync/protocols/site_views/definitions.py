@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from vsync.messages import Change, Proposal
 from vsync.types import Address, NodeList, SiteView
 
-FIRST_BALLOT = 1
+FIRST_BALLOT = 1  # the ballot of the oldest site, which every site promises when it installs a view
 
 
 def fail(site: Address) -> Change:
@@ -37,6 +37,7 @@ def relist(site: Address, nodes: NodeList) -> Change:
 
 def follows_list(view: SiteView, nodes: NodeList) -> bool:
     """Whether a list is based on that of the view, and leaves it a voter.  Spec: SiteViewsNodes!FollowsList."""
+    # A request that is based on an older list would undo the change that has replaced that list.
     return nodes.changes == (view.nodes.changes if view.nodes else 0) + 1 and bool(nodes.voters_among(view.sites))
 
 
@@ -63,6 +64,7 @@ def earlier(one: Address, other: Address) -> bool:
 def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address, ...]:
     """The given sites that are suspected, or that a joining later incarnation replaces.  Spec: SiteViews!Gone."""
     failed = set(whom(changes, "fail"))
+    # A new incarnation that asks to join proves that the earlier ones of its host have ended.
     latest = {new.site: new for new in sorted(whom(changes, "join"))}
     return tuple([site for site in sites if site in failed or earlier(site, latest.get(site.site, site))])
 
@@ -82,8 +84,9 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
     """
     failed, stopped = gone(view.sites, changes), whom(changes, "stop")
     joining = whom(changes, "join")
-    removed = {*failed, *gone(joining, changes)}
+    removed = {*failed, *gone(joining, changes)}  # of two joining incarnations of one host, only the later one joins
     stay = tuple(x for x in view.members if x not in stopped and x.at not in failed)
+    # So two consecutive views that both have members always share one.
     failing = bool(view.members) and not stay
     started = () if failing else tuple(x for x in whom(changes, "start") if x.at not in failed)
     changed = bool(started) or stay != view.members
@@ -93,12 +96,13 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
         sites=sites,
         group=view.group + 1 if changed else view.group,
         members=stay + started,
+        # The first requested list is taken, unless its last voter fails in this same view.
         nodes=next((c.nodes for c in changes if c.nodes and c.nodes.voters_among(sites)), view.nodes),
     )
 
 
 def later(a: Proposal | None, b: Proposal | None) -> Proposal | None:
-    """The proposal with the higher ballot.  Spec: SiteViews!Later."""
+    """Return the proposal with the higher ballot, or the only one that is given.  Spec: SiteViews!Later."""
     if a is None or (b is not None and b.ballot > a.ballot):
         return b
     return a

@@ -33,8 +33,10 @@ class ViewHistory:
     """The installed views of one site, and what it remembers of those that it has forgotten."""
 
     def __init__(self, who: Address, initial_view: SiteView | None, *, recording: bool) -> None:
-        self.who = who
-        self.recording = recording
+        self.who = who  # the address of this site
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        # The views that it keeps, oldest first; the last is installed. Empty while it joins, and after it has shut
+        # down.
         self.known: list[SiteView] = [initial_view] if initial_view else []
         self.shown_by: dict[Address, int] = {}  # the last view that each site is known to have
         self.incarnations: dict[int, int] = {}  # for each host, its latest incarnation in forgotten views
@@ -62,10 +64,13 @@ class ViewHistory:
             case "fail":
                 return c.who in self.current.sites
             case "join":
+                # An excluded site never comes back under its old name, and neither does an older incarnation of its
+                # host.
                 return not any(c.who == site or earlier(c.who, site) for view in self.known for site in view.sites)
             case "start":
                 return c.who.at in self.current.sites and self._is_new(c.who)
             case "stop":
+                # A process may stop before any view has shown it. The views then show it starting and stopping in turn.
                 member = c.who in self.current.members
                 return c.who.at in self.current.sites and (member or self._is_new(c.who))
             case "relist":
@@ -83,6 +88,8 @@ class ViewHistory:
     def excluded_by(self, message: ViewsMessage) -> bool:
         """Whether the message shows that this site has been excluded.  Spec: SiteViews!Excludes."""
         last = message.views[-1]
+        # For a member, only a later view counts: it is also absent from the views before it joined. For a joiner, the
+        # message must show a view with it, since otherwise it simply has not been added yet.
         was_in = last.id > self.current.id if self.known else any(self.who in view.sites for view in message.views)
         return was_in and self.who not in last.sites
 
@@ -107,7 +114,9 @@ class ViewHistory:
         self.known = self.known[1:]
         for site in view.sites:
             self.incarnations[site.site] = max(site.incarnation, self.incarnations.get(site.site, 0))
+        # The union of two counters keeps the greater number for each site.
         numbers = Counter({x.at: x.number for x in sorted(view.members)}) | Counter(self.numbers)
+        # What is known of sites that have left is dropped, so that these tables do not grow forever.
         self.numbers = {site: number for site, number in numbers.items() if site in self.current.sites}
         self.shown_by = {site: k for site, k in self.shown_by.items() if site in self.current.sites}
         return []
@@ -115,6 +124,7 @@ class ViewHistory:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _is_new(self, process: Address) -> bool:
+        """Whether the process is in none of the views that are kept."""
         return not any(process in view.members for view in self.known)
 
     def _to_others(self, build: MessageWithViews) -> list[SiteViewsEffect]:
@@ -129,6 +139,7 @@ class ViewHistory:
         return [SendToSite(to=site, payload=build(self._needed_by(site, mine))) for site in sites]
 
     def _needed_by(self, site: Address, views: tuple[SiteView, ...]) -> tuple[SiteView, ...]:
+        """Return the views from the last one that the site is known to have, and always at least the latest."""
         since = self.shown_by.get(site, 0)
         return tuple(view for view in views if view.id >= since) or views[-1:]
 

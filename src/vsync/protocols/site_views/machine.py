@@ -39,8 +39,8 @@ from vsync.protocols.site_views.agreement import Agreement
 from vsync.protocols.site_views.definitions import earlier, fail, join, owner
 from vsync.types import Address, SiteView
 
-JOIN = "join"
-JOIN_MS = (200, 400)
+JOIN = "join"  # the name of the only timer
+JOIN_MS = (200, 400)  # the least and the greatest delay before a request to join is repeated
 
 
 class SiteViewsMachine(Agreement):
@@ -63,7 +63,8 @@ class SiteViewsMachine(Agreement):
         super().__init__(who, initial_view, recording=recording)
         self.contacts: tuple[Address, ...] = ()  # whom it asks to add it; after shutdown, whom its successor may ask
         self.dismissed: dict[int, Address] = {}  # for each host, the site that was dismissed in this view
-        self.excludable: frozenset[Address] | None = None  # whom it may vote out of this view; None means anybody
+        # The sites that no lease keeps it from voting out of this view; None if there are no leases.
+        self.excludable: frozenset[Address] | None = None
         self.spared: frozenset[Address] = frozenset()  # whom it does not propose to exclude
         self.voters_min = 0  # how many voters must accept a change of the list of nodes
         self.postponed: list[tuple[Address, ViewsMessage]] = []  # delayed proposals, and the messages after them
@@ -140,6 +141,7 @@ class SiteViewsMachine(Agreement):
 
     def heard(self, q: Address) -> list[SiteViewsEffect]:
         """Note that q has sent something to this host. If q is not in the view, tell it so, once per view."""
+        # A site that is about to be added is not dismissed.
         if not self.is_outsider(q) or join(q) in self.wanted or self.dismissed.get(q.site) == q:
             return []
         return self._dismiss(q)
@@ -175,6 +177,7 @@ class SiteViewsMachine(Agreement):
 
     def summon(self) -> list[SiteViewsEffect]:
         """As the coordinator, ask the witnesses that have not replied. They have no links, so call this repeatedly."""
+        # `replies` is empty unless this site leads a phase.
         asked = self.witnesses.intersection(self.current.sites) - self.replies if self.replies else ()
         return [effect for q in sorted(asked) for effect in self._summon(q)]
 
@@ -204,17 +207,22 @@ class SiteViewsMachine(Agreement):
         if isinstance(message, JoinRequest):
             return self.ask(join(q))
         self.check(q, message)
+        # Without this, a leftover site of the old system could shut down one that was bootstrapped again.
         if isinstance(message, Dismissal) and self.of_another_system(message.views[-1]):
             return []
+        # The protocol needs FIFO channels to make progress, so nothing overtakes a postponed message of its sender.
         if any(q == sender for sender, _ in self.postponed):
             self.postponed.append((q, message))
             return []
         self.shown_by[q] = max(self.shown_by.get(q, 0), message.views[-1].id)
         effects = self._catch_up(q, message)
+        # A site that may still hold a lease must not be voted out: it would go on acting on a view that is over.
         if self.known and not self.may_exclude(self.proposed_out(message)):
             self.postponed.append((q, message))
+        # A commitment has done its work once its views are installed.
         elif self.known and not (effects and isinstance(message, Commitment)):
             effects += self._handle(q, message)
+        # A joiner drops a dismissal that says nothing about it. This only records the step.
         elif not effects and isinstance(message, Dismissal):
             effects += self._discard(q)
         return effects + self._coordinate()
@@ -227,6 +235,7 @@ class SiteViewsMachine(Agreement):
             raise RemoteProtocolError(
                 f"{q} is not in the view or does not own the ballot of its message {message}. Drop the packet"
             )
+        # A member must install every view, so it could not use a message that begins after its next one.
         if self.known and message.views[0].id > self.current.id + 1 and not self.excluded_by(message):
             raise RemoteProtocolError(
                 f"{q} skipped a view: it sent view {message.views[0].id}, but {self.who} is in view {self.current.id}. "
@@ -238,10 +247,12 @@ class SiteViewsMachine(Agreement):
         view = message.views[-1]
         match message:
             case ViewProposal(proposal=Proposal(ballot=ballot)) | Interrogation(ballot=ballot):
+                # Two coordinators under one ballot could each get a majority for a different view.
                 return owner(view, ballot) == q
             case Response(ballot=ballot) | Accepted(ballot=ballot):
                 return q in view.sites and owner(view, ballot) == self.who
             case Commitment(views=views):
+                # A coordinator may have to commit a view that excludes itself, so the view before counts too.
                 before = views[-2:-1] or tuple(known for known in self.known if known.id == view.id - 1)
                 return q in view.sites or not before or q in before[0].sites
             case Report() | Refusal():
@@ -250,12 +261,15 @@ class SiteViewsMachine(Agreement):
                 assert_never(message)
 
     def stale(self, message: ViewsMessage) -> bool:
-        """Whether the message can never have an effect any more.  Spec: SiteViews!Stale."""
+        """Whether a message without a new view can no longer have any effect.  Spec: SiteViews!Stale."""
+        # Ballots start again in each view. An answer about an earlier view may have the same ballot, and would be
+        # counted as a vote in this one.
         old = message.views[-1].id < self.current.id
         match message:
             case Commitment():
                 return True
             case Response():
+                # Once the site proposes, `replies` counts acceptances, and a late response must not count as one.
                 return old or message.ballot != self.promised or self.proposing()
             case Accepted():
                 return old or message.ballot != self.promised
@@ -270,6 +284,7 @@ class SiteViewsMachine(Agreement):
         """Whether the message shows a joiner that nobody will add it.  Spec: a case of SiteViews!Foreign."""
         if self.known or not isinstance(message, Dismissal):
             return False
+        # A later incarnation answers for a contact, and no contact is in the view: the requests reach nobody.
         replaced = any(earlier(contact, q) for contact in self.contacts)
         return message.past or (replaced and set(self.contacts).isdisjoint(message.views[-1].sites))
 
@@ -283,6 +298,7 @@ class SiteViewsMachine(Agreement):
         """The sites that this site would vote out by accepting a message."""
         if not isinstance(message, ViewProposal) or message.views[-1].id != self.current.id:
             return set()
+        # A proposal that will be refused excludes nobody, and so need not wait for a lease.
         return self.left_out(message.proposal.view) if self.may_accept(message.proposal.ballot) else set()
 
     def may_exclude(self, sites: set[Address]) -> bool:
@@ -291,7 +307,7 @@ class SiteViewsMachine(Agreement):
 
     def may_resume(self) -> bool:
         """Whether a postponed proposal no longer has to wait, for instance because a higher ballot has arrived."""
-        first = dict(reversed(self.postponed))
+        first = dict(reversed(self.postponed))  # the first postponed message of each sender
         return any(self.may_exclude(self.proposed_out(message)) for message in first.values())
 
     def may_propose(self, view: SiteView) -> bool:
@@ -349,12 +365,14 @@ class SiteViewsMachine(Agreement):
             if before and view.id == before[-1].id + 1:
                 self.known = before
                 self.dismissed = {}
+                # In a new view nobody may be voted out until the leases have been checked again.
                 self.excludable = None if self.excludable is None else frozenset()
                 return self._install(q, view, before[-1])
         return None
 
     def _views_before_joining(self, views: tuple[SiteView, ...]) -> list[SiteView]:
         """The views before the first one that contains this site. It keeps them, because other sites may lack them."""
+        # Without such a view the result is empty, and the joiner installs nothing.
         first = next((i for i, view in enumerate(views) if self.who in view.sites), 0)
         return list(views[:first])
 
@@ -386,6 +404,8 @@ class SiteViewsMachine(Agreement):
         effects: list[SiteViewsEffect] = []
         while self.known and (self.wanted or self.replies or self.evicted):  # otherwise none is enabled
             if self.accepted and self.may_commit() and self.may_relist(self.accepted.view):
+                # The coordinator installs the view in the same step, so the view is stored before the commitments go
+                # out. Otherwise its witness could make a committed proposal seem void.
                 own = Commitment(views=(self.current, self.accepted.view))
                 effects += self._commit()
                 effects += self._catch_up(self.who, own)

@@ -29,13 +29,14 @@ EVICTED: Final = "writes off"
 class Votes(Struct, frozen=True):
     """The persistent state of a site: the variables of SiteViews with these names."""
 
-    known: tuple[SiteView, ...] = ()
-    promised: int = FIRST_BALLOT
-    accepted: Proposal | None = None
+    known: tuple[SiteView, ...] = ()  # the views that the site keeps, oldest first
+    promised: int = FIRST_BALLOT  # it accepts no proposal with a lower ballot
+    accepted: Proposal | None = None  # the last proposal that it accepted for the next view
 
 
 def votes_of(site: Agreement) -> Votes | None:
     """The votes to store after a step, or None if the site has shut down: then it must leave no witness."""
+    # An excluded site has dropped its promises, so a witness of it could contradict its own earlier votes.
     return None if site.ceased else Votes(tuple(site.known), site.promised, site.accepted)
 
 
@@ -43,15 +44,16 @@ class WitnessMachine:
     """The witness of the site ``who``. Store its ``votes`` before sending a reply."""
 
     def __init__(self, who: Address, votes: Votes, *, recording: bool = True) -> None:
-        self.who = who
-        self.votes = votes
-        self.recording = recording
+        self.who = who  # the address of the crashed site
+        self.votes = votes  # its persistent state, with the votes that the witness has cast since
+        self.recording = recording  # whether each action adds a record of itself to its effects
 
     def summoned(self, q: Address, message: object) -> list[SiteViewsEffect]:
         """Reply to coordinator q. Raises ``RemoteProtocolError`` if no correct coordinator sends this message."""
         if isinstance(message, Interrogation | ViewProposal):
             proposal = message.proposal if isinstance(message, ViewProposal) else None
             ballot = message.proposal.ballot if isinstance(message, ViewProposal) else message.ballot
+            # Only the owner of a ballot may ask under it, and only about a view in which the crashed site had a vote.
             if self.who in message.views[-1].sites and owner(message.views[-1], ballot) == q:
                 return self._testify(q, message.views, ballot, proposal)
         raise RemoteProtocolError(f"{q} sent the witness of {self.who} no request under its own ballot: {message}")
@@ -61,11 +63,14 @@ class WitnessMachine:
         self, q: Address, views: tuple[SiteView, ...], ballot: int, proposal: Proposal | None
     ) -> list[SiteViewsEffect]:
         """Accept the proposal or, if there is none, promise the ballot; refuse if the view or the ballot is old."""
+        # Votes concern the successor of one view, so a later view starts them afresh.
         if not self.votes.known or self.votes.known[-1].id < views[-1].id:
             self.votes = Votes(views)
         known, promised, accepted = self.votes.known, self.votes.promised, self.votes.accepted
+        # The coordinator is behind: the view that it wants to decide has been decided already.
         if views[-1].id < known[-1].id:
             return [SendToSite(to=q, payload=Commitment(views=known))]
+        # The promise outlives the crash. Otherwise the site could vote for two coordinators.
         if ballot < promised:
             return [SendToSite(to=q, payload=Refusal(views=known, ballot=promised))]
         self.votes = Votes(known, ballot, proposal or accepted)

@@ -54,10 +54,10 @@ class Limits:
 
 @frozen
 class Piece:
-    """A part of a block; ``more`` says whether the block continues in the next piece."""
+    """A part of a block that is small enough for one packet."""
 
-    data: bytes
-    more: bool = False
+    data: bytes  # its bytes
+    more: bool = False  # whether the block continues in the next piece
 
 
 def _at_least_one(blocks: Blocks) -> Blocks:
@@ -72,6 +72,7 @@ class Snapshot:
         blocks: The state. An empty state is one empty block, so that there is something to send.
         limits: The limits that determine the size of the pieces.
         bytes_in_all: The total size of the blocks.
+        firsts: For each block, the number of pieces before it; and at the end, the number of all pieces.
     """
 
     blocks: Blocks = field(converter=_at_least_one)
@@ -86,6 +87,7 @@ class Snapshot:
     @firsts.default
     def _number(self) -> tuple[int, ...]:
         """The number of pieces before each block, followed by the total."""
+        # -(-a // b) divides and rounds up. An empty block still needs a piece, or the joiner would not get it.
         sizes = (max(1, -(-len(block) // self.piece_bytes_max)) for block in self.blocks)
         return tuple(accumulate(sizes, initial=0))
 
@@ -106,7 +108,7 @@ class Snapshot:
 
     def piece(self, number: int) -> Piece:
         """The piece with this number, from 1.  Spec: StateTransfer!Cut."""
-        which = bisect_right(self.firsts, number - 1) - 1
+        which = bisect_right(self.firsts, number - 1) - 1  # the index of the block that has this piece
         block = self.blocks[which]
         begin = (number - 1 - self.firsts[which]) * self.piece_bytes_max
         end = begin + self.piece_bytes_max

@@ -30,35 +30,35 @@ ProcessInput = ForProcess | TakeState
 
 @frozen
 class StateOf:
-    """The position of the state of this group, which the process has joined."""
+    """A placeholder in the inbox: here the process gets the state of a group that it has joined."""
 
-    group: Address
+    group: Address  # the group whose state is awaited
 
 
 @frozen
 class ViewOf:
-    """The position of a view of a group whose state has not arrived. A snapshot may be needed there."""
+    """A placeholder in the inbox: here a group whose state has not arrived has a view, and may need a snapshot."""
 
-    group: Address
-    view: int
+    group: Address  # the group whose state is awaited
+    view: int  # the number of the view
 
 
 @frozen
 class WelcomeTo:
-    """The position where the process joins this group, and waits to be welcomed there."""
+    """A placeholder in the inbox: here the process joins a group, and waits to be welcomed."""
 
-    group: Address
+    group: Address  # the group that it joins
 
 
 class Inbox:
     """The buffered events of one process. If it is not empty, its first entry is the awaited state or welcome."""
 
     def __init__(self) -> None:
-        self.waiting: deque[Waiting] = deque()
+        self.waiting: deque[Waiting] = deque()  # events and placeholders, oldest first; empty unless the process waits
 
     @property
     def next_state(self) -> Address | None:
-        """The group whose state the process gets next."""
+        """The group whose state the process gets next; None if it waits for nothing, or for a welcome first."""
         first = self.waiting[0] if self.waiting else None
         return first.group if isinstance(first, StateOf) else None
 
@@ -69,6 +69,8 @@ class Inbox:
 
     def put(self, effect: ProcessInput) -> list[ProcessInput]:
         """Buffer an input, or return it if the process is not waiting."""
+        # Once anything waits, everything does. An event of another group that overtook it could be the effect of a
+        # buffered message.
         if not self.waiting:
             return [effect]
         self.waiting.append(effect)
@@ -95,6 +97,7 @@ class Inbox:
     def never_joined(self, group: Address, lost: Collection[MessageId]) -> list[ProcessInput]:
         """Continue as if the process had not joined this group, dropping the messages that it got only as a member."""
         if WelcomeTo(group) in self.waiting:
+            # What was buffered before the join has nothing to do with it, and stays.
             before = self.waiting.index(WelcomeTo(group))
             waiting = [*self.waiting]
             self.waiting = deque(waiting[:before])
@@ -108,6 +111,8 @@ class Inbox:
         """
         waiting = [each for each in self.waiting if each != StateOf(group)]
         self.waiting.clear()
+        # A younger joiner needs the state as it was at its own view. So the request for a snapshot takes the place of
+        # that view, between the updates before it and those after it.
         for each in waiting:
             self.waiting.extend(take(each.view) if isinstance(each, ViewOf) and each.group == group else [each])
         return self._released()

@@ -73,13 +73,15 @@ class StateTransferMachine:
     """
 
     def __init__(self, who: Address, limits: Limits | None = None, *, recording: bool = True) -> None:
-        self.who = who
-        self.limits = limits or Limits()
-        self.recording = recording
-        self.members: dict[tuple[Address, Address], MemberMachine] = {}  # by group and process
-        self.inboxes: dict[Address, Inbox] = {}  # of the running processes that are members
+        self.who = who  # the address of this site
+        self.limits = limits or Limits()  # the window and the sizes of transfers
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        # The local members that share a state, by group and process.
+        self.members: dict[tuple[Address, Address], MemberMachine] = {}
+        self.inboxes: dict[Address, Inbox] = {}  # the buffered events of each running process that has joined a group
         self.sites: frozenset[Address] | None = None  # the sites of the current view, once it is known
-        self._may_wait = _NOBODY  # includes all that wait, so that no input has to look at every inbox
+        self._may_wait = _NOBODY  # a superset of the processes that wait, so that no input looks at every inbox
+        # The groups that have members, and those for which a packet came early.
         self._groups: dict[Address, _Group] = {}
         self._left: dict[Address, list[MemberMachine]] = {}  # by group: former members that joiners still need
         self._latest: dict[int, Address] = {}  # for each host, its latest group that had a view here
@@ -126,11 +128,14 @@ class StateTransferMachine:
         self._groups[group] = known
         known.view, known.with_state = view.id, with_state
         effects: list[TransferEffect] = []
+        # This test only saves work at a site that has nothing to do with the group.
         if known.here or known.early or group in self._left or self.who in [p.at for p in with_state]:
             sharing = View(id=view.id, members=tuple([p for p in view.members if p in with_state]))
+            # The creators of a group are in its first view. They have nobody to ask, and start with a state.
             newcomers = with_state.difference(previous.members) if view.id > 1 else _NOBODY
             leaving = [member.who for member in known.here if member.who not in with_state]
             effects = self._handle_view(group, sharing, newcomers, running)
+            # A process that leaves stops waiting for this group's state, so its turn may have come in another group.
             effects = self._run(effects, group, *filter(None, map(self._next_state_of, leaving)))
         if not view.members:
             del self._groups[group]
@@ -201,13 +206,14 @@ class StateTransferMachine:
         """
         self.check(site, packet)
         ended = self._has_ended(packet.group, groups)
+        # A packet for a group that has ended would otherwise be kept forever, as if its view were yet to come.
         return self._run([] if ended else self._handle_packet(site, packet), packet.group)
 
     def check(self, site: Address | None, packet: TransferPacket) -> None:
         """Raise ``RemoteProtocolError`` for a packet with a wrong sender, receiver or block number, or a view below 1.
 
-        This is the part of the rule that a site can always tell. Any other view number passes: such a
-        packet waits if the view is yet to come, and is ignored if it belongs to no transfer.
+        A site cannot tell whether any other view number is right. Such a packet passes: it waits if its view is yet to
+        come, and is ignored if it belongs to no transfer.
 
         ``site`` is None for packets from a bulk channel, which name no sender.
 
@@ -223,6 +229,7 @@ class StateTransferMachine:
             case StateBlock(joiner=joiner, number=number, total=total, transfer=transfer):
                 member = self.members.get((packet.group, joiner))
                 awaits = member if member and member.join_view == packet.view else None  # None for an earlier join
+                # All blocks of one transfer must give the same total, and come from the site of an elder.
                 known = awaits.total if awaits and awaits.blocks and awaits.transfer == transfer else total
                 elder = awaits is None or site is None or awaits.has_elder(site)
                 genuine = elder and joiner.at == self.who and 1 <= number <= total == known
@@ -279,6 +286,8 @@ class StateTransferMachine:
     def bulk_broken(self, process: Address, group: Address, *, kept: bool = True) -> list[TransferEffect]:
         """React to a broken bulk channel: the joiner asks for the rest, or for all blocks if none are kept."""
         member = self.members.get((group, process))
+        # The channel may break after the transfer has ended in one way or another, and then there is nothing to ask
+        # for.
         if member is None or member.stopped or member.donor is None or member.all_received:
             return []
         return self._run(member.break_off(kept), group)
@@ -292,7 +301,7 @@ class StateTransferMachine:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _inbox_of_joiner(self, process: Address) -> Inbox:
-        """A process begins to wait only when it joins a group."""
+        """Return the inbox of a process that joins a group, which is the only time when it can begin to wait."""
         self._may_wait |= {process}
         return self.inboxes.setdefault(process, Inbox())
 
@@ -301,6 +310,7 @@ class StateTransferMachine:
         return [*self.members.values(), *(member for _, left in sorted(self._left.items()) for member in left)]
 
     def _in_group(self, group: Address) -> list[MemberMachine]:
+        """Return the machines of the local members of a group, followed by those of its former members."""
         here = self._groups[group].here if group in self._groups else []
         return here + self._left[group] if group in self._left else here
 
@@ -314,6 +324,8 @@ class StateTransferMachine:
         """Tell the local members, and those that have left, who shares the state in the next view of a group."""
         known = self._groups[group]
         effects: list[TransferEffect] = []
+        # A member that leaves keeps its machine, since a joiner may still need its snapshots. If they left with it, the
+        # state could be lost although this site has it.
         leaving = [self.members.pop((group, each.who)) for each in known.here if each.who not in known.with_state]
         if left := self._left.get(group, []) + leaving:
             self._left[group] = left
@@ -325,6 +337,7 @@ class StateTransferMachine:
         for process in here:
             effects += self._hear_view(group, process, sharing, newcomers, running)
         known.here = [self.members[group, process] for process in sorted(here)]
+        # The packets that came too early are tried again. Those about still later views go back into the list.
         early, known.early = known.early, []
         for site, packet in early:
             effects += self._handle_packet(site, packet)
@@ -347,6 +360,7 @@ class StateTransferMachine:
                 view,
                 self.limits,
                 complete=process not in newcomers,
+                # A process that has crashed gets an inbox that nobody reads.
                 inbox=self._inbox_of_joiner(process) if runs else Inbox(),
                 recording=self.recording,
             )
@@ -362,6 +376,9 @@ class StateTransferMachine:
     def _handle_packet(self, site: Address, packet: TransferPacket) -> list[TransferEffect]:
         """Take the action for a packet. A packet about a later view waits for that view."""
         known = self._groups.get(packet.group) or _Group()
+        # A request may arrive before the view that admits its joiner. It is not repeated, so it must be kept. A refusal
+        # waits for the view in which its sender has left. Otherwise the joiner could start a new state while its own
+        # view still shows a member that has the old one.
         if (packet.left if isinstance(packet, StateDeclined) else packet.view) > known.view:
             if not isinstance(packet, StateBlock):  # blocks come only after this site has asked for them in that view
                 self._groups.setdefault(packet.group, known).early.append((site, packet))
@@ -372,6 +389,7 @@ class StateTransferMachine:
                 return member.receive_ask(joiner, view, next, transfer) if member else []
             case BlockReceived(joiner=joiner, view=view, donor=donor, next=next):
                 member = self._member_in(packet.group, donor, view)
+                # A process may leave and join again. Packets about its earlier join must not affect the new transfer.
                 return member.receive_acknowledgement(joiner, next) if member and member.serves(joiner, view) else []
             case TransferDone(joiner=joiner, view=view):
                 serving = [member for member in self._in_group(packet.group) if member.serves(joiner, view)]
@@ -393,15 +411,18 @@ class StateTransferMachine:
         while True:
             while work:
                 match effect := work.popleft():
+                    # The donor and the joiner are at the same site.
                     case SendToSite(to=to, payload=payload) if to == self.who:
                         assert isinstance(payload, TransferPacket)
                         work.extend(self._handle_packet(self.who, payload))
                     case GiveState(process=process) | StateLost(process=process):
+                        # The process has this state now, so its turn may have come in the next group that it joined.
                         if (following := self._next_state_of(process)) is not None:
                             due[following] = None
                         out.append(effect)
                     case _:
                         out.append(effect)
+            # One action at a time: its effects may enable others, so they are handled before the next is chosen.
             for group in due:
                 if (taken := self._next_action(group)) is not None:
                     work.extend(taken)
@@ -429,6 +450,8 @@ class StateTransferMachine:
         return inbox.next_state if inbox else None
 
     def _has_ended(self, group: Address, groups: Collection[Address]) -> bool:
-        """Whether the group has no members any more. Sites number their groups in order, so it is not a new one."""
+        """Whether the group has had members, and has none any more."""
+        # A site numbers the groups that it creates in order. So if this group or a later one of the same creator has
+        # been seen, this one is not still to come.
         known = chain(self._latest.values(), groups)
         return group not in groups and any(group <= other for other in known if other.site == group.site)

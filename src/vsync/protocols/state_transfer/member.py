@@ -1,7 +1,8 @@
 """One member of a group in a state transfer: as a joiner, as a donor, and as a former member that is still a donor.
 
-The methods are the actions of StateTransfer. ``StateTransferMachine`` has one machine for each local member, and
-decides when they act.
+A joiner asks its *elders*, the members that were in the group before it, for the state. The one that it asks is its
+*donor*. The methods are the actions of StateTransfer. ``StateTransferMachine`` has one machine for each local member,
+and decides when they act.
 
 Spec: StateTransfer.
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
@@ -75,24 +76,25 @@ class MemberMachine:
         inbox: Inbox | None = None,
         recording: bool = True,
     ) -> None:
-        self.who = who
-        self.group = group
-        self.recording = recording
-        self.join_view = view.id
-        self.elders = view.members[: view.rank(who)]
-        self.view = view
-        self.limits = limits
-        self.complete = complete
-        self.inbox = inbox or Inbox()
-        self.origin = 0
-        self.blocks: list[Piece] = []
-        self.total = 0
-        self.donor: Address | None = None
-        self.transfer = 0  # how many donors it has asked before this one
-        self.sources = () if complete else self.elders
-        self.snapshots: dict[int, Snapshot | None] = {}  # by view; None until the process has handed it over
-        self.pending: dict[Address, int] = {}  # unfinished joiners, each with its view
-        self.asked: dict[Address, Request] = {}
+        self.who = who  # the address of the process
+        self.group = group  # the address of the group
+        self.recording = recording  # whether each action adds a record of itself to its effects
+        self.join_view = view.id  # the number of the view that added it
+        self.elders = view.members[: view.rank(who)]  # the older members of that view, oldest first
+        self.view = view  # the last view of the group that it was told of
+        self.limits = limits  # the window and the sizes of transfers
+        self.complete = complete  # whether it has its state
+        self.inbox = inbox or Inbox()  # where the events of the process wait for the state
+        self.origin = 0  # the view in which the state was started again after a loss; 0 for the group's first state
+        self.blocks: list[Piece] = []  # as a joiner: the pieces that have come from the donor so far
+        self.total = 0  # as a joiner: how many there will be; 0 until the first has come
+        self.donor: Address | None = None  # as a joiner: the elder that it has asked last
+        self.transfer = 0  # as a joiner: how many donors it has asked before this one
+        self.sources = () if complete else self.elders  # as a joiner: the elders that may still have the state for it
+        # As a donor: its state at each view whose joiners may need it; None until the process has handed it over.
+        self.snapshots: dict[int, Snapshot | None] = {}
+        self.pending: dict[Address, int] = {}  # as a donor: the younger joiners that are not done, each with its view
+        self.asked: dict[Address, Request] = {}  # as a donor: the requests of the joiners that have asked it
         self.oldest_since = 0  # the first view in which no older member shares the state, if there was one
         self.left_at = 0  # the first view without it, if it has left
         self.stopped = False  # whether the process has crashed
@@ -125,7 +127,7 @@ class MemberMachine:
         return self.total > 0 and len(self.blocks) == self.total
 
     def has(self) -> int:
-        """How many blocks the joiner has.  Spec: StateTransfer!Has."""
+        """Return how many blocks the joiner has.  Spec: StateTransfer!Has."""
         return len(self.blocks)
 
     def to_ask(self) -> bool:
@@ -138,6 +140,8 @@ class MemberMachine:
 
     def takes(self, number: int, transfer: int) -> bool:
         """Whether this is the next block of the current donor.  Spec: StateTransfer!Takes."""
+        # A late block of an earlier donor may have the right number, but that donor may have split the state
+        # differently. The joiner would assemble a state that no member ever had.
         return not self.complete and transfer == self.transfer and number == len(self.blocks) + 1
 
     def stays(self, joiner: Address) -> bool:
@@ -146,6 +150,8 @@ class MemberMachine:
 
     def turn(self, joiner: Address) -> bool:
         """Whether all older joiners have their state.  Spec: StateTransfer!Turn."""
+        # If joiners were served concurrently, a younger one could get the old state just before the last donor fails,
+        # while an older one finds no donor and starts a new state. The group would have two.
         return all(self.view.rank(joiner) <= self.view.rank(other) for other in self.pending)
 
     def serves(self, joiner: Address, view: int) -> bool:
@@ -167,14 +173,15 @@ class MemberMachine:
 
     def may_send(self, r: Request) -> bool:
         """Whether the next block may be sent to this joiner.  Spec: StateTransfer!MaySend."""
+        # A joiner that asks again after a break says how many blocks it has, and sending resumes there.
         number = max(r.sent, r.next) + 1
         s = self.snapshots.get(r.view)
         return (
             self.complete
-            and s is not None
+            and s is not None  # the process has handed over its state
             and self.turn(r.joiner)
             and number <= s.total
-            and (number <= r.next + self.limits.window or s.large)
+            and (number <= r.next + self.limits.window or s.large)  # a bulk channel has no window
         )
 
     def window(self, r: Request) -> int:
@@ -199,12 +206,16 @@ class MemberMachine:
         self._enter_view(view)
         if view.members[0] == self.who:
             self.oldest_since = self.oldest_since or view.id
+        # A member serves only those who are younger, so no two joiners wait for each other.
         younger = view.members[view.rank(self.who) + 1 :]
         self.pending |= dict.fromkeys((j for j in younger if j in newcomers), view.id)
         self._forget_snapshots()
+        # Without a state it can take no snapshot yet. It takes one when it reaches this view among its buffered events.
         if self.waits:
             self.inbox.hear(self.group, view.id)
             return []
+        # The request goes through the inbox, so the process answers it after exactly the updates before this view. A
+        # later snapshot would contain an update that the joiner also has in its buffer.
         return [out for taking in self._take_snapshot(view.id) for out in self.inbox.put(taking)]
 
     @action("StateTransfer!HearEnd")
@@ -232,6 +243,7 @@ class MemberMachine:
         """Ask the next elder for all blocks. Those of an earlier donor are discarded: it may split differently."""
         assert self.waits
         assert self.to_ask()
+        # Blocks repeat this number, which tells those of the new donor from late ones of the old.
         self.transfer += self.donor is not None
         self.donor = self.sources[0]
         self.blocks.clear()
@@ -251,6 +263,7 @@ class MemberMachine:
             self.blocks.append(Piece(block.data, block.more))
             self.total = block.total
             self.origin = block.origin
+            # The last block needs no acknowledgement, since `TransferDone` follows.
             if not self.all_received and self.donor is not None:
                 received = BlockReceived(
                     group=self.group, view=self.join_view, joiner=self.who, donor=self.donor, next=len(self.blocks)
@@ -263,6 +276,8 @@ class MemberMachine:
         """Give the process its state, and then the buffered events."""
         assert self.all_received
         blocks = assembled(self.blocks)
+        # A younger joiner of the same view needs exactly this state, and the donor may fail before it has served that
+        # one.
         if self.needed(self.join_view):
             self.snapshots[self.join_view] = Snapshot(blocks, self.limits)
         given = GiveState(process=self.who, group=self.group, view=self.join_view, blocks=blocks, origin=self.origin)
@@ -289,6 +304,7 @@ class MemberMachine:
     @action("StateTransfer!ReceiveAsk")
     def receive_ask(self, q: Address, k: int, next: int, transfer: int) -> list[TransferEffect]:
         """Remember how many blocks joiner q of view k has, unless it is done or gone."""
+        # A request may arrive after its joiner has left, and would then be kept forever.
         if self.serves(q, k):
             self.asked[q] = Request(joiner=q, view=k, next=next, sent=next, transfer=transfer)
         return []
@@ -326,6 +342,8 @@ class MemberMachine:
     def forfeit(self, k: int) -> list[TransferEffect]:
         """Give up the states from view k on: the process has crashed, and will not hand that one over."""
         assert k == self.lost()
+        # The later snapshots go too. Otherwise the joiner of view k could start a new state, while a younger one is
+        # given the old state.
         self.snapshots = {view: s for view, s in self.snapshots.items() if view < k}
         return []
 
@@ -341,6 +359,7 @@ class MemberMachine:
 
     def state_taken(self, view: int, blocks: Blocks) -> None:
         """Keep the state of the process at this view, if a joiner may need it."""
+        # The joiners may have finished or left while the process was saving its state.
         if view in self.snapshots:
             self.snapshots[view] = checked_snapshot(blocks, self.limits)
 
@@ -349,6 +368,7 @@ class MemberMachine:
         if self.has_left:
             if (lost := self.lost()) is not None:
                 return self.forfeit(lost)
+            # Without an answer, that joiner would wait for this former member forever.
             if (lacking := next((j for j, r in self.asked.items() if r.view not in self.snapshots), None)) is not None:
                 return self.decline(lacking)
         elif self.waits:
@@ -376,11 +396,15 @@ class MemberMachine:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _next_of_joiner(self, sites: Collection[Address] | None) -> list[TransferEffect] | None:
-        """Take the next action of a joiner. It gets its state when it has those of the groups that it joined before."""
+        """Take one enabled action of a joiner, or return None."""
+        # A process gets the states of its groups in the order in which it joined them. Otherwise it would get this
+        # state before buffered events that precede the join.
         next_in_order = self.inbox.next_state == self.group
         if self.all_received:
             return self.finish() if next_in_order else None
         failed = [elder for elder in self.sources if sites is not None and elder.at not in sites]
+        # An elder is given up only when it has also left the group's view. Otherwise this joiner could start a new
+        # state while its view still shows a member that has the old one.
         if gone := next((elder for elder in failed if elder not in self.view.members), None):
             return self.hear_failure(gone)
         if self.alone():
@@ -409,6 +433,7 @@ class MemberMachine:
         self.asked = {j: r for j, r in self.asked.items() if self.stays(j)}
 
     def _drop(self, joiner: Address) -> None:
+        """Forget a joiner and its request."""
         self.pending.pop(joiner, None)
         self.asked.pop(joiner, None)
 
@@ -420,6 +445,7 @@ class MemberMachine:
         return [] if self.stopped else [TakeState(process=self.who, group=self.group, view=view)]
 
     def _forget_snapshots(self) -> None:
+        """Forget the snapshots that no joiner needs any more."""
         self.snapshots = {view: s for view, s in self.snapshots.items() if self.needed(view)}
 
     def _buffered(self) -> list[Waiting]:
@@ -437,6 +463,7 @@ class MemberMachine:
                 return None
 
     def _request_blocks(self) -> list[TransferEffect]:
+        """Ask the donor for the blocks after those that the joiner has."""
         assert self.donor is not None
         asked = StateAsked(
             group=self.group,
@@ -449,6 +476,7 @@ class MemberMachine:
         return self._send(self.donor, asked)
 
     def _block(self, r: Request, s: Snapshot, number: int) -> StateBlock:
+        """Build the packet with this piece of a snapshot."""
         piece = s.piece(number)
         return StateBlock(
             group=self.group,
@@ -463,4 +491,5 @@ class MemberMachine:
         )
 
     def _send(self, to: Address, packet: TransferPacket) -> list[TransferEffect]:
+        """Send a packet to the site of a process."""
         return [SendToSite(to=to.at, payload=packet)]
