@@ -20,10 +20,10 @@ from vsync.node.durability.marks import KnownHolders, Mark
 class Listing:
     """The list of nodes, as it concerns one service. Nodes are named by their addresses."""
 
-    listed: frozenset[str]
+    listed: frozenset[str]  # all nodes of the list
     named: frozenset[str] = frozenset()  # the only nodes that may have a member; empty means any
-    learners: frozenset[str] = frozenset()
-    non_voters: frozenset[str] = frozenset()
+    learners: frozenset[str] = frozenset()  # the nodes that get a vote once they have their states
+    non_voters: frozenset[str] = frozenset()  # the nodes that never vote
     version: int = 0  # how often the list has changed
     era: int = 0  # that of the cluster's last forced quorum
     strict: bool = True  # whether an update needs half of the holders; False with ``prefer_availability``
@@ -36,10 +36,12 @@ class Listing:
     @property
     def countable(self) -> frozenset[str]:
         """The nodes that count in a quorum, if they are holders."""
+        # A learner may have no log yet. If it counted, "half of the holders" could be fewer disks than it promises.
         return self.possible - self.learners - (self.non_voters - self.named)
 
     def expected(self, present: Collection[str]) -> frozenset[str]:
-        """The nodes that a first start waits for. If an absent one without a vote has a log, the watermark shows it."""
+        """Return the nodes that a first start waits for."""
+        # An absent node without a vote is not waited for. If it has a log, the watermark shows that.
         optional = (self.learners | self.non_voters).difference(present, self.named)
         return self.possible - optional
 
@@ -50,10 +52,12 @@ class Listing:
 
     def has_half(self, mark: Mark) -> bool:
         """Whether the view of a mark has enough holders to acknowledge an update."""
+        # With fewer, a majority of the holders could restart the service without any log that has the update.
         return not self.strict or is_half(mark.nodes, self.counted(mark))
 
     def holders_in_view(self, mark: Mark, nodes: Iterable[str]) -> tuple[str, ...]:
         """The holders in a new view. A node stays a holder after its member has failed, because it keeps its log."""
+        # If a failed member stopped counting, the holders could shrink to one node, and so to one disk.
         return tuple(sorted(self.listed.intersection((*mark.holders, *nodes))))
 
     def known_after_cover(self, earlier: KnownHolders, mark: Mark) -> KnownHolders:

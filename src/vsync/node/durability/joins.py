@@ -19,7 +19,7 @@ from vsync.node.durability.marks import Known, Mark, position
 class Fate(StrEnum):
     """How the log of a joiner relates to the group."""
 
-    CONTAINED = "contained"  # the group has all that was acknowledged of it, and all else that it can have
+    CONTAINED = "contained"  # the group has all that was acknowledged in it, and it needs no copy
     UNACKNOWLEDGED = "unacknowledged"  # it has further updates, of which nobody was told
     GIVEN_UP = "given up"  # it may have further updates, which a forced quorum has given up
     AHEAD = "ahead"  # the group was restarted from an older log, which was not known to suffice
@@ -42,8 +42,10 @@ def fate_of(log: Mark, group: Mark, known: Known) -> Fate:
     if not is_ahead(log, group):
         return Fate.GIVEN_UP if is_overruled(log, group) else Fate.CONTAINED
     sources = replacing(log, group)
+    # No log that was known to suffice has replaced this one, so its further updates may have been acknowledged.
     if log.starts < known.era or not sources:  # the numbers of a log from before a restore say nothing
         return Fate.AHEAD
+    # A forced quorum has begun a new era since, and the operator has accepted the loss.
     if log.era < group.era:
         return Fate.GIVEN_UP
     if any(proves_loss(log, source) for source in sources):
@@ -62,8 +64,10 @@ def is_ahead(log: Mark, group: Mark) -> bool:
     if log.starts == group.starts:  # the view that this member has joined is later than any that it can have logged
         return log.view >= group.view or not may_be_same_start(log, group)
     oldest = group.restarts[0] if group.restarts else group  # an older release remembers no restarts
+    # The log is older than all restarts that the group remembers, so only the counts of updates can be compared.
     if log.starts < oldest.starts:
         return log.updates > oldest.updates
+    # The log is contained only if the group has continued from a log of the same start that went at least as far.
     return all(source.reach < log.reach for source in group.restarts if may_be_same_start(log, source))
 
 
@@ -74,6 +78,7 @@ def is_overruled(log: Mark, group: Mark) -> bool:
     it may have acknowledged updates that the group lacks.
     """
     earlier = [source for source in group.restarts if source.starts < group.era]
+    # `earlier[-1]` is the start from which the present era began.
     return bool(log.updates and earlier) and earlier[-1].sufficed and may_be_same_start(log, earlier[-1])
 
 
@@ -97,5 +102,7 @@ def proves_loss(log: Mark, source: Mark) -> bool:
 
 
 def may_be_same_start(one: Mark, other: Mark) -> bool:
-    """Without watermarks, two starts can have one number. An older release does not say who has made a start."""
+    """Whether two marks may be of the same start of the group."""
+    # Without watermarks, two starts can have one number, so the starters are compared too. An older release does not
+    # say who has made a start.
     return one.starts == other.starts and (one.starter == other.starter or not one.starter or not other.starter)

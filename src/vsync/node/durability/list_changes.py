@@ -26,7 +26,7 @@ class Copies:
     states: frozenset[str]  # the nodes whose members have its state in memory
     latest: frozenset[str]  # the running nodes whose logs reach the watermark
     holders: frozenset[str]  # the voters that have a log, or were never heard
-    listed: frozenset[str]
+    listed: frozenset[str]  # all nodes of the present list
     strict: bool  # whether an update needs half of the holders
 
     def as_json(self) -> dict[str, Any]:
@@ -46,14 +46,16 @@ class Risk(StrEnum):
 
 
 def removal_risk(node: str, copies: Copies) -> Risk:
-    """Decide whether a node may be removed. One that is down has no copy that anybody knows of, so it always may."""
+    """Decide whether a node may be removed, and return the reason if not."""
     staying = copies.listed - {node}
     if node in copies.states and copies.states.isdisjoint(staying):
         return Risk.ONLY_STATE
+    # Nothing is logged, or the node has no copy that anybody knows of. So a node that is down may always be removed.
     if not copies.logged or node not in copies.states | copies.latest:
         return Risk.NONE
     if copies.latest.isdisjoint(staying):  # a joiner starts over if the older members go before it has a log
         return Risk.NOT_LOGGED_YET if copies.states else Risk.ONLY_LOG
+    # Otherwise a majority of the remaining holders might include no log with the acknowledged updates.
     if copies.strict and not is_half(copies.latest, copies.holders - {node}):
         return Risk.TOO_FEW_LOGS
     return Risk.NONE
@@ -72,10 +74,10 @@ class ListChanges:
     """The steps in which a node agrees to a change, for one service. They change no variable."""
 
     def __init__(self, who: Address, node: str, service: str, *, recording: bool = False) -> None:
-        self.who = who
-        self.node = node
-        self.service = service
-        self.recording = recording
+        self.who = who  # the site under whose name the steps are recorded
+        self.node = node  # the address of this node
+        self.service = service  # the name of the service
+        self.recording = recording  # whether each action adds a record of itself to its effects
 
     def snapshot(self) -> dict[str, Any]:
         """What a recorded step has besides its arguments."""

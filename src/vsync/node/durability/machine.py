@@ -40,37 +40,38 @@ Phase = Literal["closed", "waiting", "restarting", "joining", "checked", "servin
 class RaiseView:
     """Raise the watermark of the views to this position, and wait until that is complete."""
 
-    position: int
+    position: int  # a start and a view in one number; see `marks.position`
 
 
 @frozen
 class RaiseStarts:
     """Raise the watermark of the starts to this number, and wait until that is complete."""
 
-    number: int
+    number: int  # the number of a start of the group
 
 
 Effect = RaiseView | RaiseStarts | ActionTaken
 
 
 class DurabilityMachine:
-    """The member of a logged ``service``. ``who`` is its site. Both matter only for recorded steps."""
+    """One member of a logged service. The attributes bear the names of the TLA+ variables."""
 
     def __init__(self, who: Address, service: str, *, recording: bool = False) -> None:
-        self.who = who
-        self.service = service
-        self.recording = recording
+        self.who = who  # the member's site; only recorded steps use it
+        self.service = service  # the name of the service; likewise
+        self.recording = recording  # whether each action adds a record of itself to its effects
         self._reset("closed", Mark())
 
     def _reset(self, phase: Phase, log: Mark) -> None:
-        self.phase = phase
+        """Set all variables as they are when a log with this mark has just been opened."""
+        self.phase = phase  # how far it has come in entering the group
         self.log = log  # the mark on its disk
-        self._replica = Mark()  # the mark of its state in memory, but for the updates
-        self.updates = 0  # those are counted apart, because a new mark for each would be slow
+        self._replica = Mark()  # the mark of its state in memory, except for the updates
+        self.updates = 0  # how many updates it has applied; kept apart, because a new mark for each would be slow
         self.surveyed = 0  # the watermark of the views on which its restart relies
-        self.fate: Fate | None = None  # of the log with which it came
+        self.fate: Fate | None = None  # what becomes of the log with which it came; None until that is decided
         self.writing: Mark | None = None  # the mark of the write in flight
-        self.raising = 0  # the position to which it is raising the watermark
+        self.raising = 0  # the position to which it is raising the watermark; 0 if none
         self.covered = 0  # the position up to which it may reply
         self.known_holders = log.known_holders  # what its next write records of the holders
         self.replied = 0  # how many updates it has replied to
@@ -99,7 +100,8 @@ class DurabilityMachine:
     # -- Decisions ------------------------------------------------------------------------------
 
     def may_claim(self, known: Known) -> bool:
-        """Whether no other member has restarted the group since the survey. Its updates would be lost."""
+        """Whether no other member has restarted the group since the survey."""
+        # If one has, it may have acknowledged updates that this log lacks, and a start from here would lose them.
         return known.view <= self.surveyed and known.starts < self._replica.starts
 
     def is_ahead(self) -> bool:
@@ -112,7 +114,10 @@ class DurabilityMachine:
 
     def may_raise(self, listing: Listing, logged: Collection[str], know_eras: bool) -> bool:
         """Whether the watermark may be raised to the current view, which these nodes have logged."""
+        # If the watermark passed the others' logs and this node were lost, no log would reach it, and nobody could
+        # restart.
         all_have_logged = all(node in logged for node in self._replica.nodes)
+        # With fewer than half of the holders, a later majority might include none of these logs.
         return listing.has_half(self._replica) and all_have_logged and not self.needs_era(listing, know_eras)
 
     def next_mark(self) -> Mark:
@@ -124,6 +129,7 @@ class DurabilityMachine:
 
     def may_acknowledge(self, starts: int, view: int, updates: int) -> bool:
         """Whether the updates up to this point are durable: they are in the log, and their view is covered."""
+        # Being in the log is not enough. Until the view is covered, a restart could still choose an older log.
         return (starts, view, updates) <= self.log.reach and (starts << VIEW_BITS | view) <= self.covered
 
     def shows_cover(self, starts: int, view: int) -> bool:
@@ -135,7 +141,7 @@ class DurabilityMachine:
         return (starts << VIEW_BITS | view) <= self.log.covered
 
     def may_reply(self, starts: int, view: int, updates: int) -> bool:
-        """Whether the replies may go that were held when the replica was at this point."""
+        """Whether the replies that were held when the replica was at this point may be sent."""
         return self.may_acknowledge(starts, view, updates) and self.shows_cover(starts, view)
 
     # -- Entering the group ---------------------------------------------------------------------
@@ -162,6 +168,7 @@ class DurabilityMachine:
         self._move_to(restarts.reloaded(self.log, survey, starter))
         self.surveyed = restarts.view_at_start(self.log, survey.known)
         effects: list[Effect] = []
+        # The watermark was lost. It must catch up with this log before the start makes it trusted again.
         if self.surveyed > survey.known.view:
             effects.append(RaiseView(self.surveyed))
         if survey.forced:  # this uses up the operator's order, which must not apply to a later restart
@@ -188,6 +195,7 @@ class DurabilityMachine:
     def compare(self, known: Known, had_logs: bool) -> list[Effect]:
         """Decide the ``fate`` of the log. A group that had no logs when this member joined lacks all of it."""
         assert self.phase == "joining"
+        # The group has begun without this node's log, so replacing the log would destroy all of its updates.
         if self.log.starts and not had_logs:
             self.fate = Fate.UNLOGGED
         else:
@@ -197,7 +205,10 @@ class DurabilityMachine:
 
     @action("Durability!Admit")
     def admit(self) -> list[Effect]:
-        """Begin to write: this member has created the group, or an older one has logged a view that includes it."""
+        """Begin to write. This member has created the group, or an older one has logged a view that includes it.
+
+        If a joiner wrote earlier, no older log would lead to its log after all members have failed.
+        """
         assert self.phase == "checked"
         self.phase = "serving"
         return []
@@ -238,6 +249,7 @@ class DurabilityMachine:
         return []
 
     def _move_to(self, mark: Mark) -> None:
+        """Give the state in memory this mark."""
         self._replica, self.updates = mark, mark.updates
         self.raising = 0  # a raise in flight is for an earlier view
 
@@ -278,7 +290,7 @@ class DurabilityMachine:
 
     @action("Durability!Acknowledge")
     def acknowledge(self, starts: int, view: int, updates: int) -> list[Effect]:
-        """Let the replies go that were held when the replica was at this point."""
+        """Send the replies that were held when the replica was at this point."""
         assert self.may_reply(starts, view, updates)
         self.replied = updates
         return []

@@ -13,17 +13,19 @@ from msgspec import Struct
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
 VIEW_BITS: Final = 32
+"""A *position* is one number for a start and a view of that start. The view is in so many low bits."""
 
 
 class KnownHolders(Struct, frozen=True, array_like=True):
-    """The ``nodes`` that a log has seen in covered views, in one ``era`` and under one ``version`` of the list.
+    """The nodes that a log has seen in covered views.
 
-    While that list lasts, every later view has them as holders. That matters only if the watermarks are lost.
+    While the list of nodes stays the same, every later view has them as holders. That matters only if the watermarks
+    are lost.
     """
 
-    era: int = 0
-    version: int = 0
-    nodes: tuple[str, ...] = ()
+    era: int = 0  # the era in which they were seen
+    version: int = 0  # the version of the list of nodes at that time
+    nodes: tuple[str, ...] = ()  # their addresses, sorted
 
     def as_json(self) -> dict[str, Any]:
         """The record as the specification has it."""
@@ -34,19 +36,20 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """How far a log or a replica goes. It is stored in logs and backups, so its fields keep their names."""
 
     starts: int = 0  # the number of the group's latest start
-    view: int = 0  # counted from that start
-    updates: int = 0  # of all starts
-    nodes: tuple[str, ...] = ()  # those of the view, oldest first
+    view: int = 0  # the number of the view, counted from that start
+    updates: int = 0  # how many updates it has, of all starts together
+    nodes: tuple[str, ...] = ()  # the nodes of that view, oldest first
     has_joined: bool = False  # only older releases use it
     starter: str = ""  # the process that has made this start
-    restarts: tuple[Mark, ...] = ()  # the logs from which the group was last restarted, oldest first
-    sufficed: bool = False  # of one of the restarts: the watermark showed it to have every acknowledged update
+    restarts: tuple[Mark, ...] = ()  # the marks of the logs from which the group was last restarted, oldest first
+    sufficed: bool = False  # only in `restarts`: the watermark showed that log to have every acknowledged update
     era: int = 0  # the start with which the era began; see ``vsync.node.values.eras``
     holders: tuple[str, ...] = ()  # the nodes that have had a member in this era
-    replaces_damaged: bool = False  # of an empty log: it does not show that the service is new
-    may_be_short: bool = False  # of a log that has lost the record of its progress: it may lack its end
-    covered: int = 0  # of a log: the position of the latest view that its member saw covered
-    known_holders: KnownHolders = KnownHolders()  # of a log; older releases have recorded none
+    # Only for an empty log: it replaces a damaged one, so it does not show that the service is new.
+    replaces_damaged: bool = False
+    may_be_short: bool = False  # the log has lost the record of its progress, so it may lack its end
+    covered: int = 0  # only for a log: the position of the latest view that its member saw covered
+    known_holders: KnownHolders = KnownHolders()  # only for a log; older releases have recorded none
 
     @property
     def is_restored(self) -> bool:
@@ -56,6 +59,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     @property
     def reach(self) -> tuple[int, int, int]:
         """What is compared to tell which of two logs goes farther.  Spec: DurabilityDecisions!Shorter."""
+        # Views count before updates. A member that failed early may have logged more updates, which no survivor got.
         return self.starts, self.view, self.updates
 
     def as_json(self) -> dict[str, Any]:
@@ -72,6 +76,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
         }
 
     def _common(self) -> dict[str, Any]:
+        """Return the fields that a mark and an entry of its ``restarts`` both have."""
         return {"starts": self.starts, "view": self.view, "updates": self.updates, "starter": self.starter}
 
 
@@ -87,6 +92,7 @@ class Known:
     @property
     def is_trusted(self) -> bool:
         """Whether nothing was acknowledged beyond ``view``. A doubt ends when that is raised again."""
+        # Without any start, the service is new or the watermarks were lost, and a node cannot tell which.
         return self.starts > 0 and (self.doubted == 0 or self.view > self.doubted)
 
     @property

@@ -20,6 +20,7 @@ from vsync.node.durability.holders import Listing, is_majority
 from vsync.node.durability.marks import Known, Mark, position, reaches, restarted
 from vsync.node.values.eras import clock_of, next_era
 
+# Why a restart has to wait, in the words that an operator is shown.
 BEHIND: Final = "the group has gone farther than any of these logs"
 SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sqlite-progress is missing or damaged"
 UNRECORDED: Final = "the watermarks may be lost, and no log shows which nodes of the present list have held the service"
@@ -32,9 +33,9 @@ Marks = Mapping[str, Mark]
 class Survey:
     """What a member has learnt in the lobby."""
 
-    marks: Marks
-    known: Known
-    listing: Listing
+    marks: Marks  # the mark of each member's log, by node
+    known: Known  # the watermarks of the service
+    listing: Listing  # the list of nodes
     running: frozenset[str] = frozenset()  # the nodes that are up, with or without a member
     waited: bool = False  # whether it has given their members some time to come
     forced: bool = False  # whether an operator lets exactly these members restart
@@ -55,11 +56,11 @@ class Survey:
 
 @frozen
 class Verdict:
-    """The node that restarts the group; or else the nodes that are ``missing``, or why the logs may be behind."""
+    """The decision about a restart: who makes it, or else why it has to wait."""
 
-    first: str = ""
-    missing: frozenset[str] = frozenset()
-    doubt: str = ""
+    first: str = ""  # the node that restarts the group; empty if none may
+    missing: frozenset[str] = frozenset()  # the absent nodes that it waits for
+    doubt: str = ""  # why the logs that are here may be behind; empty if there is no such reason
 
 
 # -- Whether a log suffices -------------------------------------------------------------------------
@@ -80,8 +81,10 @@ def by_the_watermark(marks: Marks, survey: Survey) -> Verdict:
     """Decide while the watermarks are trusted: one whole log that reaches them suffices."""
     missing = missing_from(marks, survey.listing)
     reaching = [mark for mark in marks.values() if reaches(mark, survey.known)]
+    # An update may have been acknowledged in a view that none of these logs has.
     if not reaching:
         return Verdict(missing=missing, doubt=BEHIND)
+    # A log that has lost its end may still reach the last view, but lack updates that were acknowledged in it.
     if all(mark.may_be_short for mark in reaching):
         return Verdict(missing=missing, doubt=SHORT)
     if awaited(marks, survey):
@@ -96,6 +99,7 @@ def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
     if listing.strict and len(undamaged) < len(marks) and not is_majority(undamaged, counted):
         # Damage to the last write of a log looks like a write that the power failure has torn.
         worth_it = counted
+    # A majority of the holders has had its say, and the members of running nodes have had time to come.
     elif survey.waited and is_majority(marks, counted):
         return frozenset()
     else:
@@ -105,8 +109,12 @@ def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
 
 
 def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
-    """Decide while the watermarks are lost or in doubt.  Spec: DurabilityDecisions!SufficesByTheLogs."""
+    """Decide who restarts the group while the watermarks are lost or in doubt.
+
+    Spec: DurabilityDecisions!SufficesByTheLogs.
+    """
     best, first = best_of(marks), last_to_fail(marks, listing)
+    # Without a watermark, only the members of the last logged view can tell whether a later view followed it.
     if missing := missing_from(marks, listing):
         return Verdict(missing=missing)
     if not reaches(best, known):
@@ -115,6 +123,7 @@ def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
     if is_new(marks, known):
         missing = holders.difference(marks)
         return Verdict(missing=missing) if missing else Verdict(first)
+    # An empty log proves nothing: its node may have got farther, and then lost its disk.
     intact = {node for node, mark in marks.items() if mark.starts and not mark.may_be_short}
     if holders:
         sure = sure_holders(marks, listing)
@@ -185,9 +194,10 @@ def missing_from(marks: Marks, listing: Listing) -> frozenset[str]:
 
 
 def last_to_fail(marks: Marks, listing: Listing) -> str:
-    """The node whose log goes farthest. If nobody is missing, the oldest member wins a tie, as in older releases."""
+    """Return the node whose log goes farthest. If nobody is missing, the oldest member wins a tie."""
     best = best_of(marks)
     if not missing_from(marks, listing):
+        # Older releases choose in this way too, and all members of the lobby must agree.
         for node in best.nodes or sorted(listing.expected(marks)):
             if marks[node].reach == best.reach:
                 return node
@@ -200,6 +210,7 @@ def last_to_fail(marks: Marks, listing: Listing) -> str:
 def reloaded(log: Mark, survey: Survey, starter: str) -> Mark:
     """The mark of the group that is restarted from this log."""
     starts = next_starts(log, survey)
+    # Joiners with longer logs later read `sufficed` to tell whether their further updates can have been acknowledged.
     mark = restarted(log, starts, starter, sufficed=survey.known.is_trusted and not survey.forced)
     era = starts if begins_era(log, survey) else log.era
     return replace(mark, holders=holders_at_start(log, survey), era=era)
@@ -211,11 +222,12 @@ def starts_at_restart(survey: Survey) -> int:
 
 
 def next_starts(log: Mark, survey: Survey) -> int:
-    """A number that no earlier start has had, even one that nobody present knows of."""
+    """Return a number that no earlier start has had, even one that nobody present knows of."""
     known = survey.known
     used = max(known.last_start, starts_at_restart(survey))  # a start with that number could not be claimed
     last = max(log.starts, used, survey.listing.era)  # members use the era of a forced quorum as a start
     may_repeat = log.starts > 0 and not known.is_trusted  # an absent log may have the next number
+    # The number of an era comes from the clock, so it exceeds the starts of absent logs too.
     starts = next_era(last, survey.clock) if starts_over(log, survey) or may_repeat else last + 1
     return max(starts, known.era)  # or the group's logs would count as from before the restore
 
@@ -234,12 +246,15 @@ def holders_at_start(log: Mark, survey: Survey) -> tuple[str, ...]:
     """The holders of a restarted group. A forced one has given up the absent logs, so it does not count on them."""
     holders = set(survey.marks)
     if not survey.forced:
+        # The absent holders stay holders. Otherwise the few that restart could acknowledge updates on too few disks.
         holders.update(log.holders, log.nodes or survey.listing.expected(survey.marks))
     return tuple(sorted(holders))
 
 
 def view_at_start(log: Mark, known: Known) -> int:
-    """The watermark of the views at a restart. Lost watermarks are trusted again after it, so they have to catch up."""
+    """Return the watermark of the views after a restart from this log."""
+    # Lost watermarks are trusted again after the restart, so they must catch up with the log first. Otherwise the
+    # watermark stays: raised to a log that no other node has, it could leave the service waiting for that node forever.
     return known.view if known.starts else max(known.view, position(log))
 
 

@@ -46,6 +46,7 @@ def has_been_a_site(hello: Hello) -> bool:
 
 def may_create(founders: Collection[Hello]) -> bool:
     """Whether these nodes may bootstrap a system of the first list.  Spec: Creation!MayCreate."""
+    # Nodes of which one has been a site restart a cluster and create none, so they need no permission.
     if any(has_been_a_site(hello) or hello.permission == "lasting" for hello in founders):
         return True
     # One permission is not enough: a node that was partitioned during the first start may still have its own when
@@ -56,13 +57,16 @@ def may_create(founders: Collection[Hello]) -> bool:
 def could_split(roster: Roster) -> bool:
     """Whether a node's settings would let it create a cluster beside a running one, if it had lost its disk."""
     settings = roster.settings
+    # With the setting `new`, a majority of empty nodes bootstraps. Of one or two nodes, that is all of them.
     needs_only_some = settings.new and len(settings.cluster) > 2
     return roster.is_outgrown or needs_only_some or settings.names_nodes
 
 
 def announces_risk(hello: Hello, roster: Roster) -> bool:
-    """Whether another node ``could_split``. An older release does not say, so each of its first nodes is taken to."""
+    """Whether another node ``could_split`` the cluster."""
     if hello.could_split is not None:
         return hello.could_split
+    # An older release does not say. Each node of the first list (added in version 0) then counts as a risk, once a
+    # voter has been added that its settings cannot name.
     added = {node.number: node.added for node in roster.listed.nodes if node.role == "voter"}
     return added.get(hello.number) == 0 and any(added.values())

@@ -44,21 +44,22 @@ class DiscoveryMachine:
     """
 
     def __init__(self, cluster: str, listed: NodeList, number: int, attempt: str, *, new: bool) -> None:
-        self.cluster = cluster
-        self.listed = listed
-        self.founding: NodeList | None = None  # that of the new system, unless it is the first list
-        self.number = number
-        self.attempt = attempt
-        self.new = new
-        self.is_permitted = False  # an operator lets this attempt create the cluster
-        self.system = ""
-        self.incarnation = 0
+        self.cluster = cluster  # the name of the cluster
+        self.listed = listed  # the latest list of nodes; it no longer changes once the node has pledged itself
+        self.founding: NodeList | None = None  # the list of the proposed system, unless it is the first list
+        self.number = number  # the number of this node
+        self.attempt = attempt  # the random name of this attempt
+        self.new = new  # whether the node knows that it has never been a site
+        self.is_permitted = False  # whether an operator lets this attempt create the cluster
+        self.system = ""  # the system that it has pledged itself to or has joined; empty while it seeks
+        self.incarnation = 0  # that of its site; 0 until it has one, and 1 for a founder
         self.generation = 0  # that of the last system that the node has been in
         self.promised = 0  # the latest generation to which the node has pledged itself since
         self.stored: Record | None = None  # what the node has stored
         self.record: Record | None = None  # the same, while it is willing to restart the cluster
         self.doubts = False  # whether the founders of its system may have forgotten watermarks
-        self.grants: dict[int, tuple[str, int]] = {}  # those of the bootstrap, and those that it has made since
+        # By node: the attempt and the incarnation that it is offered, in the bootstrap or by this site's grant.
+        self.grants: dict[int, tuple[str, int]] = {}
         self.sites: tuple[Address, ...] = ()  # the view in which it received its grant, or made its last one
 
     @property
@@ -106,6 +107,7 @@ class DiscoveryMachine:
 
     def enough(self, seeking: Heard) -> bool:
         """Whether this node and the seeking ones may bootstrap a system.  Spec: Lifecycle!AreAll, Lifecycle!AreNew."""
+        # If every member is seeking, no site runs anywhere. A mere majority could start beside a view that has shrunk.
         if self.members <= {self.number, *seeking}:
             return True
         # The setting new may have been left on. A node that has been a site shows that the cluster is not new.
@@ -121,15 +123,19 @@ class DiscoveryMachine:
         """Return the other nodes of the system that this node may propose, if any.  Spec: Lifecycle!Invite."""
         if self.number not in (members := self.members):
             return None
+        # A non-voter takes no part in a bootstrap, and a node that names a system is not free.
         seeking = {number: hello for number, hello in heard.items() if not hello.system and number in members}
         if not any(hello.system for hello in heard.values()) and self.enough(seeking):
             others = seeking
         else:
+            # Otherwise only a restart by a majority is possible, among the nodes that are willing. It waits while a
+            # node is heard in a system that may still be the latest.
             others = {number: hello for number, hello in seeking.items() if hello.record}
             hellos = [self.hello(), *others.values()]
             is_alive = any(each.system and not is_superseded(each.system, hellos) for each in heard.values())
             if is_alive or not self.may_restart(others):
                 return None
+        # Only the node with the lowest number proposes. If each did, they would pledge themselves to different systems.
         return others if all(number > self.number for number in others) else None
 
     def would_doubt(self, others: Heard) -> bool:
@@ -144,12 +150,15 @@ class DiscoveryMachine:
         pledged = {number: hello for number, hello in heard.items() if hello.system == self.system}
         if any(hello.incarnation for hello in pledged.values()):
             return True
+        # What the proposer had heard of the others may be stale: one of them may have joined a running system since.
         return self.grants.keys() <= {self.number, *pledged} and (self.enough(pledged) or self.may_restart(pledged))
 
     def may_grant(self, hello: Hello, view: SiteView) -> bool:
         """Whether a node seeks, and has no grant for this attempt or in this view.  Spec: Discovery!MayGrant."""
         attempt, incarnation = self.grants.get(hello.number, ("", 0))
+        # The joiner must know the view's list of nodes first.
         knows_all = not view.nodes or (hello.nodes is not None and hello.nodes.version >= view.nodes.version)
+        # A node gets one grant in each view. One that restarts twice would otherwise get the same incarnation twice.
         return not hello.system and attempt != hello.attempt and incarnation <= view.id and knows_all
 
     def is_orphaned(self, heard: Heard, view: SiteView) -> bool:
@@ -158,10 +167,15 @@ class DiscoveryMachine:
         return self.site not in view.voters and bool(hellos) and all(hello.system != self.system for hello in hellos)
 
     def given_up(self, heard: Heard, view: SiteView) -> list[Address]:
-        """Return the sites granted in this view whose nodes seek again. Joining them forces the next view."""
+        """Return the sites that were granted in this view, and whose nodes have since begun another attempt.
+
+        Such a node can get no second grant in this view. So the granter asks to add the dead site, which forces the
+        next view.
+        """
         granted = {
             number: attempt for number, (attempt, incarnation) in self.grants.items() if incarnation == view.id + 1
         }
+        # A node without a grant compares equal to itself here, and is left out.
         again = [n for n, hello in heard.items() if not hello.system and granted.get(n, hello.attempt) != hello.attempt]
         return [Address.of_site(number, view.id + 1) for number in again]
 
@@ -176,29 +190,30 @@ class DiscoveryMachine:
 
     def is_current(self, invitation: Hello) -> bool:
         """Whether a proposal supersedes all that this node has stored. Its witness may have voted since."""
+        # Since it was invited, the node may have learned of a later list or accepted one. A system with the older list
+        # would undo that change.
         founding, lists = invitation.founding, (self.listed, *(self.stored.proposed if self.stored else ()))
         version = founding.version if founding else 0
         return all(each == founding or each.version < version or not each.version for each in lists)
 
     def grantees(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Hello]:
-        """Return the seeking nodes to which this site, if it is the oldest of the view, can grant incarnations.
-
-        Nothing is granted without a majority to admit the site, because it would time out long before it is in a view.
-        Nor is it granted to a node that lacks a connection with a member, because that would block all until it is
-        excluded again; unless it votes and that member does not, which is then excluded instead. Older releases cannot
-        read an incarnation above 65,535.
-        """
+        """Return the seeking nodes to which this site can grant incarnations now."""
+        # Only the oldest site grants. A view has just one, so no two sites give away the same incarnation.
         seeking = [hello for hello in heard.values() if view.sites[0] == self.site and self.may_grant(hello, view)]
         numbers = {hello.number for hello in seeking}
         staying = [site for site in view.sites if site not in suspects and site.site not in numbers]
         has_old_nodes = any(hello.versions[1] < frames.NODES_VERSION for hello in heard.values())
+        # Without a majority to admit the new site, it would time out long before it is in a view. And older releases
+        # cannot read an incarnation above SITE_MAX.
         if not majority(staying, view.voters) or (has_old_nodes and view.id >= SITE_MAX):
             return []
         voters = numbers_of(view.nodes, "voter") if view.nodes else frozenset()
 
         def gives_way(site: Address, hello: Hello) -> bool:
+            """Whether this site of the view would be excluded in favour of the joiner, since only the joiner votes."""
             return hello.number in voters and site.site not in voters and site != self.site
 
+        # A joiner that does not reach a member would block everybody until it is excluded again.
         return [
             hello
             for hello in seeking
@@ -206,11 +221,14 @@ class DiscoveryMachine:
         ]
 
     def _records_with(self, others: Heard) -> dict[int, Record]:
+        """Return the stored records of this node and the others, whether or not they are willing to restart."""
         hellos = [self.hello(), *others.values()]
         return {hello.number: record for hello in hellos if (record := hello.stored or hello.record)}
 
     def _offered_by(self, hello: Hello) -> int:
+        """Return the incarnation that a node offers this attempt: 0 if none, 1 if it invites, more if it grants."""
         attempt, incarnation = hello.grants.get(self.number, ("", 0))
+        # An offer to an earlier attempt of this node may have been used already.
         return incarnation if attempt == self.attempt else 0
 
     # -- Steps ----------------------------------------------------------------------------------
@@ -220,6 +238,8 @@ class DiscoveryMachine:
         hellos = [self.hello(), *others.values()]
         self.doubts, founding = self.would_doubt(others), founding_list(self._records_with(others), self.listed)
         self.founding = founding if founding.version else None
+        # The generation exceeds all that these nodes have been in or promised, so sites of older systems give way to
+        # it.
         self.system = system_name(max(max(hello.generation, hello.promised) for hello in hellos) + 1, self.attempt)
         self.grants = {hello.number: (hello.attempt, 1) for hello in hellos}
 

@@ -44,7 +44,7 @@ CONFIRMATIONS: Final = 2
 """For how many seconds a node must be in the way. A link that has come back is announced a second late."""
 FIRST_REST: Final = 4
 """How long a node counts as unfit when it has given way, in units of its patience. The others may have to restart."""
-_NO_NEWS: Final = Links()
+_NO_NEWS: Final = Links()  # what a node that announces no links means
 
 
 @frozen(kw_only=True)
@@ -75,7 +75,8 @@ def are_linked(one: Hello, other: Hello) -> bool:
 
 
 def can_take_part(hello: Hello) -> bool:
-    """Whether a node is in a view, or could enter one that has no lease. One that has lost its disk could not."""
+    """Whether a node is in a view, or could enter one that has no lease."""
+    # A node that has lost its disk could not: a site without a lease does not admit it (`may_admit`).
     return bool(hello.view or hello.generation or not hello.durable)
 
 
@@ -86,6 +87,7 @@ def majorities(nodes: frozenset[int], hellos: Hellos, voters: int) -> Iterator[f
     """
     if 2 * len(nodes) <= voters:
         return
+    # Find a node with a broken link. A majority either lacks that node, or has only nodes that it reaches.
     broken = (one for one, other in combinations(sorted(nodes), 2) if not are_linked(hellos[one], hellos[other]))
     if (node := next(broken, None)) is None:
         yield nodes
@@ -99,6 +101,8 @@ def rank(nodes: frozenset[int], hellos: Hellos) -> tuple[int, int, int, list[int
     """Return a key by which all nodes find the same majority best.  Spec: GivingWay!Rank."""
     fit = sum(links_of(hellos[number]).is_fit for number in nodes)
     in_view = sum(bool(hellos[number].view) for number in nodes)
+    # Fit nodes count most. Then come those in the view, so that nobody leaves it without a gain, and nodes do not evict
+    # each other in turns. The numbers break ties.
     return fit, in_view, len(nodes), sorted(nodes)
 
 
@@ -116,6 +120,7 @@ def choice_of(own: Hello, hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
 def in_the_way(choice: tuple[int, ...], hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
     """Return the nodes that reach only a part of a majority, if that is agreed.  Spec: GivingWay!IsInTheWay."""
     chosen = [hellos[number] for number in choice]
+    # It is agreed only if all of its nodes have chosen it. Otherwise two choices could evict each other's nodes.
     if not chosen or any(links_of(hello).choice != choice for hello in chosen):
         return ()
     # Without a site among them, they have to restart the cluster. That may need the very node that is in the way.
@@ -123,6 +128,7 @@ def in_the_way(choice: tuple[int, ...], hellos: Hellos, listed: NodeList) -> tup
     if not any(hello.system for hello in chosen) and not majority_restart.may_restart(records, listed):
         return ()
     unreached = [set(links_of(hello).unreached) for hello in chosen]
+    # These are the nodes that some of the majority miss, but not all.
     return tuple(sorted(set.union(*unreached) - set.intersection(*unreached)))
 
 
@@ -143,13 +149,17 @@ class GivingWay:
     """
 
     def __init__(self, patience_seconds: float, proof_seconds: float) -> None:
-        self.links: Links | None = None
+        self.links: Links | None = None  # what the node announces; None if it has nothing to report
         self._patience_seconds = patience_seconds
         self._proof_seconds = proof_seconds
-        self._served_seconds = self._stalled_seconds = self._lacking_seconds = self._in_the_way_seconds = 0
-        self._slow_seconds = 0  # for how long it has had a slow disk, and has not served
+        # Each of these counts the seconds for which something has been true without a break.
+        self._served_seconds = 0  # it has served
+        self._stalled_seconds = 0  # it has not served
+        self._lacking_seconds = 0  # it has had no healthy member for a service that needs one
+        self._in_the_way_seconds = 0  # another node has named it as being in the way
+        self._slow_seconds = 0  # it has had a slow disk, and has not served
         self._rest_seconds = 0.0  # how much longer it counts as unfit
-        self._times_given_way = 0  # since it has last shown that it is fit
+        self._times_given_way = 0  # how often it has given way since it last showed that it is fit
 
     def tick(self, own: Hello, heard: Hellos, listed: NodeList, health: Health, *, serves: bool) -> None:
         """Renew ``links``. The node ``serves`` if it has a lease, in a working view with a majority of the voters."""
@@ -157,6 +167,7 @@ class GivingWay:
         self._slow_seconds = self._slow_seconds + 1 if health.has_slow_disk and not serves else 0
         is_fit = self._rest_seconds <= 0 and self._lacking_seconds < self._patience_seconds
         self.links = Links(unreached=health.unreached, is_fit=is_fit)
+        # Choosing at once would evict nodes for a failure that an ordinary view change is about to handle.
         if self._stalled_seconds >= self._patience_seconds:
             own = replace(own, links=self.links)
             self.links = replace(self.links, choice=choice_of(own, {**heard, own.number: own}, listed))
@@ -170,6 +181,7 @@ class GivingWay:
         """Return the agreed majority for which this node is in the way, if it still misses one of those."""
         unreached = (self.links or _NO_NEWS).unreached
         for links in map(links_of, heard.values()):
+            # The announcement may be stale, so the node also checks that the link is still broken.
             if number in links.in_the_way and not set(links.choice).isdisjoint(unreached):
                 return links.choice
         return ()
@@ -191,10 +203,12 @@ class GivingWay:
 
     def give_way(self) -> None:
         """Note that the node ends its site for a majority.  Spec: GivingWay!GiveWay."""
+        # The rest doubles, so that a node whose member never works cannot keep coming back and evicting others.
         self._rest_seconds = FIRST_REST * self._patience_seconds * 2**self._times_given_way
         self._times_given_way += 1
 
     def _count(self, health: Health, *, serves: bool) -> None:
+        """Count one more second for each condition that holds, and reset the others."""
         self._served_seconds = self._served_seconds + 1 if serves else 0
         self._stalled_seconds = 0 if serves else self._stalled_seconds + 1
         self._lacking_seconds = self._lacking_seconds + 1 if health.lacks_member else 0

@@ -28,8 +28,8 @@ class Phase(Enum):
     REMOVED = "removed"  # it is stopping, and must not start again as it is
 
 
-_ENDS: Final = frozenset({Phase.RESIGNING, Phase.REMOVED})
-_AFRESH: Final = frozenset({Phase.UNLISTED, Phase.SEEKING})
+_ENDS: Final = frozenset({Phase.RESIGNING, Phase.REMOVED})  # the node may have to stop in any phase
+_AFRESH: Final = frozenset({Phase.UNLISTED, Phase.SEEKING})  # and a new attempt begins in one of these
 
 TRANSITIONS: Final[Mapping[Phase, frozenset[Phase]]] = {
     Phase.UNLISTED: _ENDS | _AFRESH,
@@ -99,8 +99,8 @@ class Announce:
 class Dial:
     """Keep connections with the listed nodes and those ``in_view``; new ones to all, if ``afresh``."""
 
-    in_view: tuple[int, ...]
-    afresh: bool = False
+    in_view: tuple[int, ...]  # the nodes that have a site in its view, listed or not
+    afresh: bool = False  # whether the node has a new identity, which its old connections do not show
 
 
 @frozen(kw_only=True)
@@ -117,21 +117,21 @@ class StartSite:
 class RequestJoin:
     """Ask for a view with a site that was granted, but will never start."""
 
-    site: Address
+    site: Address  # the site to add
 
 
 @frozen(kw_only=True)
 class EndSite:
     """End the site, if there is one. The node makes a new attempt."""
 
-    reason: str
+    reason: str  # why, for the log
 
 
 @frozen(kw_only=True)
 class StopNode:
     """Close the node cleanly."""
 
-    reason: str
+    reason: str  # why, for the operator
 
 
 Effect = Store | Announce | Dial | PublishList | StartSite | RequestJoin | EndSite | StopNode | ActionTaken

@@ -59,7 +59,9 @@ class LifecycleMachine(LifecycleState):
 
     def __init__(self, settings: Settings, name: str, *, may_be_dialled_late: bool = False) -> None:
         super().__init__(settings, name, may_be_dialled_late=may_be_dialled_late)
-        self._waited_seconds = self._stranded_seconds = 0
+        self._waited_seconds = 0  # for how long it has been pledged or joining
+        self._stranded_seconds = 0  # for how long its site, without a quorum, has stood in the way of a restart
+        # Whether each action adds a record of itself to its effects.
         self.recording = bool(settings.steps or settings.record)
 
     @property
@@ -81,7 +83,7 @@ class LifecycleMachine(LifecycleState):
     def observe(self, seen: Observation) -> list[Effect]:
         """Take what the node sees now. The only effect is the record of a step, if that binds the node."""
         was_bound = self.is_bound
-        if self.roster.listed.era:
+        if self.roster.listed.era:  # the test only saves work: era 0 is before any forced quorum
             seen = evolve(seen, heard=self.of_this_era(seen.heard), lately=self.of_this_era(seen.lately))
         self.seen = seen
         return self._bind() if self.is_bound and not was_bound else []
@@ -92,6 +94,8 @@ class LifecycleMachine(LifecycleState):
             self._restore_roster(stored)
             self.stored = stored
         self.was_damaged = was_damaged
+        # The setting `new` may have been left on. If it still counted after the node has run, a majority of such nodes
+        # could bootstrap a second system.
         return self._start(new=self.settings.new and not self.stored.system and not was_damaged)
 
     def reconsider(self) -> list[Effect]:
@@ -110,7 +114,8 @@ class LifecycleMachine(LifecycleState):
 
     def tick(self) -> list[Effect]:
         """Give up an attempt or a site that has waited too long. Called once a second."""
-        self._waited_seconds += self.phase in (Phase.PLEDGED, Phase.JOINING)
+        self._waited_seconds += self.phase in (Phase.PLEDGED, Phase.JOINING)  # a bool counts as 0 or 1
+        # The attempt's inviter or granter may have failed. To give up is safe at any time.
         if self._waited_seconds > JOIN_TIMEOUT_SECONDS:
             return self._restart(f"it was not admitted to a view within {JOIN_TIMEOUT_SECONDS} s")
         is_waiting = self.phase is Phase.RUNNING and not self.has_quorum()
@@ -130,6 +135,7 @@ class LifecycleMachine(LifecycleState):
         # Only for a logged service: without one, the end of this site might lose the only copy of a state.
         if self.discovery.site and self.is_bound and self.way.is_too_slow(self.seen.heard, self.roster.listed):
             return self._restart("its disk is too slow, and the other nodes can serve without it", has_waited=True)
+        # A site that the others need for their majority stays, or they could not decide a view without it.
         if not (self.discovery.site and self.way.is_due and self.can_be_spared()):
             return []
         names = ", ".join(map(self.roster.address_of, self.obstructed()))
@@ -153,21 +159,26 @@ class LifecycleMachine(LifecycleState):
         return self._store(replace(self.stored, watermarks=watermarks, logs=logs))
 
     def hello_received(self, hello: Hello) -> list[Effect]:
-        """Take the list in an announcement. If the node ``is_confirmed_by`` that, its watermarks are stored already."""
+        """Learn from the list of nodes in another node's announcement.
+
+        If the node ``is_confirmed_by`` that announcement, the driver must have stored its watermarks already.
+        """
         if not (listed := hello.nodes):
             return []
         is_confirmed, effects = self.is_confirmed_by(hello), self._hear_of(listed, hello)
         if is_confirmed and self.stored.system and self.stored.nodes == listed:
             effects += self._confirm()
+        # The sort is stable, and moves StopNode to the end, so that everything is stored before the node stops.
         return sorted(effects, key=lambda effect: isinstance(effect, StopNode))
 
     def list_learned(self, cluster: str, listed: NodeList, *, system: str = "", runs: bool = True) -> list[Effect]:
-        """Take the list of another node, which is in this ``system``, if it is later.
+        """Adopt the list of another node, which is in this ``system``, if it is later than this node's.
 
-        A seeking node that is removed stops only on the word of one that ``runs``. Until then, the others may need
-        to hear of the list from it, or a restart of the cluster may drop the removal.
+        A seeking node that is removed stops only when it hears that from a node that ``runs``. Until then, the others
+        may need to hear of the list from it, or a restart of the cluster may drop the removal.
         """
         roster = self.roster
+        # The list is no news, or belongs to another cluster while this node is already in a system.
         if not roster.may_adopt(cluster, listed) or (cluster != roster.cluster and self.discovery.system):
             is_final = runs and roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed)
             return self.refused(WAS_REMOVED) if is_final else []
@@ -206,6 +217,7 @@ class LifecycleMachine(LifecycleState):
         if not self.discovery.site:
             return []
         self.idle_since_ms = self.seen.now_ms
+        # A node without a data directory has stored nothing so far, and its witness needs to know whose votes it has.
         self.stored = replace(self.stored, number=self.discovery.number, system=self.discovery.system)
         return self.site_voted(votes)
 
@@ -220,7 +232,8 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Learn")
     def _learn(self, cluster: str, listed: NodeList, new: bool) -> list[Effect]:
-        """Take a later list, or that of another cluster. Leases of the previous list may still last."""
+        """Adopt a later list, or that of another cluster."""
+        # Leases that were granted under the previous list may still run, so the wait before a bootstrap starts again.
         self.idle_since_ms = self.seen.now_ms
         return self._adopt(cluster, listed, new=new)
 
@@ -309,6 +322,7 @@ class LifecycleMachine(LifecycleState):
     @action("Lifecycle!Restart")
     def _restart(self, reason: str, has_waited: bool = False) -> list[Effect]:
         """Give up the attempt and its site, and make a new one."""
+        # The site may have granted leases until now. A new system must wait for them, or two systems could act at once.
         if self.discovery.site:
             self.idle_since_ms, self.has_waited = self.seen.now_ms, has_waited
         self.view, self.roster.former, self.seen = None, {}, evolve(self.seen, site=SiteState())
@@ -317,7 +331,7 @@ class LifecycleMachine(LifecycleState):
     # -- Choosing actions -----------------------------------------------------------------------
 
     def _hear_of(self, listed: NodeList, hello: Hello) -> list[Effect]:
-        """A site with a view believes only a node that is ahead of it."""
+        """Adopt the list that another node announces, if that node can be believed."""
         roster, system, view = self.roster, self.discovery.system, self.view
         if hello.cluster == roster.cluster and listed.era > roster.listed.era:
             return self.list_learned(hello.cluster, listed, system=hello.system)
@@ -331,8 +345,11 @@ class LifecycleMachine(LifecycleState):
         return self.list_learned(hello.cluster, listed, runs=bool(hello.view)) if is_ahead and is_news else []
 
     def _seek(self, heard: Heard) -> list[Effect]:
+        """Take the best step of a seeking node: join a running system, accept an invitation, or propose a system."""
         if granter := self.discovery.granter(heard):
             return self._join(granter)
+        # A node that pledged itself while a lease that it has granted still runs could start a system beside the
+        # holder.
         if not self.may_pledge() or self.obstructed():
             return []
         if invitation := self.discovery.invitation(heard):
@@ -343,15 +360,18 @@ class LifecycleMachine(LifecycleState):
         return [] if self._awaits_news(others, doubts=self.discovery.would_doubt(others)) else self._invite(others)
 
     def _awaits_news(self, others: Heard, *, doubts: bool) -> bool:
-        """Whether another node may yet show that the list with which these would bootstrap is outdated."""
+        """Whether to wait, because another node may yet show that the list of these founders is outdated."""
         return self.still_listens(others, doubts=doubts) or (doubts and bool(self.unlisted_contacts()))
 
     def _keep_promises(self, view: SiteView) -> list[Effect]:
+        """Store what the next start must know about the leases of this view, if that has changed."""
+        # The stored length never shrinks within a view: a restart has to wait out the longest lease that was granted.
         due = self.is_guarded(view), max(self.stored.lease_ms, self.longest_lease_ms)
         is_stored = due == (self.stored.guarded, self.stored.lease_ms) or not self.settings.directory
         return [] if is_stored else self._guard(*due)
 
     def _admit(self, view: SiteView) -> list[Effect]:
+        """Grant incarnations to the seeking nodes that may join, and force a view for those that gave up a grant."""
         seen = self.seen
         welcome = self.way.without_obstacles(seen.lately)
         seeking = [*filter(self.may_admit, self.discovery.grantees(welcome, view, seen.site.suspects))]
@@ -360,62 +380,78 @@ class LifecycleMachine(LifecycleState):
 
     def _leave_era(self, listed: NodeList, system: str) -> list[Effect]:
         """End what the node does in the earlier era, unless its site is one of those that have continued."""
+        # Whether this node is a voter in the old list, and in the new one.
         voted, votes = (self.roster.number in numbers_of(each, "voter") for each in (self.roster.listed, listed))
         if self.view and system == self.discovery.system and voted == votes:
             return []
         effects = self._restart("an operator has forced a quorum without this node") if self.discovery.system else []
+        # An evicted node may have restarted the cluster in the old era. Its votes and generation must not count in the
+        # new.
         return effects if votes else effects + self._forget()
 
     # -- Helpers --------------------------------------------------------------------------------
 
     def _enter(self, phase: Phase) -> None:
+        """Move to the next phase, and restart the counts of seconds."""
         assert phase in TRANSITIONS[self.phase], f"{self.phase} is followed by {phase}"
         self.phase, self._waited_seconds, self._stranded_seconds = phase, 0, 0
 
     def _store(self, stored: StoredState) -> list[Effect]:
+        """Replace the stored state, and return the effect that writes it."""
+        # A node without a data directory forgets its votes in a crash, so it must not claim to have any. The exception
+        # is a clean stop, during which it testifies from memory.
         if self.settings.directory or self.has_resigned:
             self.stored = stored
         return [Store()]
 
     def _seal(self) -> list[Effect]:
+        """Store the pledge. From now on, the node's old votes no longer testify."""
+        # Otherwise its witness could help the old system to a majority while the new one starts.
         self._enter(Phase.PLEDGED)
         return self._store(self.stored.pledged(self.discovery.system, self.discovery.founding))
 
     def _attempt_again(self, *, new: bool, name: str = "") -> list[Effect]:
+        """Begin a new attempt, or continue the stored one of this ``name``."""
         self.discovery = self._new_attempt(new=new)
         self.discovery.attempt = name or self.discovery.attempt
         self._enter(Phase.SEEKING if self.roster.me else Phase.UNLISTED)
         return self._store(replace(self.stored, attempt=self.discovery.attempt))
 
     def _adopt(self, cluster: str, listed: NodeList, *, new: bool) -> list[Effect]:
+        """Put a list of nodes in place, and react to what it says about this node."""
         roster, before = self.roster, (self.roster.cluster, self.roster.number)
         roster.adopt(cluster, listed, self.view.id if self.view else 0)
-        is_another = before != (roster.cluster, roster.number)
+        is_another = before != (roster.cluster, roster.number)  # whether the node has a new identity
         if self.discovery.site and (is_another or not roster.me):
             return self.refused(WAS_REMOVED)  # the file keeps the number of the site, whose last votes are to come
         effects = self._store_roster()
         if roster.is_removed and self.discovery.system:
             return effects + self.refused(WAS_REMOVED)
+        # A new attempt is needed for a new identity, and when the node has just become listed or unlisted.
         if not self.is_stopping and (is_another or (self.phase is Phase.UNLISTED) == bool(roster.me)):
             effects += self._attempt_again(new=new)
+        # A node that has pledged itself keeps the list of its pledge.
         elif not self.discovery.system:
             self.discovery.listed = listed
         return [*effects, Dial(in_view=nodes_in(self.view), afresh=is_another), Announce(), PublishList()]
 
     def _store_roster(self) -> list[Effect]:
-        """A node that has become another one keeps only its watermarks."""
+        """Store the roster. A node that has a new identity keeps only its watermarks and the positions of its logs."""
         roster, stored = self.roster, self.stored
         if (stored.cluster, stored.number) != (roster.cluster, roster.number):
             stored = StoredState(roster.cluster, roster.number, watermarks=stored.watermarks, logs=stored.logs)
         return self._store(replace(stored, nodes=roster.listed, added=roster.added, founders=roster.founders))
 
     def _restore_roster(self, stored: StoredState) -> None:
+        """Restore the roster from an earlier start. Raises ``ForeignState`` if that start was of another node."""
         roster, foreign = self.roster, "belongs to another address or cluster: give each node its own data directory"
         roster.note_restore(stored.watermarks.get(RESTORED, 0))
-        is_fixed = not self.settings.contacts
+        is_fixed = not self.settings.contacts  # whether the settings give the first list, and not just contacts
+        # The operator has changed the setting `cluster` before the list had ever changed.
         is_corrected = stored.cluster != roster.cluster and not (stored.nodes and stored.nodes.version)
         if not stored.number or (not stored.system and (is_corrected or not is_fixed)):
             return  # it has never been a site, so its settings or its contacts have a better list
+        # With another node's directory, this one would count that node's votes as its own.
         if not stored.latest_list and is_fixed and (stored.cluster, stored.number) != (roster.cluster, roster.number):
             raise ForeignState(foreign)
         listed = stored.latest_list or roster.listed

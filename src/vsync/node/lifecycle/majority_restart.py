@@ -3,6 +3,12 @@
 Those nodes then bootstrap a new system without waiting for the rest, which may be down or partitioned. Each announces a
 ``Record`` of what it has stored. A system's name begins with its *generation*, which tells which of two is the later.
 
+There are two such proofs, and each also needs a majority of the listed voters:
+
+- The cluster is *guarded*: its sites act only with half of the listed voters, and the missing nodes are fewer.
+- The ended sites of these nodes are half of the last view that they know, and of each proposal that they have accepted
+  there. So the missing nodes are no majority of any view that may be the last.
+
 This module has the decisions; ``vsync.node.lifecycle.discovery`` takes the steps.
 
 Spec: Lifecycle.
@@ -37,7 +43,10 @@ def records_in(hellos: Iterable[Hello]) -> dict[int, Record]:
 
 
 def blocks(ended: Collection[Address], view: SiteView) -> bool:
-    """Whether these sites meet every majority of the view.  Spec: Lifecycle!Blocks."""
+    """Whether these ended sites are at least half of the view's voters, so that the rest is no majority.
+
+    Spec: Lifecycle!Blocks.
+    """
     return 2 * sum(site in ended for site in view.voters) >= len(view.voters)
 
 
@@ -45,6 +54,8 @@ def last_views(records: Records, system: str) -> list[SiteView]:
     """Return the views that may be the last one of a system.  Spec: Lifecycle!LastViews."""
     own = [record for record in records.values() if record.system == system]
     last = max((record.view.id for record in own if record.view), default=0)
+    # An accepted proposal may have been committed by a missing node. If it is a view of that node alone, the node may
+    # still be running in it, although these nodes block the view before.
     latest = [(record.view, *record.accepted) for record in own if record.view and record.view.id == last]
     return [view for views in latest for view in views]
 
@@ -54,6 +65,7 @@ def ended(records: Records, system: str) -> set[Address]:
     return {
         site
         for number, record in records.items()
+        # A node whose record is of another system has never started its site of this system's first view.
         for site in (record.sites if record.system == system else [Address.of_site(number)])
     }
 
@@ -66,6 +78,8 @@ def newest(records: Records) -> list[str]:
 
 def have_ended(records: Records) -> bool:
     """Whether the latest systems can never act again.  Spec: Lifecycle!HaveEnded."""
+    # If no view of a system is known, nothing shows that it has ended. And each system of the greatest generation must
+    # have ended: two bootstraps can have chosen the same generation.
     return all(
         (views := last_views(records, system)) and all(blocks(ended(records, system), view) for view in views)
         for system in newest(records)
@@ -74,6 +88,7 @@ def have_ended(records: Records) -> bool:
 
 def is_guarded(records: Records) -> bool:
     """Whether the latest of these nodes knows that no site acts without half of the listed voters."""
+    # (generation, number of the view, guarded) for each node. The greatest tuple is that of the latest node.
     progress = [
         (generation_of(each.system), each.position or (each.view.id if each.view else 0), each.guarded)
         for each in records.values()
@@ -89,11 +104,16 @@ def later_lists(records: Records, listed: NodeList) -> list[NodeList]:
 
 
 def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
-    """Return the voters of this list, and of each list that may be the last one.  Spec: Lifecycle!Lists."""
+    """Return the voters of this list, and of each list by which missing nodes may act or restart.
+
+    Spec: Lifecycle!Lists.
+    """
+    # A view without a list of its own has the first list, whose nodes are numbered from 1.
     first = frozenset(range(1, max((record.founders for record in records.values()), default=0) + 1))
     views = [view for system in newest(records) for view in last_views(records, system)]
     lists = [view.nodes for view in views]
-    if is_guarded(records):  # a list that they have only heard of need not meet any that they have voted in
+    # A list that they have only heard of is not enough: its majorities need not meet the quorums before it.
+    if is_guarded(records):
         last = max(filter(None, (record.last_list for record in records.values())), default=None)
         lists = [last, *later_lists(records, last or UNKNOWN)]
     stored = [numbers_of(each, "voter") if each else first for each in lists]
@@ -102,7 +122,8 @@ def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
 
 
 def are_majority(records: Records, listed: NodeList) -> bool:
-    """Whether these nodes are a majority of each of those.  Spec: Lifecycle!AreMajority."""
+    """Whether these nodes are a majority of each of the ``electorates``.  Spec: Lifecycle!AreMajority."""
+    # Half is not enough: the other half could continue, or restart as well.
     return all(2 * len(voters.intersection(records)) > len(voters) for voters in electorates(records, listed))
 
 
@@ -112,7 +133,8 @@ def may_restart(records: Records, listed: NodeList) -> bool:
 
 
 def may_have_forgotten(records: Records, listed: NodeList) -> bool:
-    """Whether only nodes without a record may have known the latest watermarks. A new cluster has no records at all."""
+    """Whether the latest watermarks may have been known only to nodes without a record."""
+    # A new cluster has no records at all, and nothing to forget. One whose list has changed is not new.
     if not records:
         return bool(listed.version)
     are_half = all(2 * len(voters.intersection(records)) >= len(voters) for voters in electorates(records, listed))
@@ -120,8 +142,10 @@ def may_have_forgotten(records: Records, listed: NodeList) -> bool:
 
 
 def founding_list(records: Records, listed: NodeList) -> NodeList:
-    """Return the list for a new system. It supersedes one that was only proposed, which a missing node may have."""
+    """Return the list for a new system."""
     later = later_lists(records, listed)
+    # A missing node may have installed a list that was only proposed here. The new version must exceed it, or that list
+    # could come back, or two different lists could have one version.
     return NodeList(version=max(later).version + 1, nodes=listed.nodes) if later else listed
 
 
@@ -140,8 +164,10 @@ def is_superseded(system: str, hellos: Iterable[Hello]) -> bool:
 
 
 def dismissal(own: Hello, hellos: Iterable[Hello]) -> Remembered | None:
-    """Return what ends a site of a superseded system, also in a release without generations: a view without it."""
+    """Return a view that ends a site of a superseded system, if one of these nodes has such a site."""
     for hello in hellos:
         if own.incarnation and hello.incarnation and is_superseded(hello.system, [own]):
+            # A release without generations does not know that it is superseded. But it shuts down when it is shown a
+            # later view without it, so this one has the greatest number.
             return Remembered(hello.system, (), SiteView(id=INCARNATION_MAX, sites=(Address.of_site(own.number),)))
     return None

@@ -23,6 +23,7 @@ from vsync.node.values.settings import Settings, is_loopback, split
 from vsync.types import ListedNode, NodeList
 
 UNKNOWN: Final = NodeList(version=0, nodes=())
+"""The list of a node that has yet to learn one from its contacts."""
 
 
 def first_list(settings: Settings) -> NodeList:
@@ -55,25 +56,21 @@ def forced_list(listed: NodeList, present: Collection[int], era: int) -> NodeLis
 
 
 class Roster:
-    """One node's knowledge of its cluster.
-
-    ``number`` is 0 until the node has been in a list. ``known`` has the last entry of each number, including removed
-    nodes, and ``former`` the entries that others have replaced while the current site ran. ``founders`` is the length
-    of the first list, if the node has had that. A node that ``has_run`` has been a site, and never takes another
-    cluster for its own.
-    """
+    """One node's knowledge of its cluster."""
 
     def __init__(self, settings: Settings) -> None:
-        self.settings = settings
-        self.cluster = ""
-        self.listed = UNKNOWN
-        self.number = self.added = self.founders = 0
+        self.settings = settings  # the node's settings
+        self.cluster = ""  # the name of the cluster; empty until it is known
+        self.listed = UNKNOWN  # the latest list of nodes that it knows
+        self.number = 0  # the number of this node; 0 until it has been in a list
+        self.added = 0  # the version of the list that added it
+        self.founders = 0  # the length of the first list, if the node has had that
         self.me: ListedNode | None = None  # its entry, if it is listed at its address
-        self.known: dict[int, ListedNode] = {}
-        self.former: dict[int, Former] = {}
-        self.has_run = False
+        self.known: dict[int, ListedNode] = {}  # the last entry of each number, including removed nodes
+        self.former: dict[int, Former] = {}  # the entries whose address was replaced while the current site ran
+        self.has_run = False  # whether it has been a site; then it never takes another cluster for its own
         self._restored_at = 0  # when its own data directory was restored
-        self.trusts_refusals = bool(settings.trust_refusals)
+        self.trusts_refusals = bool(settings.trust_refusals)  # whether a refused connection shows that a node has ended
         if not settings.contacts:
             self.adopt(settings.digest, first_list(settings))
 
@@ -90,6 +87,7 @@ class Roster:
     @property
     def moved_from(self) -> str:
         """The address at which the list has this node, if it runs at another one."""
+        # The number alone is not enough: it may have been given to another node, which a later version has added.
         same = (node for node in self.listed.nodes if (node.number, node.added) == (self.number, self.added))
         return next((node.address for node in same if not self.me), "")
 
@@ -111,6 +109,7 @@ class Roster:
 
     def others(self, in_view: Collection[int] = ()) -> dict[int, str]:
         """Return the nodes with which this one keeps connections. A removed node is one until it has left the view."""
+        # A node that was never listed has no number with which to introduce itself.
         numbers = {*self.addresses, *(number for number in in_view if number in self.known)} if self.number else ()
         return {number: self.known[number].address for number in sorted(numbers) if number != self.number}
 
@@ -123,19 +122,21 @@ class Roster:
         return About(self.number, addresses, machines, status, VERSION, unlisted, tuple(self.former.values()))
 
     def may_adopt(self, cluster: str, listed: NodeList) -> bool:
-        """Whether another node's list is news. That of another cluster is, if it has this node, which has never run."""
+        """Whether another node's list should replace this one's."""
         if cluster == self.cluster:
             return listed.version > self.listed.version or not self.listed.nodes
+        # The list of another cluster is taken only by a node that is in it, and has never run.
         return self.may_enter(cluster) and node_at(listed, self.settings.address) is not None
 
     def may_enter(self, cluster: str) -> bool:
         """Whether the node is in this cluster, or has never run and knows of no later restore."""
+        # A node must not go back from a restored cluster to the one that it has replaced.
         return cluster == self.cluster or (not self.has_run and restored_at(cluster) >= self.last_restore)
 
     def note_restore(self, time: int) -> None:
         """Take into account when the data directory was restored; 0 if it never was."""
         self._restored_at = time
-        self.cluster = self.cluster and self.name_for(self.settings.digest)
+        self.cluster = self.cluster and self.name_for(self.settings.digest)  # an unknown cluster stays unknown
 
     def name_for(self, digest: str) -> str:
         """Return the name of the cluster that this node would bootstrap with a list of this digest."""
@@ -148,7 +149,7 @@ class Roster:
         self.adopt(cluster, listed)
 
     def adopt(self, cluster: str, listed: NodeList, view: int = 0) -> None:
-        """Take this list. If the node's site has it from a ``view``, sites of earlier views keep their addresses."""
+        """Put this list in place. If it comes from a ``view``, the sites of earlier views keep their old addresses."""
         if cluster != self.cluster:
             self.cluster, self.known = cluster, {}
             self.number = self.added = self.founders = 0
@@ -158,7 +159,9 @@ class Roster:
             self.known[node.number] = node
         self.listed, self.me = listed, node_at(listed, self.settings.address)
         self.founders = self.founders if listed.version else len(listed.nodes)
+        # A node that is no longer listed keeps its number, which is how `is_removed` tells it from a new one.
         if self.me:
             self.number, self.added = self.me.number, self.me.added
+        # Between hosts, a firewall may refuse a connection to a node that still runs and holds a lease.
         if self.settings.trust_refusals is None:
             self.trusts_refusals = all(is_loopback(node.address) for node in self.known.values())

@@ -22,12 +22,21 @@ def snapshot(state: LifecycleState) -> dict[str, Any]:
 
 
 def _attempt(state: LifecycleState) -> dict[str, Any]:
+    """Return the variable ``attempt``: the phase, and the offer that the node has taken."""
     attempt = state.discovery
-    phase = "running" if state.view else "joining" if attempt.site else "pledged" if attempt.system else "seeking"
+    if state.view:
+        phase = "running"
+    elif attempt.site:
+        phase = "joining"
+    elif attempt.system:
+        phase = "pledged"
+    else:
+        phase = "seeking"
     return {
         "name": attempt.attempt,
         "phase": phase,
         "system": attempt.system,
+        # In the specification, an invitation is an offer of the incarnation 1.
         "incarnation": attempt.incarnation or int(phase == "pledged"),
         "list": _list(attempt.founding) if phase == "pledged" else None,
         "doubts": attempt.doubts,
@@ -35,7 +44,9 @@ def _attempt(state: LifecycleState) -> dict[str, Any]:
 
 
 def _disk(state: LifecycleState) -> dict[str, Any]:
+    """Return the variable ``disk``: what the node has stored."""
     stored = state.stored
+    # Of the votes of the node's sites, the specification keeps those with the latest view.
     last = max((votes for votes in stored.votes.values() if votes.known), key=lambda v: v.known[-1].id, default=None)
     return {
         "list": _list(state.roster.listed),
@@ -55,6 +66,7 @@ def _disk(state: LifecycleState) -> dict[str, Any]:
 
 
 def _context(state: LifecycleState) -> dict[str, Any]:
+    """Return what the specification leaves to its environment."""
     roster, votes = state.roster, state.stored.votes.get(state.discovery.incarnation)
     return {
         "cluster": roster.cluster,
@@ -72,10 +84,12 @@ def _context(state: LifecycleState) -> dict[str, Any]:
 
 
 def _view(view: SiteView) -> dict[str, Any]:
+    """Return a site view as the specification has it."""
     return {"id": view.id, "sites": sorted([s.site, s.incarnation] for s in view.sites), "list": _list(view.nodes)}
 
 
 def _list(listed: NodeList | None) -> dict[str, Any] | None:
+    """Return a list of nodes as the specification has it, or None for the first list."""
     if not listed or not listed.version:
         return None
     voters, learners = numbers_of(listed, "voter"), numbers_of(listed, "learner")

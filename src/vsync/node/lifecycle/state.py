@@ -42,22 +42,26 @@ class LifecycleState:
     """
 
     def __init__(self, settings: Settings, name: str, *, may_be_dialled_late: bool = False) -> None:
-        self.settings = settings
-        self.roster = Roster(settings)
-        self.phase = Phase.UNLISTED
-        self.stored = StoredState(self.roster.cluster, self.roster.number)  # stays empty without a data directory
-        self.view: SiteView | None = None  # that of its site
-        self.seen = Observation()
-        self.started_ms = 0
+        self.settings = settings  # the node's settings
+        self.roster = Roster(settings)  # the list of nodes, and which of them this one is
+        self.phase = Phase.UNLISTED  # where the node is in its life
+        # What is on its disk; stays empty without a data directory.
+        self.stored = StoredState(self.roster.cluster, self.roster.number)
+        self.view: SiteView | None = None  # the view of its site, if that has one
+        self.seen = Observation()  # the latest observation of the driver
+        self.started_ms = 0  # when the node started
+        # How long it waits to be dialled, if it is empty.
         self.listen_ms = creation.listen_ms(settings, may_be_dialled_late=may_be_dialled_late)
         hung_seconds = settings.disk_seconds_max or HUNG_SECONDS
+        # Whether it keeps a majority from serving.
         self.way = GivingWay(self.patience_seconds, hung_seconds + 2 * self.patience_seconds)
         self.idle_since_ms = 0  # since when it has had no site that could grant a lease
-        self.has_waited = False  # its last site has looked for a quorum long enough
-        self.has_resigned = False
-        self.was_damaged = False  # an earlier state of the node is kept beside the present one
-        self._name, self._address = name, normalized(settings.address)
-        self.discovery = self._new_attempt(new=settings.new)
+        self.has_waited = False  # whether its last site has already looked for a quorum long enough
+        self.has_resigned = False  # whether it is stopping cleanly
+        self.was_damaged = False  # whether an earlier state of the node was damaged, and is kept beside the present one
+        self._name = name  # the name of its next attempt
+        self._address = normalized(settings.address)  # its address, as it announces it
+        self.discovery = self._new_attempt(new=settings.new)  # its present attempt to become a site
 
     # -- Quorums --------------------------------------------------------------------------------
 
@@ -74,9 +78,10 @@ class LifecycleState:
 
     @property
     def voters_min(self) -> int:
-        """How many voters that are; 0 unless it is bound."""
+        """How many voters a lease needs: half of the listed ones if the node is bound, and otherwise 0."""
         if not self.view or not self.is_bound:
             return 0
+        # A view without a list of its own has the first list, in which all nodes vote.
         return ((len(numbers_of(self.view.nodes, "voter")) if self.view.nodes else self.roster.founders) + 1) // 2
 
     def has_quorum(self) -> bool:
@@ -88,6 +93,8 @@ class LifecycleState:
     def is_guarded(self, view: SiteView) -> bool:
         """Whether all sites of the view are bound. Once they are, only a node that is not strict changes that."""
         hellos = [self.seen.last.get(site.site) for site in view.sites if site != self.discovery.site]
+        # All must have announced it in this very view. One site that is not bound yet could go on with fewer than half
+        # of the voters, while a majority restarts the cluster.
         know_of_logs = self.stored.guarded or all(
             hello and (hello.system, hello.view) == (self.discovery.system, view.id) and has_logs(hello.watermarks)
             for hello in hellos
@@ -95,9 +102,11 @@ class LifecycleState:
         return self.is_bound and know_of_logs and all(hello.strict for hello in hellos if hello)
 
     def may_admit(self, hello: Hello) -> bool:
-        """Whether a seeking node may join. One that may have taken part in a restart must not revive this system."""
+        """Whether a seeking node may be granted an incarnation."""
         if not self.is_bound or self.seen.site.is_active or not hello.durable:
             return True
+        # This site has no lease, so the others may have restarted the cluster without it. A node that took part in
+        # that, or has lost its disk and cannot tell, would give the old system a quorum again.
         return hello.generation > 0 and not self.is_superseded_by(hello)
 
     # -- Giving up, and restarting --------------------------------------------------------------
@@ -112,9 +121,11 @@ class LifecycleState:
         }
 
     def is_confirmed_by(self, hello: Hello) -> bool:
-        """Whether that node confirms a list that this one has yet to install.  Spec: Lifecycle!MayConfirm."""
+        """Whether that node has installed a list that this one has only heard of.  Spec: Lifecycle!MayConfirm."""
         stored, listed = self.stored, hello.nodes or UNKNOWN
         is_news = listed.version > (stored.last_list or UNKNOWN).version and listed.era == self.roster.listed.era
+        # Only a node of the same system can confirm it. One of another may know of a generation that this one has
+        # missed, and which a restart by this node would then repeat.
         return is_news and bool(stored.system) and hello.confirmed_in == stored.system
 
     @property
@@ -172,24 +183,29 @@ class LifecycleState:
         return [each for each in self.seen.unanswered if has_lost_state and not node_at(self.roster.listed, each)]
 
     def may_pledge(self) -> bool:
-        """Whether no lease stands against a new system. Only in the first list are all holders among the founders."""
+        """Whether the node may pledge itself to a new system, because no lease can stand against that."""
         if self.would_start_over():
             return False
+        # In the first list, every node that could hold a lease is among the founders. In a later one a non-voter could
+        # hold one, so the node waits until all that it may have granted has run out.
         return not (self.roster.listed.version or self.stored.proposed) or self.is_idle_for(0)
 
     def is_willing(self) -> bool:
-        """Whether the node would restart the cluster without the others. The promise outweighs a state in memory."""
+        """Whether the node would take part in a restart of the cluster without the missing nodes."""
         if not self.discovery.site:
             return self.is_idle_for(0 if self.has_waited else self.patience_seconds)
+        # A restart loses a state that is only in memory. A site that has one holds out, unless the cluster has promised
+        # that any majority can bring its logged services back.
         return not self.has_quorum() and (self.is_bound or not self.seen.site.unlogged)
 
     def is_stranded(self) -> bool:
-        """Whether its site has no quorum, and only keeps a restart from happening, or has never begun to work."""
+        """Whether its site has no quorum and should end, because it only prevents a restart or has never worked."""
         if not self.view or not self.is_willing():
             return False
         if self.view.id == 1 and not self.seen.site.was_active and self.stored.counts:
             return True
         hellos = [self.hello(), *self.seen.heard.values()]
+        # Ending the site helps only if a restart can follow. A site elsewhere that is not willing would prevent that.
         holds_out = any(each.view and each.durable and not each.record for each in hellos)
         return not holds_out and majority_restart.may_restart(majority_restart.records_in(hellos), self.roster.listed)
 
@@ -205,16 +221,19 @@ class LifecycleState:
         listed = hello.nodes or UNKNOWN
         if hello.cluster != self.roster.cluster or self.roster.listed.version or not node_at(listed, self._address):
             return False
+        # Either that node runs with a majority in a cluster that has grown, or its disk shows a logged service there.
         if self.view and hello.has_majority and any(node.role == "voter" and node.added for node in listed.nodes):
             own, other = self.discovery.system, hello.system
         elif self.stored.counts and hello.generation and listed.version and has_logs(hello.watermarks):
             own, other = self.stored.system, hello.confirmed_in
         else:
             return False
+        # A later generation may simply have replaced this node's system while it was away. That is no second cluster,
+        # unless this site has a lease nevertheless.
         return other not in ("", own) and (self.seen.site.is_active or generation_of(other) <= generation_of(own))
 
     def reason_to_end(self) -> str:
-        """Return why its site has ended, or can never have a quorum again; empty if it may."""
+        """Return why its site has ended or can never have a quorum again, or an empty string if it can go on."""
         if self.seen.site.ended or not self.view or self.has_quorum():
             return self.seen.site.ended
         if any(map(self.is_superseded_by, self.seen.heard.values())):
@@ -234,7 +253,8 @@ class LifecycleState:
         return self.way.obstructed(self.roster.number, self.seen.heard)
 
     def can_be_spared(self) -> bool:
-        """Whether those could decide the next view if its site ended. It leaves no witness without a data directory."""
+        """Whether the majority that this node obstructs could decide the next view if its site ended."""
+        # With a data directory, its witness votes in its place.
         if self.settings.directory or not self.view or self.discovery.site not in self.view.voters:
             return True
         return majority([site for site in self.view.voters if site.site in self.obstructed()], self.view.voters)
@@ -265,17 +285,22 @@ class LifecycleState:
         )
 
     def _permission(self) -> Literal["lasting", "once", "none"]:
+        """Return which permission the node has to create a cluster."""
         if not self.settings.join:
             return "lasting"
         return "once" if self.discovery.is_permitted else "none"
 
     def _show_record(self) -> None:
+        """Copy into the attempt what it has to announce of the stored state."""
         discovery, stored = self.discovery, self.stored
         discovery.generation, discovery.promised = stored.generation, stored.promised
         discovery.stored = None if discovery.site else stored.record()
+        # Others count this node in a restart only while it shows its record.
         discovery.record = stored.record() if self.is_willing() else None
 
     def _new_attempt(self, *, new: bool) -> DiscoveryMachine:
+        """Return a new attempt, under a name that was never used."""
         roster, name = self.roster, self._name
+        # The next name is a hash of this one, since a state machine has no randomness of its own.
         self._name = hashlib.blake2b(name.encode(), digest_size=16).hexdigest()
         return DiscoveryMachine(roster.cluster, roster.listed, roster.number, name, new=new)

@@ -23,14 +23,18 @@ class StoredState(msgspec.Struct, frozen=True):
     """The persistent state of a node.
 
     Attributes:
-        cluster: With ``number``, the owner of the state.
+        cluster: The name of the node's cluster.
+        number: The number of the node. With ``cluster``, it says whose state this is.
         attempt: The attempt that is seeking. The next start continues it, since a view may count on its grant.
         system: The last system in which the node has been a site.
         votes: Those of its sites in that system, by incarnation.
-        watermarks: With ``logs``, the tables of ``Watermarks``.
+        watermarks: The greatest known value of each watermark.
+        logs: The positions that the node's own logs have reached.
         counts: It has forgotten no vote that matters, and so counts in a restart by a majority.
         sealed: It has pledged itself to another system, so its votes no longer testify.
-        nodes: With ``added`` and ``founders``, the ``Roster``.
+        nodes: The latest list of nodes that it knows.
+        added: The version of the list that added this node.
+        founders: The length of the cluster's first list.
         position: The number of its last view in the system. Unlike the votes, it survives an exclusion.
         last_list: The list of that view, if it has one, or a later one that another node has confirmed.
         guarded: All sites of that view need half of the listed voters for a lease.
@@ -73,6 +77,7 @@ class StoredState(msgspec.Struct, frozen=True):
 
     def record(self) -> Record | None:
         """Return what the node shows to the others for a restart, if it counts."""
+        # A node that has forgotten votes cannot tell which views it has helped to decide, so it proves nothing.
         if not self.counts:
             return None
         last = _last_view(self.votes.values())
@@ -83,22 +88,26 @@ class StoredState(msgspec.Struct, frozen=True):
         return Record(self.system, sites, last, accepted, self.founders, *promises)
 
     def remembered(self, running: Address | None) -> Remembered | None:
-        """Return what the node announces about its ended sites. Sealed votes are no witnesses."""
+        """Return what the node announces about its ended sites, which are all but the ``running`` one."""
         ended = {k: votes for k, votes in self.votes.items() if not running or k != running.incarnation}
+        # Sealed votes are no witnesses: they could help the old system to a majority while the new one starts.
         sites = tuple(Address.of_site(self.number, k) for k in ended if not self.sealed)
         return Remembered(self.system, sites, _last_view(ended.values())) if ended else None
 
     def pledged(self, system: str, founding: NodeList | None) -> StoredState:
-        """Seal the votes. An older release proposes systems of generation 0; no record may then claim to be later."""
+        """Store a pledge to a new system, which seals the node's votes."""
         generation = generation_of(system)
+        # An older release proposes systems of generation 0. After a pledge to one, the node's record would wrongly look
+        # later than that system, so it stops counting.
         counts, promised = self.counts and generation >= self.generation, max(self.promised, generation)
         return replace(self._proposing(founding), attempt="", counts=counts, sealed=True, promised=promised)
 
     def joined(self, system: str, incarnation: int) -> StoredState:
-        """Begin a site that has no view yet. A node that drops the votes of a later system stops counting."""
+        """Begin a site that has no view yet."""
         if system == self.system:
             votes = self.votes | {incarnation: Votes()}
             return replace(self, attempt="", votes=votes, sealed=self.sealed and bool(self.votes))
+        # The votes of the former system are dropped. Unless the new one is later, they may still have mattered.
         counts = self.counts and generation_of(system) > self.generation
         return replace(
             self, attempt="", system=system, votes={incarnation: Votes()}, counts=counts, sealed=False, position=0
@@ -116,7 +125,7 @@ class StoredState(msgspec.Struct, frozen=True):
         return replace(proposing, votes=self.votes | {incarnation: votes})
 
     def excluded(self, incarnation: int) -> StoredState:
-        """Drop the votes of a site that has learned of its exclusion: it leaves no witness."""
+        """Drop the votes of a site that has learned of its exclusion, so that it leaves no witness."""
         return replace(self, votes={k: votes for k, votes in self.votes.items() if k != incarnation})
 
     def forgotten(self) -> StoredState:
@@ -124,10 +133,13 @@ class StoredState(msgspec.Struct, frozen=True):
         return replace(self, votes={}, counts=False, promised=0, proposed=())
 
     def _proposing(self, listed: NodeList | None) -> StoredState:
+        """Remember a list that the node has accepted or pledged itself to, if it is later than its own."""
+        # A missing node may have installed that list, so a restart needs a majority of it too.
         if not listed or listed in self.proposed or listed.version <= (self.nodes.version if self.nodes else 0):
             return self
         return replace(self, proposed=(*self.proposed, listed))
 
 
 def _last_view(votes: Iterable[Votes]) -> SiteView | None:
+    """Return the latest view that any of these votes know."""
     return max((each.known[-1] for each in votes if each.known), default=None)
