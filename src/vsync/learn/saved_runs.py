@@ -33,7 +33,7 @@ def repeated(path: Path | str) -> LessonRun | None:
 
 
 def _setting_at(place: Any) -> Setting:
-    """Files of release a663a14 have no setting, but name their step in the bundled lessons."""
+    """Files of release 0.1.0 have no setting, but name their step in the bundled lessons."""
     if place == "free":
         return Setting()
     number, step = map(int, place.split("."))

@@ -112,7 +112,7 @@ class WorkerClaim:
             process.raise_if_ended()
 
     async def _send(self, change: End) -> None:
-        """Members of release 8f337303 know only one way in which a job that was begun comes back: failed, at once."""
+        """Members of release 0.2.0 know only one way in which a job that was begun comes back: failed, at once."""
         item = self._hosted.item_as(self._caller)
         try:
             await (item.update(change) if isinstance(change, Settle) else update_if_upgraded(item, change, ANY))

@@ -6,11 +6,11 @@ uses up none. All changes of workers are idempotent, and can be repeated after a
 
 Members of different releases must agree on what a change does, so a released kind of change keeps its effect, and a new
 effect gets a new kind (``members.upgrades``). ``Put``, ``Take``, ``Settle``, ``Reap`` and ``Discard`` are those of
-release 8f337303. Only the others make delays, remembered keys and uncounted attempts. Without those, a checkpoint has
+release 0.2.0. Only the others make delays, remembered keys and uncounted attempts. Without those, a checkpoint has
 the format of that release.
 
 The errors of failed jobs and the ``countdown`` of delays decide no change. They are stored and sent as further fields
-at the end of a row, which earlier releases skip. So a member of release dad1e19e can always load a checkpoint.
+at the end of a row, which earlier releases skip. So a member of release 0.3.0 can always load a checkpoint.
 
 Spec: Ownership (Take, Settle, Reap).
 """

@@ -1,6 +1,6 @@
 """The members' side of permits that sessions hold: claiming one, releasing it, and the grace period after a restart.
 
-``members.session_expiry`` decides when a session is over. A member of release 8f337303 would release the permit with
+``members.session_expiry`` decides when a session is over. A member of release 0.2.0 would release the permit with
 its process. So the first such claim needs all members to be upgraded, and an older one cannot join while there is any.
 
 Spec: Ownership (Take, Settle, Reap), GracePeriod.

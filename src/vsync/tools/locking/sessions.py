@@ -3,7 +3,7 @@
 Both send the same ordered requests. A member finds the outcomes in its own replica. A client first *attaches*: each
 member then sends it its outcomes, and the oldest detaches it when its process's session ends (``members.sessions``).
 
-A member attaches too, before it sends a request that release a663a14 does not know. A member of that release answers
+A member attaches too, before it sends a request that release 0.1.0 does not know. A member of that release answers
 an attachment with an error, and cannot join while anybody is attached. So all members compute the same locks.
 
 Spec: Ownership (Fail, Reap).

@@ -1,7 +1,7 @@
 """The stores of a service at one member: their tables, and the entries that lock, read and commit for transactions.
 
 All stores share one lock table, so a deadlock across them is found. Each store saves its own part of it, and has its
-own entries for a lock of a single key and for an end, as in release a663a14. The other entries need an attachment.
+own entries for a lock of a single key and for an end, as in release 0.1.0. The other entries need an attachment.
 
 Spec: Transactions.
 Paper: Birman and Joseph 1987, section 3.11.

@@ -15,7 +15,7 @@ The calls inside the block of a ``Session`` are repeated until it is back or los
 closed while its node is away stays in the background, and has its holdings released as soon as the node is back.
 
 Each process also has a session with the timeout 0, which ends with it. It has the locks and leadership for which no
-other is given, a worker's place in line, and everything that a client of release 8f337303 holds.
+other is given, a worker's place in line, and everything that a client of release 0.2.0 holds.
 
 Spec: Ownership.
 """

@@ -86,7 +86,7 @@ class Destinations(Client):
 async def _check_told_apart(caller: Caller, to: WatchedDestinations) -> None:
     """Raise ``Refused`` if a process would take the request to a whole service for the one to itself alone.
 
-    One of release 8f337303 does. It would refuse an update that the other members apply.
+    One of release 0.2.0 does. It would refuse an update that the other members apply.
     """
     for name in to.whole:
         if shared := [each for each in to.by_name[name].members if each in to.single]:

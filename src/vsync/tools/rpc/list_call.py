@@ -3,7 +3,7 @@
 A process may be a member of several of the services, so each answer names its service, and so does each departure. A
 coordinator's reply or a quorum then ends the call for that service alone.
 
-A member of release 8f337303 names no service. Its plain answers still count rightly, one for each of its services. But
+A member of release 0.2.0 names no service. Its plain answers still count rightly, one for each of its services. But
 if it is in several and replies as a coordinator, nobody knows whose cohorts have stood down, so the call fails.
 
 Spec: CoordinatorCohort (the caller, once for each service).
