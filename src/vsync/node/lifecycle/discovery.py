@@ -209,8 +209,8 @@ class DiscoveryMachine:
             return []
         voters = numbers_of(view.nodes, "voter") if view.nodes else frozenset()
 
+        # A site without a vote is excluded in favour of a joiner that has one.
         def gives_way(site: Address, hello: Hello) -> bool:
-            """Whether this site of the view would be excluded in favour of the joiner, since only the joiner votes."""
             return hello.number in voters and site.site not in voters and site != self.site
 
         # A joiner that does not reach a member would block everybody until it is excluded again.
