@@ -25,13 +25,12 @@ _IGNORED: Final = {"__MACOSX", "__pycache__", "venv", "target", "Thumbs.db", "de
 _SINGLE_FILES: Final = {".py": "node.py", ".go": "node.go", ".js": "node.cjs", ".cjs": "node.cjs"}
 _PROGRAMS: Final = ("run.sh", "node.py", "node.go", "node.cjs", "node.js")
 _ZIP_UTF8_FLAG: Final = 1 << 11
+_NODE_WORD: Final = b"init_ok"  # every node answers its first input with this
+_STORE_WORD: Final = b"class Client"  # every solution of the store defines this
+_MOODLE: Final = re.compile(r"(?P<student>.+_\d+)_assignsubmission_[a-z]+_?(?P<file>.*)")
 _BLACKBOARD: Final = re.compile(r"(?P<student>.+)_attempt_(?P<time>\d{4}(-\d\d){5})_?(?P<file>.*)")
 _CANVAS: Final = r"(?P<student>[^_]+)(_LATE)?(?P<id>_\d+)_\d+_(?P<file>.+?)(-\d+)?"
-_DOWNLOADED: Final = (
-    re.compile(r"(?P<student>.+_\d+)_assignsubmission_[a-z]+_?(?P<file>.*)"),  # Moodle
-    _BLACKBOARD,
-    re.compile(rf"{_CANVAS}(?P<suffix>\.\w+)"),
-)
+_DOWNLOADED: Final = (_MOODLE, _BLACKBOARD, re.compile(rf"{_CANVAS}(?P<suffix>\.\w+)"))
 """How learning platforms name the files and folders of a class: the student, and then the name that the file had."""
 
 Submission = Path | dict[str, Path]
@@ -98,7 +97,7 @@ def _student_and_file(path: Path) -> tuple[str, str | None]:
 
 def _submissions_of(student: str, paths: list[Path]) -> list[tuple[str, Submission]]:
     """Files of one name are one submission, such as a program and a report, unless each could be a program."""
-    if all(_student_and_file(path)[1] is not None for path in paths):
+    if all(_student_and_file(path)[1] is not None for path in paths) and not _only_look_like_canvas(paths):
         parts: dict[str, Path] = {}
         for path in _latest_attempt(paths):
             name = _student_and_file(path)[1]
@@ -106,6 +105,33 @@ def _submissions_of(student: str, paths: list[Path]) -> list[tuple[str, Submissi
         return [(student, parts if len(paths) > 1 else paths[0])]
     programs = [path for path in paths if _may_be_program(path)] or paths[:1]
     return [(student if len(programs) == 1 else path.name, path) for path in programs]
+
+
+def _only_look_like_canvas(paths: list[Path]) -> bool:
+    """Whether these files are named like one student's upload to Canvas, but are several programs.
+
+    Canvas puts no word of its own into a name, so a teacher's `hw_1_01_ada.py` and `hw_1_02_bo.py` match as well.
+    Grading them as one submission would leave one of the two students without a grade.
+    """
+    if any(pattern.fullmatch(path.name) for pattern in (_MOODLE, _BLACKBOARD) for path in paths):
+        return False
+    names = {path: _student_and_file(path)[1] for path in paths}
+    if list(names.values()).count("run.sh") == 1:  # a script may run any of the other files
+        return False
+    programs = [path for path in paths if _is_whole_program(path)]
+    well_named = [path for path in programs if names[path] in (*_PROGRAMS, STORE_FILE)]
+    return len(well_named or programs) > 1
+
+
+def _is_whole_program(path: Path) -> bool:
+    """Whether a file could be graded by itself, unlike a report, an untouched starter or a module of a program."""
+    if path.is_dir() or is_archive(path):
+        return True
+    try:
+        is_own_source = _is_source(path) and not _is_starter(path)
+        return is_own_source and any(word in path.read_bytes() for word in (_NODE_WORD, _STORE_WORD))
+    except OSError:  # grading reports that in this student's row
+        return False
 
 
 def _latest_attempt(paths: list[Path]) -> list[Path]:
@@ -201,7 +227,7 @@ def _name_the_program(top: Path, wanted: tuple[str, ...], renamed: dict[str, str
     own = [path for path in sources if path not in starters]
     named = [path for path in own if path.name in wanted]
     if not named:
-        word = b"class Client" if STORE_FILE in wanted else b"init_ok"
+        word = _STORE_WORD if STORE_FILE in wanted else _NODE_WORD
         named = [path for path in own if path.name.lower() in wanted] or (
             own if len(own) == 1 and not starters else [path for path in own if word in path.read_bytes()]
         )

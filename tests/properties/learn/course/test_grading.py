@@ -270,6 +270,23 @@ def test_a_file_from_canvas_needs_no_extension(tmp_path):
     assert [*found["dan_1"]] == ["run.sh", "Makefile", "prog"]
 
 
+@pytest.mark.parametrize(
+    ("names", "are_one"),
+    [
+        (("hw_1_01_ada.py", "hw_1_02_bo.py"), False),
+        (("hw_1_01_node.py", "hw_1_02_node.py"), False),
+        (("hw_1_01_ada.zip", "hw_1_02_bo.zip"), False),
+        (("ada_12_34_node.py", "ada_12_35_older.py"), True),
+        (("ada_12_34_a.py", "ada_12_35_b.py", "ada_12_36_run.sh"), True),
+    ],
+)
+def test_programs_that_are_only_named_as_canvas_would_are_graded_apart(names, are_one, tmp_path):
+    """Files are one student's only if they make one program, so nobody is left without a grade."""
+    for name in names:
+        write(tmp_path / name, "say(type='init_ok')")
+    assert [*submissions_in(tmp_path)] == (["ada_12"] if are_one else [*names])
+
+
 @pytest.mark.slow
 def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch):
     monkeypatch.setattr(shutil, "which", lambda command: None)
