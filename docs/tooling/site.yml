@@ -60,7 +60,7 @@ plugins:
         guides/locks.md: guides/coordination.md#locks-and-fencing-tokens
         guides/maps.md: guides/coordination.md#maps-and-counters
         guides/migration.md: guides/isis-tools.md#migration
-        guides/models.md: start/model-checking.md#working-with-models
+        guides/models.md: reference/models.md
         guides/queues.md: guides/coordination.md#work-queues
         guides/recovery.md: guides/tools.md#logs-and-recovery
         guides/replicated-data.md: guides/tools.md#replicated-data
@@ -68,7 +68,6 @@ plugins:
         guides/sessions.md: guides/coordination.md#sessions
         guides/state-transfer.md: guides/groups.md#state-transfer
         guides/transactions.md: guides/coordination.md#transactions
-        operations/backups.md: operations/recovery.md#backup-and-restore
         operations/daemon.md: operations/deploy.md#run-a-daemon
         operations/debugging.md: operations/monitoring.md#traces-recordings-and-journals
         operations/evict.md: operations/change-nodes.md#evict-a-hung-process
@@ -77,7 +76,6 @@ plugins:
         operations/lost-quorum.md: operations/recovery.md#4-force-a-quorum
         operations/restart.md: operations/change-nodes.md#restarts-and-failover
         operations/tls.md: operations/deploy.md#tls-and-key-rotation
-        operations/upgrade.md: operations/change-nodes.md#upgrade-vsync
         reference/api/callbacks.md: reference/api.md#callback-applications
         reference/api/conform.md: reference/api.md#conformance
         reference/api/nodes.md: reference/api.md#nodes-and-groups
@@ -86,8 +84,6 @@ plugins:
         reference/api/tools.md: reference/api.md#tools
         reference/api/traces.md: reference/api.md#checker-and-simulator
         reference/history-format.md: reference/trace-format.md#history-format
-        reference/models.md: start/model-checking.md#choosing-models
-        reference/paper.md: concepts/specification.md#the-isis-paper
         reference/recording-format.md: reference/trace-format.md#recording-format
         reference/scenario-format.md: guides/protocol-simulator.md#scenario-format
         start/fault-testing.md: start/replicated-service.md#test-it-under-faults
@@ -159,14 +155,23 @@ nav:
       - operations/deploy.md
       - operations/monitoring.md
       - operations/change-nodes.md
+      - operations/upgrade.md
+      - operations/backups.md
       - operations/recovery.md
       - operations/troubleshooting.md
       - operations/limits.md
   - Reference:
       - reference/commands.md
       - reference/settings.md
-      - reference/sick-members.md
       - reference/api.md
+      - reference/membership.md
+      - reference/durability.md
+      - reference/sick-members.md
+      - reference/replay.md
+      - reference/verdicts.md
+      - reference/models.md
+      - reference/spec-coverage.md
+      - reference/paper.md
       - reference/trace-format.md
       - reference/pattern-format.md
       - reference/conform-protocol.md

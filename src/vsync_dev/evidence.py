@@ -1,6 +1,6 @@
 """Derives the evidence for each behaviour of the shipped system, as the tables of `docs/concepts/verification.md`.
 
-`spec/checks/seams.toml` gives the table of `docs/concepts/specification.md`. It and `spec/checks/behaviours.toml` only
+`spec/checks/seams.toml` gives the table of `docs/reference/spec-coverage.md`. It and `spec/checks/behaviours.toml` only
 say where to look. What is found there comes from the lists of models, the trace modules,
 `spec/checks/traces/coverage.toml`, the proofs, and the verdicts that Apalache has given on the present modules.
 """

@@ -53,7 +53,7 @@ print(json.dumps([filled_as_installed(text) for text in json.load(sys.stdin)]))
     assert done.returncode == 0, done.stderr
     texts = zip(manual(), json.loads(done.stdout), strict=True)
     incomplete = {page.path.name: text for page, text in texts if text != page.text}
-    assert incomplete.keys() == {"specification.md", "verification.md", "dev-tools.md", "teachers.md"}
+    assert incomplete.keys() == {"spec-coverage.md", "paper.md", "verification.md", "dev-tools.md", "teachers.md"}
     assert "it needs the module `z3`" in incomplete["verification.md"]
     assert "only a manual built from a checkout has it" in incomplete["teachers.md"]
 
