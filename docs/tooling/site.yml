@@ -67,7 +67,6 @@ plugins:
         guides/rpc.md: guides/tools.md#group-rpc
         guides/sessions.md: guides/coordination.md#sessions
         guides/state-transfer.md: guides/groups.md#state-transfer
-        guides/transactions.md: guides/coordination.md#transactions
         operations/daemon.md: operations/deploy.md#run-a-daemon
         operations/debugging.md: operations/monitoring.md#traces-recordings-and-journals
         operations/evict.md: operations/change-nodes.md#evict-a-hung-process
@@ -85,7 +84,6 @@ plugins:
         reference/api/traces.md: reference/api.md#checker-and-simulator
         reference/history-format.md: reference/trace-format.md#history-format
         reference/recording-format.md: reference/trace-format.md#recording-format
-        reference/scenario-format.md: guides/protocol-simulator.md#scenario-format
         start/fault-testing.md: start/replicated-service.md#test-it-under-faults
         start/install.md: index.md#install
   - mkdocstrings:
@@ -149,6 +147,7 @@ nav:
       - guides/groups.md
       - guides/tools.md
       - guides/coordination.md
+      - guides/transactions.md
       - guides/isis-tools.md
       - guides/blocking.md
   - Operations:
@@ -164,6 +163,12 @@ nav:
       - reference/commands.md
       - reference/settings.md
       - reference/api.md
+      - reference/groups.md
+      - reference/services.md
+      - reference/logs.md
+      - reference/maps-and-queues.md
+      - reference/sessions-and-locks.md
+      - reference/simulators.md
       - reference/membership.md
       - reference/durability.md
       - reference/sick-members.md
@@ -174,6 +179,7 @@ nav:
       - reference/paper.md
       - reference/trace-format.md
       - reference/pattern-format.md
+      - reference/scenario-format.md
       - reference/conform-protocol.md
       - reference/conform-log.md
       - reference/daemon-protocol.md

@@ -47,7 +47,7 @@ def test_the_wire_format_has_the_system_fields_and_valid_examples() -> None:
 
 def test_the_scenario_format_has_each_step_and_fact() -> None:
     """It lists exactly the forms that the parser knows."""
-    tables = page("guides/protocol-simulator.md").text.partition("## Steps")[2]
+    tables = page("reference/scenario-format.md").text.partition("## Steps")[2]
     assert set(re.findall(r"^\| `([^`]+)` \|", tables, re.MULTILINE)) == {
         form.replace("|", "\\|") for form in (*STEPS, *FACTS)
     }

@@ -1,7 +1,7 @@
 """`vsync scenario`: runs scenarios on the implementation, and checks their expectations.
 
 A name selects a scenario (`flush/join_during_a_flush`, or without its module) or all scenarios of a module. A file that
-ends in `.story` is one of your own. Without names, all bundled scenarios run. `docs/guides/protocol-simulator.md`
+ends in `.story` is one of your own. Without names, all bundled scenarios run. `docs/reference/scenario-format.md`
 describes the language. A scenario holds if it runs to its end, all its expectations are met, and no guarantee is
 violated. With `--spec`, TLC must accept the run, too. With `--golden`, each process must observe the events of the
 golden trace.
