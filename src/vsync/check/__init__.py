@@ -6,8 +6,9 @@ docs/guides/checking-traces.md is the manual. Only the names that `vsync.public`
 
 Begin reading with `checker`. Its `TraceChecker` passes each event to one small checker for each guarantee; these are in
 `guarantees/`. When the events end, `survivors/` asks whether the processes that look alive could all still continue.
-`results` defines the verdicts, and decides which of several related violations is reported. `unused` finds the input
-that could not be checked. `live` feeds the same checker line by line.
+`results` defines the outcome for each guarantee, and decides which of several related violations is reported. `unused`
+finds the input that could not be checked, and `verdict` sums all this up, for the command and for Python alike. `live`
+feeds the same checker line by line.
 
 A file takes a longer path, which `file_check` directs, because it may be large, incomplete, or from a system that
 promises less:

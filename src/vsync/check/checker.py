@@ -28,6 +28,7 @@ from vsync.check.results import (
     Ending,
     Finding,
     Status,
+    beside_violations,
     implied,
     in_order,
     lacking,
@@ -68,8 +69,11 @@ def check_file(
     profile: str | None = None,
     without: Iterable[str] = (),
     complete: bool = False,
+    ends_early: bool = False,
+    allow: Iterable[str] = (),
+    require: Iterable[str] = (),
 ) -> CheckResult:
-    """Checks a trace file against the guarantees.
+    """Checks a trace file against the guarantees, as `vsync check` does.
 
     Args:
         path: The file, which may be compressed; `"-"` is standard input.
@@ -77,23 +81,36 @@ def check_file(
         profile: A profile to use instead of the header's: `primary`, `partitionable`, `same-view` or `fifo`.
         without: The names of guarantees to leave out.
         complete: Whether the logs record every crash and leave, even if the header does not say so.
+        ends_early: Whether the logs may lack their last events, as copies of running logs do. A file that promises an
+            end mark does not need this.
+        allow: The causes of unused input to accept: `cut-off`, `gaps`, `missing-logs` or `unknown-events`.
+        require: The names of guarantees that must be checked for the trace to hold.
 
     Returns:
-        The result. A violation does not raise; see `CheckResult.holds` and `CheckResult.unused`.
+        The result. A violation does not raise. `holds` is true exactly if the command would exit with 0.
 
     Raises:
-        InputError: If the file is not a valid trace, or a guarantee or the profile is unknown.
+        InputError: If the file is not a valid trace, or a guarantee, a cause or the profile is unknown.
     """
     from vsync.check.file_check import FileCheck
 
+    required = _names(require)
     options = CheckOptions(
-        guarantees=None if guarantees is None else tuple(guarantees),
+        guarantees=None if guarantees is None else (*guarantees, *required),
+        promises=required,
         profile=profile,
         without=tuple(without),
         complete=complete,
+        ends_early=ends_early,
+        allowed=_names(allow),
     )
     with rereadable(path) as file:
         return FileCheck(file, options).check_result
+
+
+def _names(given: Iterable[str]) -> tuple[str, ...]:
+    """Takes a single name as that, and not as its letters."""
+    return (given,) if isinstance(given, str) else tuple(given)
 
 
 def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str], ending: Ending) -> CheckResult:
@@ -226,15 +243,17 @@ class TraceChecker:
         groups = list(self._groups.values()) or [_ScopeChecker(DEFAULT_GROUP, self._excluded, self._whole)]
         for scope in (self._whole, *groups):
             scope.kinds.update(dict.fromkeys(ending.recorded, 0))  # a guarantee needs only that they are recorded
-        findings = [finding for scope in (self._whole, *groups) for finding in scope.findings(self._excluded)]
-        findings = list(in_order(findings))
+        scopes = (self._whole, *groups)
+        findings = list(in_order([each for scope in scopes for each in scope.findings(self._excluded, ending)]))
         following = implied({(f.group, f.guarantee): f.violation for f in findings if f.violation is not None})
         for index, finding in enumerate(findings):
             weaker = following.get((finding.group, finding.guarantee))
             if weaker is not None:
                 reason = f"follows from {weaker}"
                 findings[index] = attrs.evolve(finding, status=Status.FOLLOWS, reason=reason)
-        if not any(finding.status in (Status.VIOLATED, Status.FOLLOWS) for finding in findings):
+        if any(finding.status in (Status.VIOLATED, Status.FOLLOWS) for finding in findings):
+            findings = beside_violations(findings, self._conflicts(ending))
+        else:
             findings = with_conflicts(findings, self._conflicts(ending), complete=ending.complete)
         custom = (custom_finding(name, [placed.event for placed in self._observed]) for name in self._custom)
         return CheckResult(findings=(*findings, *custom), counts=self._counts())
@@ -312,10 +331,10 @@ class _ScopeChecker:
             concerned = {kind, "multicast"} if kind == "belated" else {kind}
             self._active[kind] = [(n, c) for n, c in active.items() if not concerned.isdisjoint(c.concerns)]
 
-    def findings(self, excluded: dict[str, str]) -> list[Finding]:
-        return [self._finding(name, excluded) for name in self._guarantees]
+    def findings(self, excluded: dict[str, str], ending: Ending) -> list[Finding]:
+        return [self._finding(name, excluded, ending.unpromised) for name in self._guarantees]
 
-    def _finding(self, name: str, excluded: dict[str, str]) -> Finding:
+    def _finding(self, name: str, excluded: dict[str, str], unpromised: frozenset[str]) -> Finding:
         cases = self._checkers[name].cases if name in self._checkers else 0
         violation = self._violations.get(name)
         if violation is None or lacking(name, self.kinds):
@@ -324,6 +343,8 @@ class _ScopeChecker:
         other = self._checkers[name].explained_by(self.histories)
         if not other:
             return finding
-        if other in excluded:
+        if other not in excluded:
+            return attrs.evolve(finding, status=Status.FOLLOWS, reason=f"follows from {other}")
+        if other in unpromised:
             return attrs.evolve(finding, status=Status.HELD, reason=f"only {other} is broken, which is not checked")
-        return attrs.evolve(finding, status=Status.FOLLOWS, reason=f"follows from {other}")
+        return finding  # the system promises the other one, so not asking for it excuses nothing

@@ -10,7 +10,11 @@
 If logs have gaps and nothing is violated, steps 2 and 3 are repeated with each log cut off at its first gap. That
 compares the complete logs on the messages that the others lack.
 
-Custom guarantees take neither step: their functions get the events as they were recorded.
+A delivery without its multicast is first taken to be to the whole group. If something is violated then, the steps are
+repeated without that assumption. What is violated only with it is undecided.
+
+Custom guarantees take neither step: their functions get the events as they were recorded. If logs end early, they get
+each log up to its first delivery whose multicast is missing.
 
 Spec: VSProperties, VSGroups. Paper: 2.4.
 """
@@ -37,12 +41,33 @@ from vsync.check.prefilter import COVERED, find_suspects
 from vsync.check.prefilter.membership import OrderlyGroup, orderly_groups
 from vsync.check.prefilter.suspects import KEPT_MAX, Suspects
 from vsync.check.profiles import PRIMARY, CheckOptions, CheckPlan, plan_for
-from vsync.check.results import NOT_REQUESTED, CheckResult, Counts, Finding, Status, in_order, lacking, unbroken
-from vsync.check.unused import unused_input
+from vsync.check.results import (
+    NOT_REQUESTED,
+    CheckResult,
+    Counts,
+    Finding,
+    Status,
+    in_doubt,
+    in_order,
+    lacking,
+    only_unless,
+    unbroken,
+)
+from vsync.check.unused import ending_early, unused_input
 from vsync.check.wording import VIEW_UNKNOWN
-from vsync.traces.compact import CompactTrace
-from vsync.traces.format import DEFAULT_GROUP, JoinAsked, Marked, ServiceEvent, failure_of, open_trace
-from vsync.traces.groups import AboutMessage, key_of
+from vsync.traces.compact import NOBODY, CompactTrace
+from vsync.traces.ends import EarlyEnd, end_of, listed_ends
+from vsync.traces.format import (
+    DEFAULT_GROUP,
+    JoinAsked,
+    Marked,
+    Multicasted,
+    ServiceEvent,
+    TraceReader,
+    failure_of,
+    open_trace,
+)
+from vsync.traces.groups import AboutMessage, MessageKey, key_of
 from vsync.traces.record import Record, causally_sorted, record_of
 from vsync.traces.view_numbers import number_views
 
@@ -68,6 +93,7 @@ class FileCheck:
         check_result: The result.
         normalized: The trace as it was checked.
         events: The events that the `TraceChecker` got.
+        ends: The logs that end early.
         spans: What each process did in each view, by group, with all recorded messages.
 
     Raises:
@@ -103,15 +129,18 @@ class FileCheck:
             gaps.note_declared(compact, header)
         inferred = number_views(compact, partitionable=plan.profile != PRIMARY, queues=plan.queues)
         _exclude_unverifiable(plan, compact, views_are_numbered=not inferred)
-        custom = self._check_custom(plan)
-        first = NormalizedTrace(self.path, compact, header, plan, truncated=reader.truncated, numbered=not inferred)
-        self._decisive = attempt = _Pass(first)
-        if attempt.result.accepted and first.has_gaps:
-            second = _Pass(NormalizedTrace(self.path, compact.until_gaps(), header, plan, truncated=reader.truncated))
-            self._decisive = attempt if second.result.accepted else second
+        custom_names = _take_out_custom(plan)
+        self.compact, self._plan, self._numbered = compact, plan, not inferred
+        self.ends = _early_ends(reader, self.options)
+        first = self._normalized(compact)
+        self._decisive = self._decide(first)
+        custom = self._check_custom(custom_names, first)
         self.spans, self.normalized, self.events = first.recorded, self._decisive.normalized, self._decisive.events
-        self.compact = compact
         notes = [*first.notes()]
+        if self.options.ends_early:
+            notes.insert(0, "The logs are said to end early, so later events may be missing.")
+        elif note := ending_early(self.ends):
+            notes.insert(0, note)
         if failure := failure_of(header):
             notes.append(f"The application has failed in this run: {failure.error}.")
         result = attrs.evolve(
@@ -120,20 +149,75 @@ class FileCheck:
             counts=_counts(first),
             source=header.source,
             run=header.run,
-            truncated=reader.truncated,
+            truncated=any(end.truncated for end in self.ends),
             unknown=dict(reader.unknown),
             profile=plan.profile,
             notes=tuple(notes),
-            unused=unused_input(reader, compact),
+            unused=unused_input(reader, compact, self.ends),
+            allowed=self.options.allowed,
+            required=self.options.promises,
+            ends_early=tuple(dict.fromkeys(end.log or Path(self.path).name for end in self.ends)),
         )
         self.check_result = self._annotated(result) if result.first_events or result.in_conflict else result
 
-    def _check_custom(self, plan: CheckPlan) -> list[Finding]:
-        """Checks the custom guarantees, and excludes them from the plan, so that they get no normalized events."""
-        names = [name for name, each in GUARANTEES.items() if each.own and name not in plan.excluded]
-        plan.excluded.update(dict.fromkeys(names, NOT_REQUESTED))
+    def _normalized(self, compact: CompactTrace, unaddressed: Collection[int] = ()) -> NormalizedTrace:
+        return NormalizedTrace(
+            self.path,
+            compact,
+            self.header,
+            self._plan,
+            ends=self.ends,
+            numbered=self._numbered,
+            unaddressed=unaddressed,
+        )
+
+    def _decide(self, first: NormalizedTrace) -> _Pass:
+        """Returns the pass that decides: its events show the violations, if there are any."""
+        assuming = self._passes(first, ())
+        if assuming.result.accepted or "minimised" in self.header.configuration:
+            return assuming
+        unaddressed = gaps.may_go_to_lists(self.compact, self.header, first.excused(), ends_early=bool(self.ends))
+        if not unaddressed:
+            return assuming
+        careful = self._passes(self._normalized(self.compact, unaddressed), unaddressed)
+        if careful.result.accepted:
+            careful.result = only_unless(assuming.result, "a missing multicast was to a list of processes")
+        return careful
+
+    def _passes(self, whole: NormalizedTrace, unaddressed: Collection[int]) -> _Pass:
+        """Checks the whole logs, and if they have gaps, also each up to its first gap. Returns the decisive pass."""
+        first = _Pass(whole)
+        if not whole.has_gaps:
+            return first
+        compact, shortened = self.compact, self.compact.until_gaps()
+        # Without its multicast, a message to a list would be taken for one to the default group.
+        to_lists = {m for m, by in enumerate(shortened.sender) if by == NOBODY and compact.routes[compact.route[m]].to}
+        second = _Pass(self._normalized(shortened, to_lists.union(unaddressed)))
+        if second.result.accepted:
+            return first
+        decisive, other = (second, first) if first.result.accepted else (first, second)
+        # Checked alone, a guarantee that the decisive pass does not break would go through both passes.
+        others = {(each.group, each.guarantee): each for each in other.result.findings}
+        findings = []
+        for finding in decisive.result.findings:
+            there = others.get((finding.group, finding.guarantee), finding)
+            if there.violation or there.conflict:
+                findings.append(in_doubt(finding))
+            elif other is first and not finding.violation:
+                findings.append(there)
+            else:
+                findings.append(finding)
+        decisive.result = attrs.evolve(decisive.result, findings=tuple(findings))
+        return decisive
+
+    def _check_custom(self, names: Sequence[str], normalized: NormalizedTrace) -> list[Finding]:
         self._original = record_of(self.path)[1] if names else None
-        events = causally_sorted(self._original.events) if self._original else []
+        if self._original is None:
+            return []
+        events = causally_sorted(self._original.events)
+        if self.ends and gaps.records_multicasts(self.compact, self.header):
+            excused = set(normalized.excused())
+            events = _before_missing_causes(events, {line for line, m in self.compact.mentions() if m in excused})
         return [custom_finding(name, events) for name in names]
 
     def _fields(self, lines: Collection[int]) -> dict[int, dict[str, Any]]:
@@ -234,6 +318,38 @@ class _Pass:
         if doubt and name not in excluded and not lacking(name, kinds):
             excluded = {name: f"the trace is long, and {doubt}"}
         return unbroken(name, kinds=kinds, cases=found.cases[group, name], excluded=excluded, group=group)
+
+
+def _early_ends(reader: TraceReader, options: CheckOptions) -> list[EarlyEnd]:
+    """Returns the ends of the logs that end early, given a reader that has reached the end of their trace."""
+    ends = [*listed_ends(reader.header, reader.name)]
+    if own := end_of(reader):
+        ends.append(own)
+    if options.ends_early:
+        ends.append(EarlyEnd())
+    if options.complete:  # the caller knows that nothing followed, but cannot undo a known loss
+        return [end for end in ends if end.lost]
+    return ends
+
+
+def _take_out_custom(plan: CheckPlan) -> list[str]:
+    """Returns the custom guarantees to check, and excludes them from the plan, whose events are normalized."""
+    names = [name for name, each in GUARANTEES.items() if each.own and name not in plan.excluded]
+    plan.excluded.update(dict.fromkeys(names, NOT_REQUESTED))
+    return names
+
+
+def _before_missing_causes(events: Sequence[ServiceEvent], lines: Collection[int]) -> list[ServiceEvent]:
+    """Returns the events, which are in causal order, without those on these lines and all that they may have caused."""
+    stopped, left_out, kept = set[str](), set[MessageKey](), list[ServiceEvent]()
+    for event in events:
+        if event.line in lines or (isinstance(event, AboutMessage) and key_of(event) in left_out):
+            stopped.add(event.process)
+        if event.process not in stopped:
+            kept.append(event)
+        elif isinstance(event, Multicasted):
+            left_out.add(key_of(event))
+    return kept
 
 
 def _exclude_unverifiable(plan: CheckPlan, compact: CompactTrace, *, views_are_numbered: bool) -> None:

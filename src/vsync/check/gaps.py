@@ -1,6 +1,7 @@
 """Gaps in logs: where they are, and which messages they affect.
 
-The header or a mark may declare a gap. Three kinds are detected without that:
+The header or a mark may declare a gap, and the end of a file may show that it ends early (`vsync.traces.ends`). Three
+kinds are detected without that:
 
 - A log *ends early*, or is missing: its process is a member of a later view than it has installed, and has not crashed.
 - A log *begins late*: it has messages before its first view, and other logs show the process in an earlier view. If it
@@ -12,11 +13,12 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from math import inf
 
 from vsync.traces.compact import NOBODY, CompactTrace
-from vsync.traces.format import Header, Left
+from vsync.traces.ends import EarlyEnd
+from vsync.traces.format import DEFAULT_GROUP, Header, Left, Multicasted
 from vsync.traces.rotated import logs_with_gaps
 from vsync.traces.spans import Span, by_view
 
@@ -29,7 +31,39 @@ def note_declared(compact: CompactTrace, header: Header) -> None:
             compact.logs[name].gaps.insert(0, 0)
 
 
-def note_late_starts(compact: CompactTrace, spans: list[Span]) -> None:
+def cut_short(compact: CompactTrace, ends: Iterable[EarlyEnd]) -> set[str]:
+    """Returns the processes whose last events may be missing, because their logs have these ends."""
+    names = set[str]()
+    for end in ends:
+        running = (log.name for log in compact.logs.values() if not log.has_crashed)
+        names.update(running if end.processes is None else end.processes)
+    return names
+
+
+def may_go_to_lists(compact: CompactTrace, header: Header, unsent: Iterable[int], *, ends_early: bool) -> set[int]:
+    """Returns those of these messages without a multicast that may have been addressed to a list of destinations.
+
+    Only the multicast has the list. The delivery of such a message looks like one in the default group.
+    """
+    if not records_multicasts(compact, header):
+        return set()
+    # If all recorded multicasts go to groups, the system is taken to have no lists; otherwise the messages of a member
+    # whose log is missing could never count as lost. Logs that end early may just end before the first list.
+    if compact.kinds[Multicasted.kind] and not ends_early and not any(route.to for route in compact.routes):
+        return set()
+    return {m for m in unsent if compact.routes[compact.route[m]].group == DEFAULT_GROUP}
+
+
+def records_multicasts(compact: CompactTrace, header: Header) -> bool:
+    """Says whether a missing multicast is missing from a log, or the system records only deliveries."""
+    if compact.kinds[Multicasted.kind] or Multicasted.kind in (header.records or ()):
+        return True
+    # All multicasts may be in the missing parts, unless a sender has delivered its own message without logging one.
+    senders = compact.reported_sender
+    return all(senders[m] not in (None, log.name) for log in compact.logs.values() for m in log.delivered.messages)
+
+
+def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[EarlyEnd]) -> None:
     """Adds a gap at the beginning of each log that begins late, going by the spans of one group."""
     views = by_view(spans)
     outside = [span for span in views.pop(0, ()) if not span.first and not isinstance(span.end, Left)]
@@ -46,7 +80,10 @@ def note_late_starts(compact: CompactTrace, spans: list[Span]) -> None:
             late.append(span)
     if numbers and numbers[0] > 1:
         first = views[numbers[0]]
-        late += first if any(compact.sender[m] == NOBODY for span in first for m in span.delivered[:1]) else ()
+        # The earlier views and the multicast may also be those of a member whose log ends before all of them.
+        is_explained = ends and not {*first[0].view.members} <= {span.log.name for span in spans}
+        if not is_explained and any(compact.sender[m] == NOBODY for span in first for m in span.delivered[:1]):
+            late += first
     for span in late:
         if 0 not in span.log.gaps:
             span.log.gaps.insert(0, 0)

@@ -4,9 +4,14 @@ The formulas of the specification are about complete histories of one primary co
 into such histories. It adds no event, and the Python checker and TLC both get the result:
 
 - A message about which a gap may hide something is moved to a group without views, so only its order is checked.
-- A delivery is excused if its multicast may be in a gap (`Unsent`).
-- If the profile lets multicasts wait for a later view, one that has waited belongs to no view (`Queued`).
+- A delivery is excused if its multicast may be in a gap, or after the end of a log that ends early (`Unsent`).
+- If the profile lets multicasts wait for a later view, one that has waited belongs to no view (`Queued`). Neither does
+  one that may still be waiting where a log ends early.
 - If the profile orders ABCASTs for every process that delivers them, they count as uniform.
+
+A log that ends early needs no more than that. Every guarantee is a safety property: it asks something of a process only
+at an event that the process has logged, such as its next install. So the lost end of a log can matter only as the
+missing *cause* of an event in another log, and the only such cause is a multicast.
 
 Spec: VSProperties, VSGroups.
 """
@@ -14,7 +19,7 @@ Spec: VSProperties, VSGroups.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
@@ -28,6 +33,7 @@ from vsync.check.results import Ending
 from vsync.check.wording import VIEW_UNKNOWN, listed
 from vsync.errors import InputError
 from vsync.traces.compact import NOBODY, CompactTrace, Route
+from vsync.traces.ends import EARLY_ENDS, EarlyEnd
 from vsync.traces.format import (
     ABCAST,
     UNIFORM,
@@ -43,7 +49,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.groups import AboutMessage
 from vsync.traces.joined import ENDING_EARLY
-from vsync.traces.spans import spans_of
+from vsync.traces.spans import by_view, spans_of
 
 HIDDEN: Final = "view_unknown"
 """The field that marks an event of a minimised trace if, in the whole trace, a gap affects its message."""
@@ -55,8 +61,8 @@ NAMED_MAX: Final = 5
 class NormalizedTrace:
     """The messages of a compact trace with their routes and spans, and the guarantees that cannot be checked on them.
 
-    `truncated` says that the file ends in the middle of a line, so any log may end early. `numbered` says that the
-    system numbered its views itself.
+    `ends` are those of the logs that end early. `numbered` says that the system numbered its views itself.
+    `unaddressed` are messages whose destinations are unknown, so that only their order is checked.
     """
 
     def __init__(
@@ -66,8 +72,9 @@ class NormalizedTrace:
         header: Header,
         plan: CheckPlan,
         *,
-        truncated: bool,
+        ends: Sequence[EarlyEnd],
         numbered: bool = True,
+        unaddressed: Collection[int] = (),
     ) -> None:
         self.path = path
         self.compact, self.route, self.excluded = compact, compact.route, dict(plan.excluded)
@@ -79,18 +86,20 @@ class NormalizedTrace:
         """The processes whose logs are incomplete."""
         logs = compact.logs.values()
         is_minimised = "minimised" in header.configuration
-        self._may_lack_processes = truncated or (ENDING_EARLY in header.configuration and not is_minimised)
+        self._may_lack_processes = bool(ends) or (ENDING_EARLY in header.configuration and not is_minimised)
         complete = plan.complete and not (self._may_lack_processes or header.incomplete or compact.with_gaps)
         self._contradicted = plan.complete and not complete
         if not is_minimised and not complete:
             for spans in self.groups.values():
-                gaps.note_late_starts(compact, spans)
+                gaps.note_late_starts(compact, spans, ends)
                 self.incomplete.update(gaps.ending_early(compact, spans))
         crashed = frozenset(log.name for log in logs if log.gaps and log.has_crashed)
         self.ending = Ending(
             complete=complete, crashed=crashed, unpromised=plan.unpromised, recorded=frozenset(header.records or ())
         )
-        self.incomplete.update(compact.with_gaps, (log.name for log in logs if truncated and not log.has_crashed))
+        self.incomplete.update(compact.with_gaps)
+        self._only_cut_short = gaps.cut_short(compact, ends) - self.incomplete  # the report names their files instead
+        self.incomplete |= self._only_cut_short
         if self._may_lack_processes:
             self.incomplete.update({*filter(None, compact.reported_sender)}.difference(compact.logs))
         self.has_gaps = any(log.gaps for log in logs)
@@ -98,11 +107,14 @@ class NormalizedTrace:
             hidden.look_at(spans)
         if is_minimised:
             hidden.messages.update(self._marked_as_hidden())
+        hidden.messages.update(unaddressed)
         self.hidden_count, self._hides_installs = len(hidden.messages), hidden.installs
         self._all_incomplete = header.incomplete is True
         self._reroute(hidden.messages, plan.one_order)
         self.routes = compact.routes
         self.queued = self._take_out_queued() if plan.queues else set()
+        if "SendingViewDelivery" in plan.unpromised and not is_minimised:
+            self.queued |= self._take_out_waiting(any_sender=plan.queues)
         if hidden.installs:
             self.excluded = dict.fromkeys(NEED_ALL_INSTALLS, "a gap in a log may hide a view") | self.excluded
         if plan.profile != PRIMARY and any(move.came_with is None for move in self._moves()):
@@ -116,24 +128,30 @@ class NormalizedTrace:
             return self._all_incomplete or reported_sender in self.incomplete
         return self._all_incomplete or self._may_lack_processes or bool(self.incomplete)
 
+    def excused(self) -> list[int]:
+        """Returns the messages whose multicasts may be in a missing part of a log."""
+        senders = self.compact.sender
+        return [*filter(self.is_excused, range(len(senders)))] if NOBODY in senders else []
+
     def header_for_part(self, header: Header) -> Header:
         """Returns the header for a part of this trace. It declares what follows from gaps that the part lacks."""
-        if not self._all_incomplete and any(map(self.is_excused, range(len(self.compact.sender)))):
+        if not self._all_incomplete and self.excused():
             header = attrs.evolve(header, incomplete=tuple(sorted(self.incomplete)) or True)
         if self._hides_installs:
             header = attrs.evolve(header, without=tuple(dict.fromkeys((*(header.without or ()), *NEED_ALL_INSTALLS))))
-        return attrs.evolve(header, complete=self.ending.complete or None)
+        configuration = {key: value for key, value in header.configuration.items() if key != EARLY_ENDS}
+        return attrs.evolve(header, complete=self.ending.complete or None, configuration=configuration, marks_end=None)
 
     def notes(self) -> Iterator[str]:
         """Yields sentences about what is missing from the logs, if it affects the result."""
         compact = self.compact
         if self._contradicted:
             yield "The logs are said to be complete, but some have a gap or are cut off, so they do not count as such."
-        unsent = NOBODY in compact.sender and compact.kinds[Multicasted.kind]
-        excused = [*filter(self.is_excused, range(len(compact.sender)))] if unsent else []
+        excused = self.excused() if compact.kinds[Multicasted.kind] else []
         if not (excused or self.has_gaps or self.hidden_count):
             return
-        names = sorted(self.incomplete.union(filter(None, (compact.reported_sender[m] for m in excused))))
+        senders = filter(None, (compact.reported_sender[m] for m in excused))
+        names = sorted((self.incomplete - self._only_cut_short).union(senders))
         who = listed([*names[:NAMED_MAX], *([f"{len(names) - NAMED_MAX} more"] if names[NAMED_MAX:] else [])])
         subject = f"The logs of {who} are" if names[1:] else f"The log of {who} is" if names else "A log is"
         yield f"{subject} missing or incomplete."
@@ -217,10 +235,33 @@ class NormalizedTrace:
             for span in spans:
                 for m in span.sent:
                     sent_in[m] = 0
+        self._take_out(queued)
+        return queued
+
+    def _take_out_waiting(self, *, any_sender: bool) -> set[int]:
+        """Takes out the multicasts that may have waited for a later view, and be delivered where a log is missing.
+
+        These are the last ones of a view that nobody has delivered in it. It takes the sender's own delivery to excuse
+        them, or with `any_sender` anybody's. Without this, a late message would be reported as lost.
+        """
+        waiting = set[int]()
+        for spans in self.groups.values() if self.incomplete else ():
+            for own in by_view(spans).values():
+                senders = [s for s in own if s.end and s.sent and (any_sender or s.log.name in self.incomplete)]
+                delivered = {m for span in own for m in span.delivered} if senders else set()
+                for span in senders:
+                    for m in reversed(span.sent):
+                        if m in delivered:
+                            break
+                        waiting.add(m)
+        self._take_out(waiting)
+        return waiting
+
+    def _take_out(self, queued: set[int]) -> None:
         for span in (span for spans in self.groups.values() for span in spans if not queued.isdisjoint(span.sent)):
             others = array("I", (m for m in span.sent if m not in queued))
-            span.queued, span.sent = len(span.sent) - len(others), others
-        return queued
+            span.queued += len(span.sent) - len(others)
+            span.sent = others
 
     def _moves(self) -> Iterator[Installed]:
         return (s.end for spans in self.groups.values() for s in spans if s.view.id and isinstance(s.end, Installed))

@@ -13,6 +13,7 @@ import attrs
 
 from vsync.check.guarantees import GUARANTEES
 from vsync.check.results import selected
+from vsync.check.unused import CAUSES
 from vsync.errors import InputError
 from vsync.traces.format import Header
 
@@ -46,9 +47,11 @@ class CheckOptions:
     Attributes:
         guarantees: The names of the only guarantees to check.
         profile: A profile to use instead of the header's.
-        promises: Guarantees to check in addition to those of the profile.
+        promises: Guarantees to check in addition to those of the profile. They are also required to be checked.
         without: Guarantees to leave out.
         complete: Whether the logs record every crash and leave, even if the header does not say so.
+        ends_early: Whether any log may lack its last events, even if its header promises no end mark.
+        allowed: The causes of unused input that do not leave the trace undecided.
     """
 
     guarantees: tuple[str, ...] | None = None
@@ -56,6 +59,15 @@ class CheckOptions:
     promises: tuple[str, ...] = ()
     without: tuple[str, ...] = ()
     complete: bool = False
+    ends_early: bool = False
+    allowed: tuple[str, ...] = ()
+
+    def __attrs_post_init__(self) -> None:
+        if self.complete and self.ends_early:
+            raise InputError("logs cannot both be complete and end early: leave out one of the two options")
+        for cause in self.allowed:
+            if cause not in CAUSES:
+                raise InputError(f"unknown cause {cause!r} of unused input: allow any of {', '.join(CAUSES)}")
 
 
 @attrs.frozen(kw_only=True)

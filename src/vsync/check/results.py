@@ -146,13 +146,16 @@ class CheckResult:
         counts: The size of the trace.
         source: The system that wrote the trace, from its header.
         run: The name of the run, from its header.
-        truncated: Whether the last line was incomplete, and therefore ignored.
+        truncated: Whether a log is cut off in its last line, which was ignored, or in its compressed data.
         unknown: How many events of each unknown name were skipped.
         profile: The profile against which the trace was checked.
         notes: Sentences about what could not be checked because of gaps in the logs.
         origins: The original file, line and time of each line that a violation names.
         unused: A phrase for each cause of unused input: `cut-off`, `gaps`, `missing-logs` or `unknown-events`. With
-            any, `vsync check` calls a trace without a violation undecided, unless `--allow` names the cause.
+            any that is not `allowed`, a trace without a violation is undecided.
+        allowed: The causes of unused input that the caller accepts.
+        required: The guarantees that must have been checked for the trace to hold.
+        ends_early: The names of the files that may lack their last events.
     """
 
     findings: tuple[Finding, ...]
@@ -165,6 +168,9 @@ class CheckResult:
     notes: tuple[str, ...] = ()
     origins: Mapping[int, str] = attrs.field(factory=dict)
     unused: Mapping[str, str] = attrs.field(factory=dict)
+    allowed: tuple[str, ...] = ()
+    required: tuple[str, ...] = ()
+    ends_early: tuple[str, ...] = ()
 
     @property
     def accepted(self) -> bool:
@@ -173,11 +179,17 @@ class CheckResult:
 
     @property
     def holds(self) -> bool:
-        """Whether no guarantee is violated, and none is undecided because of a conflict.
+        """Whether `vsync check` would exit with 0: nothing is violated or undecided, and something was checked."""
+        from vsync.check.verdict import HOLDS, verdict_of
 
-        This concerns only what was checked. It is also true if some input is `unused`, or no guarantee was exercised.
-        """
-        return not self.violations and not self.conflicts
+        return verdict_of(self).code == HOLDS
+
+    @property
+    def verdict(self) -> str:
+        """The verdict in the words of `vsync check`, such as `"violated: FIFO"`. It says why a trace does not hold."""
+        from vsync.check.verdict import verdict_of
+
+        return verdict_of(self).words
 
     @property
     def conflicts(self) -> tuple[Violation, ...]:
@@ -224,11 +236,7 @@ class CheckResult:
             )
         )
         cells = ("".join(f'<td style="text-align: left">{html.escape(cell)}</td>' for cell in row) for row in rows)
-        broken = ", ".join(self.with_status(Status.VIOLATED))
-        undecided = ", ".join(dict.fromkeys(each.guarantee for each in self.conflicts))
-        undecided = undecided or "; ".join(self.unused.values())
-        verdict = f"undecided: {undecided}" if undecided else f"{len(self.with_status(Status.HELD))} guarantees held"
-        headline = html.escape(f"violated: {broken}" if broken else verdict)
+        headline = html.escape(self.verdict)
         return f"<p><b>{headline}</b></p><table>{''.join(f'<tr>{row}</tr>' for row in cells)}</table>"
 
     def as_json(self) -> dict[str, Any]:
@@ -322,6 +330,37 @@ def with_conflicts(findings: Iterable[Finding], conflicts: Sequence[Violation], 
         return attrs.evolve(finding, status=status, reason=reason, violation=conflict, conflict=conflict)
 
     return [*map(decided, findings)]
+
+
+def only_unless(result: CheckResult, unless: str) -> CheckResult:
+    """Returns the result with each violation turned into a conflict, which is legal if `unless` is true."""
+
+    def undecided(finding: Finding) -> Finding:
+        if finding.violation is None or finding.status is Status.HELD:
+            return finding
+        conflict = attrs.evolve(finding.violation, unless=unless)
+        (decided,) = with_conflicts([attrs.evolve(finding, violation=None)], [conflict], complete=False)
+        return decided if finding.status is Status.VIOLATED else attrs.evolve(decided, conflict=None)
+
+    return attrs.evolve(result, findings=tuple(map(undecided, result.findings)))
+
+
+def beside_violations(findings: Iterable[Finding], conflicts: Sequence[Violation]) -> list[Finding]:
+    """Returns the findings of a trace that has a violation, without calling a guarantee held that has a conflict.
+
+    A violation often leaves conflicts behind, so they are not reported. But checked alone, such a guarantee would not
+    hold, and choosing guarantees must not change that.
+    """
+    in_conflict = {(each.group, each.guarantee) for each in conflicts}
+    return [in_doubt(each) if (each.group, each.guarantee) in in_conflict else each for each in findings]
+
+
+def in_doubt(finding: Finding) -> Finding:
+    """Returns the finding for a guarantee that fails in a way that is reported only if nothing else is violated."""
+    if finding.status is not Status.HELD:
+        return finding
+    reason = "it may be broken only because another guarantee is violated: check it alone to see how"
+    return attrs.evolve(finding, status=Status.NOT_CHECKED, reason=reason)
 
 
 def _weaker_conflict(conflict: Violation, others: Iterable[Violation]) -> str:

@@ -1,35 +1,64 @@
 """Finds the input that the check of a trace could not use, and describes each cause in a phrase."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from vsync.check.wording import listed
 from vsync.traces.compact import CompactTrace
+from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import Installed, TraceReader
 from vsync.traces.joined import release_numbers
-from vsync.traces.rotated import is_rotated
+from vsync.traces.rotated import WITH_GAPS, is_rotated
 from vsync.version import __version__
 
 CUT_OFF: Final = "cut-off"
 GAPS: Final = "gaps"
 MISSING_LOGS: Final = "missing-logs"
 UNKNOWN_EVENTS: Final = "unknown-events"
+CAUSES: Final = (CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
 NAMED_MAX: Final = 3
 
 
-def unused_input(reader: TraceReader, compact: CompactTrace) -> dict[str, str]:
+def unused_input(reader: TraceReader, compact: CompactTrace, ends: Sequence[EarlyEnd]) -> dict[str, str]:
     """Returns a phrase for each cause that applies to a trace. Logs that the header calls incomplete do not count."""
-    header, found = reader.header, {}
-    if reader.truncated:
-        found[CUT_OFF] = "the last line is cut off"
+    header, found = reader.header, lost_events(ends)
+    # A node may be killed after others have installed a view with its process, and before that has its first event.
+    absent = {name for name in members_without_log(compact) if not any(end.would_have(name) for end in ends)}
     if header.incomplete is not True:
         declared = {*(header.incomplete or ())}
         if names := compact.with_gaps - declared:
             found[GAPS] = f"lines of {_some(names)} are missing"
-        found |= missing_logs(members_without_log(compact) - declared)
-    elif is_rotated(header):  # it lacks its beginning, which does not excuse the logs of other nodes
-        found |= missing_logs(members_without_log(compact))
+        found |= missing_logs(absent - declared)
+    elif is_rotated(header) or WITH_GAPS in header.configuration:
+        found |= missing_logs(absent)  # a rotated log lacks its beginning, which does not excuse those of other nodes
     return found | unknown_events(reader)
+
+
+def lost_events(ends: Iterable[EarlyEnd]) -> dict[str, str]:
+    """Returns the cause for the logs that are known to have lost events, if there are any."""
+    phrases = [end.lost for end in ends if end.lost]
+    if len(phrases) > NAMED_MAX:
+        phrases[NAMED_MAX:] = [f"and so on, in {len(phrases)} logs"]
+    return {CUT_OFF: "; ".join(phrases)} if phrases else {}
+
+
+def ending_early(ends: Iterable[EarlyEnd]) -> str:
+    """Returns a note on the logs that only lack their end mark, or "" if there are none."""
+    names = {end.log or "The log" for end in ends if not end.lost}
+    if not names:
+        return ""
+    verb = "has" if len(names) == 1 else "have"
+    return f"{_some(names)} {verb} no end mark, as after a kill or a copy, so later events may be missing."
+
+
+def unexcused(unused: Mapping[str, str], allowed: Iterable[str] | None) -> dict[str, str]:
+    """Returns the part of the unused input that the user has not allowed."""
+    return {cause: phrase for cause, phrase in unused.items() if cause not in (allowed or ())}
+
+
+def undecided_because(unused: Mapping[str, str]) -> str:
+    """Names the unused input, and the options that accept it."""
+    return f"{'; '.join(unused.values())}; {' '.join(f'--allow {cause}' for cause in unused)} accepts that"
 
 
 def members_without_log(compact: CompactTrace) -> frozenset[str]:

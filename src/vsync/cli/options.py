@@ -49,6 +49,7 @@ def add_check_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that say how a trace is checked."""
     add_profile_options(parser)
     parser.add_argument("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
+    parser.add_argument("--ends-early", action="store_true", help="the logs may lack their last events, as copies do")
 
 
 def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:
@@ -60,7 +61,13 @@ def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, als
     only = None if only is None else (*only, *also)
     selected([*(only or ()), *also, *without], None)
     return CheckOptions(
-        guarantees=only, profile=arguments.profile, promises=also, without=without, complete=arguments.complete
+        guarantees=only,
+        profile=arguments.profile,
+        promises=also,
+        without=without,
+        complete=arguments.complete,
+        ends_early=arguments.ends_early,
+        allowed=tuple(getattr(arguments, "allow", None) or ()),
     )
 
 
@@ -71,7 +78,8 @@ def repeat_options(options: CheckOptions, violated: Iterable[str], profile: str)
     pairs = [("--profile", profile)] if options.profile else []
     pairs += [("--guarantee", name) for name in beyond_profile[:1]]
     pairs += [("--without", name) for name in options.without]
-    return tuple(word for pair in pairs for word in pair) + ("--complete",) * options.complete
+    flags = ("--complete",) * options.complete + ("--ends-early",) * options.ends_early
+    return tuple(word for pair in pairs for word in pair) + flags
 
 
 def refuse_alone(arguments: argparse.Namespace, needed: str, options: Iterable[str], *, why: str) -> None:

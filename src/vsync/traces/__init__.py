@@ -15,6 +15,7 @@ From files to lines:
 
 - `files` opens files and pipes, limits the length of lines, and recognizes misspelt event names.
 - `decoding` decompresses a stream and converts UTF-16; `json_lines` parses it, and tolerates a truncated last line.
+- `ends` says whether a log is whole, ends early, or has lost events.
 - `joined` combines the log files of several nodes into one trace, and `rotated` puts the parts of a node's rotated
   trace back in order for it. (Rotated text logs of other systems are ordered in `adapters/rotation`.)
 - `concatenated` does the opposite: it splits a file that contains several traces.

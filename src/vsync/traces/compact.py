@@ -25,6 +25,7 @@ from msgspec import Struct, to_builtins
 from vsync.traces.format import (
     CBCAST,
     DEFAULT_GROUP,
+    END_LABELS,
     GAP,
     PRIMITIVES,
     Crashed,
@@ -46,6 +47,7 @@ from vsync.traces.rows import Row, RowDecoder
 CACHED_LINES_MAX = 10_000
 """For how many lines the number of a message stays in a dict; later it is looked up in `PackedNumbers`."""
 _PRIMITIVES: Final = {None: CBCAST} | {name: name for name in PRIMITIVES}
+_MEANINGFUL: Final = (GAP, *END_LABELS)  # the labels of marks that are more than a note
 NOBODY: Final = -1
 """The sender of a message whose multicast is not recorded."""
 
@@ -243,7 +245,9 @@ class CompactTrace:
                     column = running[row.process].safe
                     if (m := numbers[row.group].get(row.message)) is None:
                         m = self._number(row.group, row.message)
-                elif type(row) is mark and row.label != GAP and row.process in running and row.group in numbers:
+                elif type(row) is mark and row.process in running and row.group in numbers:
+                    if row.label in _MEANINGFUL:
+                        raise KeyError
                     self.kinds[Marked.kind] += 1
                     continue
                 elif type(row) is install:

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
+from vsync.traces.decoding import is_cut
 from vsync.traces.files import MARK, limited_lines, opened
 from vsync.traces.format import FORMAT
 
@@ -19,7 +20,7 @@ def parted(path: Path | str, directory: Path) -> list[tuple[int, Path]]:
     Returns each new file with the number of its first line. Raises InputError if there are too many.
     """
     parts: list[tuple[int, Path]] = []
-    with opened(path) as file, contextlib.ExitStack() as stack:
+    with opened(path, may_be_cut=True) as file, contextlib.ExitStack() as stack:
         part: BinaryIO | None = None
         for number, line in enumerate(limited_lines(file, str(path)), start=1):
             if _is_header(line):
@@ -31,6 +32,8 @@ def parted(path: Path | str, directory: Path) -> list[tuple[int, Path]]:
                 part.write(b"\n" * (number - 1))
             if part:
                 part.write(line)
+        if part and is_cut(file):
+            part.write(b"{")  # the copy is not compressed, so half a line has to show that it is cut off
     return parts
 
 

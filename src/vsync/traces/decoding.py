@@ -49,13 +49,15 @@ _ENCODINGS: Final = {
 }
 
 
-def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
+def as_utf8(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryIO:
     """Returns the stream; if it is compressed or in UTF-16, another one with its text in UTF-8.
+
+    With `may_be_cut`, data that stops short is no error. It is read as far as it goes, and the caller asks `is_cut`.
 
     Raises InputError, here or when it is read, if it cannot be decoded or expands past the limit.
     """
     try:
-        reader: Any = decompressed(stream, name)
+        reader: Any = decompressed(stream, name, may_be_cut=may_be_cut)
         start = reader.peek(_TAR_MAGIC.stop)
     except unreadable() as problem:
         raise InputError(f"{name}: cannot read the file: {problem}") from problem
@@ -64,11 +66,11 @@ def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
     if start[_TAR_MAGIC] in (b"ustar\0", b"ustar "):
         raise InputError(f"{name}: this is a tar archive: unpack it")
     encoding = _by_start(_ENCODINGS, start)
-    return io.BufferedReader(_Transcoded(reader, encoding, name), _BLOCK_BYTES) if encoding else reader
+    return io.BufferedReader(_Transcoded(reader, encoding, name, may_be_cut), _BLOCK_BYTES) if encoding else reader
 
 
-def decompressed(stream: BinaryIO, name: str) -> BinaryIO:
-    """Returns a buffered stream with the content of one that may be compressed.
+def decompressed(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryIO:
+    """Returns a buffered stream with the content of one that may be compressed. `may_be_cut` is as for `as_utf8`.
 
     Raises InputError, here or when it is read, if it expands past the limit; and the exceptions of `unreadable`.
     """
@@ -77,12 +79,18 @@ def decompressed(stream: BinaryIO, name: str) -> BinaryIO:
     if not module:
         return reader  # type: ignore[no-any-return]
     if reader.seekable():
-        start, probe = reader.tell(), _Expanded(reader, module, name)
+        start, probe = reader.tell(), _Expanded(reader, module, name, may_be_cut)
         with contextlib.suppress(*unreadable()):  # damage is reported when the parser reaches it
             while probe.produced < PROBED_BYTES and probe.read(_BLOCK_BYTES):
                 pass
         reader.seek(start)
-    return io.BufferedReader(_Expanded(reader, module, name), _BLOCK_BYTES)
+    return io.BufferedReader(_Expanded(reader, module, name, may_be_cut), _BLOCK_BYTES)
+
+
+def is_cut(stream: BinaryIO) -> bool:
+    """Says whether a stream that has been read to its end has stopped amid compressed data, or amid a character."""
+    raw = getattr(stream, "raw", None)
+    return isinstance(raw, _Expanded | _Transcoded) and raw.is_cut
 
 
 def unreadable() -> tuple[type[Exception], ...]:
@@ -110,7 +118,8 @@ class _Counted:
 
 
 class _Expanded(io.RawIOBase):
-    def __init__(self, stream: BinaryIO, module: str, name: str) -> None:
+    def __init__(self, stream: BinaryIO, module: str, name: str, may_be_cut: bool) -> None:
+        self._may_be_cut, self.is_cut = may_be_cut, False
         self._source, self._name, self.produced = _Counted(stream), name, 0
         self._file = import_module(module).open(self._source, "rb")
 
@@ -118,7 +127,13 @@ class _Expanded(io.RawIOBase):
         return True
 
     def readinto(self, buffer: Any) -> int:
-        count: int = self._file.readinto(memoryview(buffer)[:MIB])
+        try:
+            # With `readinto`, the error at a cut would discard the data that the same call has already expanded.
+            count: int = 0 if self.is_cut else self._file.readinto1(memoryview(buffer)[:MIB])
+        except EOFError:
+            if not self._may_be_cut:
+                raise
+            count, self.is_cut = 0, True
         self.produced += count
         if self.produced > EXPANSION_FREE_BYTES + EXPANSION_MAX * self._source.consumed:
             raise InputError(
@@ -129,7 +144,8 @@ class _Expanded(io.RawIOBase):
 
 
 class _Transcoded(io.RawIOBase):
-    def __init__(self, stream: BinaryIO, encoding: str, name: str) -> None:
+    def __init__(self, stream: BinaryIO, encoding: str, name: str, may_be_cut: bool) -> None:
+        self._may_be_cut, self.is_cut = may_be_cut, False
         self._stream, self._encoding, self._name = stream, encoding, name
         self._decoder = codecs.getincrementaldecoder(encoding)()
         self._pending = memoryview(b"")
@@ -140,6 +156,10 @@ class _Transcoded(io.RawIOBase):
     def readinto(self, buffer: Any) -> int:
         while not self._pending:
             data = self._stream.read(_BLOCK_BYTES)
+            if not data and self._may_be_cut:
+                half_a_character, _ = self._decoder.getstate()
+                self.is_cut = bool(half_a_character) or is_cut(self._stream)
+                break
             try:
                 self._pending = memoryview(self._decoder.decode(data, final=not data).encode())
             except UnicodeError as problem:

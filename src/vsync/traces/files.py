@@ -24,10 +24,10 @@ LETTERS_MIN: Final = 6
 
 
 @contextlib.contextmanager
-def opened(path: Path | str) -> Iterator[BinaryIO]:
-    """Opens a file to read its bytes as UTF-8."""
+def opened(path: Path | str, *, may_be_cut: bool = False) -> Iterator[BinaryIO]:
+    """Opens a file to read its bytes as UTF-8. `may_be_cut` is as for `as_utf8`."""
     with open(path, "rb") as stream:
-        yield as_utf8(stream, str(path))
+        yield as_utf8(stream, str(path), may_be_cut=may_be_cut)
 
 
 def limited_lines(stream: BinaryIO, name: str) -> Iterator[bytes]:
@@ -95,7 +95,7 @@ def is_misnamed_trace(path: Path) -> bool:
         return False
     if re.search(r"\.jsonl[.-]\d", path.name.lower()):
         return True
-    with contextlib.suppress(InputError, *unreadable()), opened(path) as file:
+    with contextlib.suppress(InputError, *unreadable()), opened(path, may_be_cut=True) as file:
         lines = (line.removeprefix(MARK).strip() for line in iter(partial(file.readline, 1 << 16), b""))
         return bool(re.match(rb'\{.*"format"\s*:\s*"vsync-trace"', next(filter(None, lines), b"")))
     return False

@@ -51,6 +51,10 @@ DEFAULT_GROUP: Final = ""
 STANDARD_STREAM: Final = "-"
 GAP: Final = "gap"
 """The label of a mark that says that events of its process are missing here."""
+END_OF_LOG: Final = "end of log"
+NEXT_PART: Final = "continued in the next part"
+END_LABELS: Final = (END_OF_LOG, NEXT_PART)
+"""The labels of the mark with which a file ends if its header has `marks_end`. See `vsync.traces.ends`."""
 FAILURE: Final = "failure of the application"
 """In the configuration of a trace of `vsync.testing`: its `error`, its `steps`, and a `table` of two states."""
 SHUT_DOWN: Final = "shut down"
@@ -106,6 +110,7 @@ class Header:
         release: The version of vsync that wrote the trace; None before 0.2.0 and if another program wrote it.
         complete: Whether the logs have no gaps and record every crash and leave.
         records: Kinds of events that the source records, so that none has happened if the trace has none.
+        marks_end: Whether the writer promises to end the file with an end mark.
     """
 
     source: str = ""
@@ -123,6 +128,7 @@ class Header:
     release: str | None = __version__
     complete: bool | None = None
     records: tuple[str, ...] | None = None
+    marks_end: bool | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -321,6 +327,10 @@ class AnotherTrace(InputError):
         )
 
 
+class NoHeader(InputError):
+    """A file is empty, or ends within its first line."""
+
+
 @contextlib.contextmanager
 def open_trace(path: Path | str) -> Iterator["TraceReader"]:
     """Opens a trace for reading, as a context manager.
@@ -335,7 +345,7 @@ def open_trace(path: Path | str) -> Iterator["TraceReader"]:
         InputError: If the file cannot be opened or has no valid header, and during iteration for an invalid line.
     """
     if str(path) == STANDARD_STREAM:
-        yield TraceReader(as_utf8(sys.stdin.buffer, "standard input"), "standard input")
+        yield TraceReader(as_utf8(sys.stdin.buffer, "standard input", may_be_cut=True), "standard input")
         return
     try:
         stream = open(path, "rb")  # noqa: SIM115 (closed below; the except clause must not cover the caller)
@@ -348,7 +358,7 @@ def open_trace(path: Path | str) -> Iterator["TraceReader"]:
         reason = getattr(problem, "strerror", None) or str(problem)
         raise InputError(f"{path}: cannot read the file: {reason}") from problem
     with stream:
-        yield TraceReader(as_utf8(stream, str(path)), str(path))
+        yield TraceReader(as_utf8(stream, str(path), may_be_cut=True), str(path))
 
 
 class TraceReader(JsonLines):
@@ -357,12 +367,14 @@ class TraceReader(JsonLines):
     After the iteration, `truncated` says whether the last line was incomplete, as after a crash of the writer (such a
     line is ignored), and `unknown` counts the events whose names this version does not know. A name that is another
     form of a known one, such as `delivered`, is an error if the process has no events under the known name.
+
+    The end mark is no event. The reader skips it, and keeps its label in `end_label`.
     """
 
     def __init__(self, stream: BinaryIO, name: str) -> None:
         super().__init__(stream, name)
         self.unknown: Counter[str] = Counter()
-
+        self.end_label = ""
         self._crashed: dict[str, int] = {}
         self._who: dict[str, set[str]] = {kind: set() for kind in KINDS}
         self._mistaken: dict[tuple[str, str], tuple[int, str]] = {}  # by kind and process: the first line and its name
@@ -370,7 +382,7 @@ class TraceReader(JsonLines):
         if first is None:
             problem = "the file ends in the middle of its first line" if self.truncated else "the file is empty"
             hint = f"; {IMPORT_IT}" if self.truncated else ""
-            raise InputError(f"{name}: {problem}: a trace begins with the header {_SHORTEST_HEADER}{hint}")
+            raise NoHeader(f"{name}: {problem}: a trace begins with the header {_SHORTEST_HEADER}{hint}")
         self.header = self._header(first)
         self._known = None if self.header.processes is None else frozenset(self.header.processes)
 
@@ -381,6 +393,10 @@ class TraceReader(JsonLines):
             if event is not None:
                 yield event
         self.finish()
+
+    def objects(self) -> Iterator[tuple[int, dict[str, Any]]]:
+        """Yields the number and the JSON object of each further line except the end mark, without checking them."""
+        return ((line, fields) for line, fields in super().objects() if not self._takes_end_mark(fields))
 
     def has_had(self, kind: str, process: str) -> None:
         """Records that the caller took an event of this kind from `rows` without calling `event`."""
@@ -432,11 +448,21 @@ class TraceReader(JsonLines):
             else self._names(fields, "incomplete", None),
             release=self._text(fields, "release") if isinstance(fields.get("release"), str) else None,
             complete=self._take(fields, "complete", bool, "true or false", default=False) or None,
+            marks_end=self._take(fields, "marks_end", bool, "true or false", default=False) or None,
         )
+
+    def _takes_end_mark(self, fields: dict[str, Any]) -> bool:
+        """Notes the end mark, and says whether this line is that. Without the promise, it is a mark like any other."""
+        if self.header.marks_end and fields.get("event") == Marked.kind and fields.get("label") in END_LABELS:
+            self.end_label = fields["label"]
+            return True
+        return False
 
     def _event(self, fields: dict[str, Any]) -> Event | None:
         """Returns the event described by `fields`, or None if this version does not know it."""
         kind = fields.get("event")
+        if kind == Marked.kind and self._takes_end_mark(fields):
+            return None
         if type(kind) is str and kind in KINDS and "action" not in fields and "move" not in fields:
             return self._service_event(kind, fields)
         if ("event" in fields) + ("action" in fields) + ("move" in fields) != 1:

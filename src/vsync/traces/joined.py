@@ -1,6 +1,7 @@
 """Joins the logs of several nodes, each a file with its own header, into one trace.
 
 Line n of the trace is line n of the concatenated files. Lines without an event, such as the further headers, are blank.
+The logs that end early are listed in the header, so the trace gets the same verdict wherever it is checked later.
 """
 
 import contextlib
@@ -11,93 +12,159 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, BinaryIO, Final
 
 import attrs
+from msgspec.structs import replace
 
 from vsync.errors import InputError
-from vsync.traces.format import FORMAT, GAP, Crashed, Header, ServiceEvent, TraceReader, open_trace
+from vsync.traces.ends import EarlyEnd, end_mark, end_of, listed_ends, listing
+from vsync.traces.format import FORMAT, GAP, NEXT_PART, Crashed, Header, NoHeader, ServiceEvent, TraceReader, open_trace
 from vsync.traces.rotated import RESTATED, WITH_GAPS, Continuity, in_order, is_rotated, part_of
 from vsync.traces.writer import encoded, header_fields
 
 JOINED: Final = "logs joined"
 """The key in the configuration of a joined trace that holds the number of logs."""
 ENDING_EARLY: Final = "logs ending early"
-"""The key for the number of logs that may end before the first event of a process, which the trace then cannot name."""
+"""The key for the number of logs that are declared incomplete, but have no event whose process the trace could name."""
 
 
 @attrs.frozen(kw_only=True)
 class Joined:
-    """How a trace was made of several files.
-
-    `first_lines` says for each file where it begins in the trace. `truncated` are the files whose last line is
-    incomplete, as after a crash of the writer: that line is left out. `is_rotated` says whether any file is a part.
-    """
+    """How a trace was made of several files. `first_lines` says for each file where it begins in the trace."""
 
     first_lines: dict[str, int]
-    truncated: tuple[str, ...]
-    is_rotated: bool = False
 
 
-def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = False) -> Joined:
+def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = False, marks_end: bool = False) -> Joined:
     """Writes the logs of several nodes as one trace.
 
     Args:
         files: The logs, each with the name by which messages call it. Each is read once, so it may be a pipe.
         target: The file to write.
         origins: Whether each event gets a field with its original file and line.
+        marks_end: Whether the trace gets an end mark of its own.
 
     Returns:
-        Where each log begins, and which ones end in the middle of a line. Such a line becomes a gap.
+        Where each log begins.
 
     Raises:
         InputError: If a file is not a valid trace, or the headers do not fit together.
     """
-    headers: list[Header] = []
     first_lines: dict[str, int] = {}
-    truncated = []
-    written = ending_early = 0
-    running_by_log: dict[str, dict[str, bool]] = {}
-    continuity = Continuity()
+    headless: list[NoHeader] = []
     with tempfile.TemporaryFile() as body, target.open("wb") as trace:
+        joiner = _Joiner(body, origins=origins)
         for name, path in in_order(files):
-            start = first_lines[name] = written + 1
-            with _opened(name, path) as reader:
-                part = part_of(reader.header)
-                running = running_by_log.setdefault(part.log, {}) if part else {}
-                own = len(headers)
-                headers.append(_of_a_node(name, reader.header))
-                continuity.begin(reader.header)
-                for line, fields in reader.objects():
-                    if fields.get("format") == FORMAT:
-                        headers.append(TraceReader(io.BytesIO(encoded(fields)), f"{name}: line {line}").header)
-                        continuity.begin(headers[-1])
-                        continue
-                    event = reader.event(line, fields)  # which refuses what is wrong, with the name of the file
-                    if isinstance(event, ServiceEvent):
-                        if not continuity.is_new(event, restated=RESTATED in fields):
-                            continue
-                        running[event.process] = event.kind != Crashed.kind
-                        if origins:
-                            fields.setdefault("origin", f"{name}:{line}")
-                    body.write(b"\n" * (start + line - 2 - written))
-                    body.write(json.dumps(fields, ensure_ascii=False).encode() + b"\n")
-                    written = start + line - 1
-                is_declared = headers[own].incomplete is True and not part
-                if is_declared:
-                    headers[own] = attrs.evolve(headers[own], incomplete=tuple(running))
-                ending_early += reader.truncated or (is_declared and not running)
-                if reader.truncated and (cut := [process for process, runs in running.items() if runs]):
-                    body.write(encoded({"event": "mark", "label": GAP, "process": cut[0], "processes": cut}))
-                    written += 1
-                body.write(b"\n" * (start + reader.lines - 1 - written))
-                written = start + reader.lines - 1
-                if reader.truncated:
-                    truncated.append(name)
-        trace.write(encoded(header_fields(_common(headers, continuity.with_gaps(), ending_early))))
+            try:
+                with _opened(name, path) as reader:
+                    first_lines[name] = joiner.written + 1
+                    joiner.add(name, reader)
+            except NoHeader as error:
+                headless.append(error)
+                joiner.ends.append(EarlyEnd(log=name, processes=(), lost=f"{name} is cut off in its header"))
+        if not first_lines:
+            raise headless[0]
+        trace.write(encoded(header_fields(attrs.evolve(joiner.header(), marks_end=marks_end or None))))
         body.seek(1)
         shutil.copyfileobj(body, trace)
-    return Joined(first_lines=first_lines, truncated=tuple(truncated), is_rotated=any(map(is_rotated, headers)))
+        if marks_end:
+            trace.write(encoded(end_mark()))
+    return Joined(first_lines=first_lines)
+
+
+@attrs.define
+class _Log:
+    """What is known of one log, which may have several parts."""
+
+    running: dict[str, bool] = attrs.field(factory=dict)
+    """For each of its processes: whether it has not crashed."""
+    clock: int = 0
+    end: EarlyEnd | None = None
+    """How the latest part falls short, if it does."""
+    promises_a_part: bool = False
+
+
+class _Joiner:
+    """Copies the events of one file after the other to `body`, and collects what the header has to say about them."""
+
+    def __init__(self, body: BinaryIO, *, origins: bool) -> None:
+        self.written = 0  # lines
+        self.ends: list[EarlyEnd] = []
+        self._body, self._origins = body, origins
+        self._headers: list[Header] = []
+        self._continuity = Continuity()
+        self._logs: dict[tuple[str | None, str] | int, _Log] = {}  # by run and name if rotated, else by number
+        self._declared_and_empty = 0
+
+    def add(self, name: str, reader: TraceReader) -> None:
+        """Copies a file. It may contain several logs, each with its header."""
+        before = self.written
+        log = self._begin(name, _of_a_node(name, reader.header), before + 1)
+        for line, fields in reader.objects():
+            if fields.get("format") == FORMAT:
+                self._finish(name, log, reader, is_last=False)
+                reader.header = TraceReader(io.BytesIO(encoded(fields)), f"{name}: line {line}").header
+                reader.end_label = ""
+                log = self._begin(name, reader.header, before + line)
+                continue
+            event = reader.event(line, fields)  # which refuses what is wrong, with the name of the file
+            if isinstance(event, ServiceEvent):
+                if not self._continuity.is_new(event, restated=RESTATED in fields):
+                    continue
+                log.running[event.process] = event.kind != Crashed.kind
+                if self._origins:
+                    fields.setdefault("origin", f"{name}:{line}")
+            if type(clock := fields.get("clock")) is int:
+                log.clock = clock
+            self._write(before + line, fields)
+        self._finish(name, log, reader, is_last=True)
+        self._skip_to(before + reader.lines)
+
+    def header(self) -> Header:
+        """Returns the header of the trace, once all files are added."""
+        ends = [*self.ends, *(log.end for log in self._logs.values() if log.end)]
+        configuration = listing(ends)
+        if self._declared_and_empty:
+            configuration[ENDING_EARLY] = self._declared_and_empty
+        return _common(self._headers, self._continuity.with_gaps(), configuration)
+
+    def _begin(self, name: str, header: Header, line: int) -> _Log:
+        """Begins a log, or a further part of one, whose header stands on this line of the trace."""
+        part = part_of(header)
+        log = self._logs.setdefault((header.run, part.log) if part else len(self._headers), _Log())
+        self._headers.append(header)
+        self.ends += listed_ends(header, name)
+        end, log.end = log.end, None
+        if log.promises_a_part and self._continuity.is_next(header):
+            end = None
+        self._continuity.begin(header, after_loss=end is not None)
+        if end:  # the log continues, so whatever the part before lacks is known to be lost, and is a gap
+            self.ends.append(replace(end, lost=end.lost or f"the end of {end.log} is missing"))
+            if end.processes:
+                gap = {"event": "mark", "label": GAP, "process": end.processes[0], "processes": end.processes}
+                self._write(line, gap)
+        return log
+
+    def _finish(self, name: str, log: _Log, reader: TraceReader, *, is_last: bool) -> None:
+        """Ends a log or a part. `is_last` says that the file ends here, too."""
+        header = self._headers[-1]
+        if header.incomplete is True and not is_rotated(header):  # it speaks only for its own processes
+            self._headers[-1] = attrs.evolve(header, incomplete=tuple(log.running))
+            self._declared_and_empty += not log.running
+        if end := end_of(reader, name, is_last=is_last):
+            running = tuple(process for process, runs in log.running.items() if runs)
+            log.end = replace(end, processes=running, clock=log.clock)
+        log.promises_a_part = reader.end_label == NEXT_PART
+
+    def _write(self, line: int, fields: dict[str, Any]) -> None:
+        self._skip_to(line - 1)
+        self._body.write(json.dumps(fields, ensure_ascii=False).encode() + b"\n")
+        self.written = line
+
+    def _skip_to(self, line: int) -> None:
+        self._body.write(b"\n" * (line - self.written))
+        self.written = line
 
 
 @contextlib.contextmanager
@@ -107,7 +174,8 @@ def _opened(name: str, path: Path) -> Iterator[TraceReader]:
         with open_trace(path) as reader:
             yield reader
     except InputError as error:
-        raise InputError(str(error).replace(str(path), name)) from None
+        error.args = (str(error).replace(str(path), name),)
+        raise
 
 
 def _of_a_node(name: str, header: Header) -> Header:
@@ -122,11 +190,12 @@ def release_numbers(release: str | None) -> list[int]:
     return [int(number) for number in re.findall(r"\d{1,9}", release or "")[:3]]
 
 
-def _common(headers: Sequence[Header], lacking_parts: Sequence[str], ending_early: int) -> Header:
+def _common(headers: Sequence[Header], lacking_parts: Sequence[str], about_ends: dict[str, Any]) -> Header:
     """Returns one header for all: with what they have in common, and the guarantees that each of them claims.
 
     It names no run, because the joined trace is not one of that run's logs. It has their latest release, whose
-    events a reader may not know. `lacking_parts` are the processes whose rotated logs have gaps.
+    events a reader may not know. `lacking_parts` are the processes whose rotated logs have gaps. `about_ends`
+    is added to the configuration.
     """
     first = headers[0]
     runs = {header.run for header in headers if header.run is not None}
@@ -150,7 +219,7 @@ def _common(headers: Sequence[Header], lacking_parts: Sequence[str], ending_earl
             JOINED: len(headers),
             **(first.configuration if all(h.configuration == first.configuration for h in headers) else {}),
             **({WITH_GAPS: [*dict.fromkeys((*cut, *lacking_parts))]} if gaps_are_known else {}),
-            **({ENDING_EARLY: ending_early} if ending_early else {}),
+            **about_ends,
         },
         seed=first.seed if all(header.seed == first.seed for header in headers) else None,
         processes=tuple(dict.fromkeys(p for each in known for p in each)) if len(known) == len(headers) else None,

@@ -9,7 +9,7 @@ from typing import Any, BinaryIO, Final, NoReturn
 import msgspec
 
 from vsync.errors import InputError
-from vsync.traces.decoding import unreadable
+from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import LINE_BYTES_MAX, MARK
 from vsync.traces.rows import Row, RowDecoder
 
@@ -19,13 +19,23 @@ SHOWN_MAX: Final = 60
 
 
 class JsonLines:
-    """Reads the objects of a stream. An incomplete last line is ignored, and sets `truncated`."""
+    """Reads the objects of a stream. An incomplete last line is ignored."""
 
     def __init__(self, stream: BinaryIO, name: str) -> None:
         self.name = name
-        self.truncated = False
+        self._has_half_a_line = False
         self._stream = stream
         self._line = 0
+
+    @property
+    def is_stream_cut(self) -> bool:
+        """After the last line: whether the compressed data stopped short."""
+        return is_cut(self._stream)
+
+    @property
+    def truncated(self) -> bool:
+        """After the last line: whether the file is cut off, in that line or in its compressed data."""
+        return self._has_half_a_line or self.is_stream_cut
 
     @property
     def lines(self) -> int:
@@ -92,7 +102,7 @@ class JsonLines:
             if raw.endswith(b"\n"):
                 remedy = "write one event on each line, as JSON in UTF-8"
                 self._refuse(str(problem), f"{IMPORT_IT}, or {remedy}" if is_first else remedy)
-            self.truncated = True
+            self._has_half_a_line = True
             return None
 
     def _at_once(self, data: bytes) -> list[dict[str, Any]]:

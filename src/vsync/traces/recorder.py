@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from vsync.errors import InputError
+from vsync.traces.ends import end_mark
 from vsync.traces.format import GAP, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
@@ -25,8 +26,9 @@ class Recorder:
     """Writes the log of one process to a new file, for `vsync check`.
 
     Each line is flushed at once, so a crash of the process loses none. Threads may share a recorder. Use it as a
-    context manager, or call `close`. Every recording method takes further fields of its event as keywords, such as
-    `group="orders"`, and raises `InputError` if the trace format does not allow the event.
+    context manager, or call `close`, which writes the end mark. Without that mark, the checker assumes that the log
+    may end early. Every recording method takes further fields of its event as keywords, such as `group="orders"`, and
+    raises `InputError` if the trace format does not allow the event.
 
     Args:
         path: The file to create. Missing directories are created.
@@ -39,9 +41,10 @@ class Recorder:
 
     def __init__(self, path: Path | str, process: Name | None = None, **header: Any) -> None:
         self.process = Path(path).stem if process is None else process
-        first = encoded(header_fields(Header(**header)))
+        first = encoded(header_fields(Header(**{"marks_end": True, **header})))
         self._reader = TraceReader(io.BytesIO(first), str(path))
         self._lock, self._lines = threading.Lock(), 1
+        self._owes_end_mark = bool(self._reader.header.marks_end)
         try:
             Path(path).parent.mkdir(parents=True, exist_ok=True)
             self._file = open(path, "xb")  # noqa: SIM115
@@ -108,6 +111,8 @@ class Recorder:
     def crash(self, **fields: Any) -> None:
         """Records that the process has failed. No event may follow. `fields` are further fields of the event."""
         self._write("crash", **fields)
+        # A process that fails may not get as far as `close`. No line may name it after its crash.
+        self._mark_end(f"log of {self.process}")
 
     def mark(self, label: object, **fields: Any) -> None:
         """Records a note for people or custom guarantees.
@@ -123,14 +128,24 @@ class Recorder:
         self.mark(GAP)
 
     def close(self) -> None:
-        """Closes the file."""
-        self._file.close()
+        """Writes the end mark, and closes the file."""
+        try:
+            self._mark_end(self.process)
+        finally:
+            self._file.close()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def _mark_end(self, process: Name) -> None:
+        with self._lock:
+            if self._owes_end_mark:
+                self._owes_end_mark = False
+                self._file.write(encoded(end_mark(process)))
+                self._file.flush()
 
     def _write(self, event: str, **given: Any) -> None:
         fields = {"event": event, "process": self.process, "time": datetime.now(UTC).isoformat(timespec="milliseconds")}

@@ -4,8 +4,8 @@ The header of each part names its log and its number. A further part begins with
 views, and another gap. They stand in for the earlier parts, and are left out if the previous part is there.
 If no earlier part is, only the views are kept: the header says that the beginning is missing.
 
-Every part is declared `incomplete`, because nothing shows whether a later one is missing. But a log that has its parts
-from the first on has no gap.
+Every part is declared `incomplete`, because rotation removes the oldest ones. But a log that has its parts from the
+first on has no gap. A missing later part shows in the end mark of the one before it (`vsync.traces.ends`).
 """
 
 from collections.abc import Sequence
@@ -74,8 +74,16 @@ class Continuity:
         self._log_of: dict[str, str] = {}  # by process
         self._lacking_parts: set[str] = set()
 
-    def begin(self, header: Header) -> None:
-        """Takes the header of the next file. Raises InputError if it is a part that comes again, or too late."""
+    def is_next(self, header: Header) -> bool:
+        """Says whether this is the header of the part that directly follows the last one of its log."""
+        part = part_of(header)
+        return part is not None and part.part == self._parts.get((header.run, part.log), 0) + 1
+
+    def begin(self, header: Header, *, after_loss: bool) -> None:
+        """Takes the header of the next file; `after_loss` says that events of its log are missing before it.
+
+        Raises InputError if it is a part that comes again, or too late.
+        """
         self._continues = self._begins = False
         self._log = None
         if part := part_of(header):
@@ -85,7 +93,7 @@ class Continuity:
                     f"part {part.part} of a rotated trace comes after its part {previous}: "
                     "name each part once, as a file of its own"
                 )
-            self._continues, self._begins = part.part == previous + 1, not previous
+            self._continues, self._begins = self.is_next(header) and not after_loss, not previous
             self._log, self._parts[header.run, part.log] = part.log, part.part
             if not self._continues:
                 self._lacking_parts.add(part.log)

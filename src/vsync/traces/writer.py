@@ -15,6 +15,7 @@ from typing import Any, BinaryIO, Self
 import attrs
 
 from vsync.errors import InputError
+from vsync.traces.ends import end_mark
 from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, Event, Header, Moved, Stepped
 
 
@@ -22,7 +23,8 @@ class TraceWriter:
     """Writes a trace; use it in a `with` statement.
 
     The file appears under its name when the block ends without an exception. The path "-" is standard output. Standard
-    output, devices and pipes are written directly. Links are followed.
+    output, devices and pipes are written directly. Links are followed. If the header promises an end mark, the end of
+    the block writes it.
     """
 
     def __init__(self, path: Path | str, header: Header) -> None:
@@ -64,7 +66,13 @@ class TraceWriter:
     def __exit__(
         self, kind: type[BaseException] | None, problem: BaseException | None, where: TracebackType | None
     ) -> None:
-        self._close(keep=kind is None)
+        is_whole = False
+        try:
+            if kind is None and self._header.marks_end:
+                self._write(end_mark())
+            is_whole = kind is None
+        finally:
+            self._close(keep=is_whole)
 
     def _close(self, keep: bool) -> None:
         """Closes the stream, and gives the file its name or deletes it; deletes it also if something fails."""

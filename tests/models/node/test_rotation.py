@@ -137,7 +137,8 @@ def test_only_a_log_that_lacks_a_part_is_called_incomplete(tmp_path):
         await cluster.ready()
 
     def notes(*without):
-        return check_file(merged(tmp_path, [path for path in parts if path.name not in without])).notes
+        result = check_file(merged(tmp_path, [path for path in parts if path.name not in without]))
+        return [note for note in result.notes if "no end mark" not in note]  # the parts are copies of running logs
 
     parts = rotated_run(tmp_path, 0, no_faults)
     assert not notes()
@@ -155,7 +156,24 @@ def test_a_trace_that_has_not_been_rotated_yet_is_not_called_incomplete(tmp_path
     simulate(counting({}), nodes=1, faults=copy_trace, seconds=3, rotate_bytes=1 << 20)
     result = check_file(tmp_path / "1.jsonl")
     assert result.counts.deliveries
-    assert not result.notes
+    assert not any("incomplete" in note for note in result.notes)
+
+
+@pytest.mark.parametrize("is_blocked", [False, True])
+def test_a_part_promises_a_next_one_only_when_there_is_more_to_write(is_blocked, tmp_path):
+    """Otherwise an idle node would seem to have lost a part. The promise stays if the part cannot be created."""
+
+    class Marked(Lines):
+        def last_entry(self, *, is_continued):
+            return b">" if is_continued else b"."
+
+    (file := Marked(tmp_path / "j", 2, 0)).add(b"aa", b"bb")
+    assert contents(tmp_path) == {"j": b"aa>", "j.part2": b"...bb"}
+    if is_blocked:
+        (tmp_path / "j.part3").touch()
+        file.add(b"c")
+    file.close()
+    assert contents(tmp_path)["j.part2"] == (b"...bb>" if is_blocked else b"...bb.")
 
 
 @pytest.mark.parametrize(("fault", "guarantee"), [("lost", "VirtualSynchrony"), ("swapped", "WeakTotalOrder")])

@@ -127,7 +127,7 @@ def test_messages_of_crashed_processes_and_of_later_views_can_be_due(check, logs
 
 def test_complete_logs_have_no_gap_to_infer():
     """Otherwise the missing log of r would excuse the message that nobody multicasts."""
-    assert check_file(trace("p 1:pqr !a a b | q 1:pqr a b")).holds
+    assert check_file(trace("p 1:pqr !a a b | q 1:pqr a b"), allow=["missing-logs"]).holds
     assert names(check_file("t.jsonl", complete=True).violations) == ["DeliveryIntegrity"]
 
 

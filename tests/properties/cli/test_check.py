@@ -103,7 +103,7 @@ def test_an_incomplete_last_line_is_undecided(vsync: CommandLine, tmp_path: Path
     """An incomplete last line is ignored only if that is allowed, and the command says so."""
     path = written(tmp_path / "cut.jsonl", HEADER, VIEW, VIEW[:40])
     assert vsync("check", path) == 2
-    assert "The last line is incomplete, and was ignored." in vsync.out
+    assert "undecided: the last line is cut off" in vsync.out
     assert vsync("check", path, "--allow", "cut-off", "--json") == 0
     assert vsync.json["files"][0]["judgement"]["truncated"] is True
 

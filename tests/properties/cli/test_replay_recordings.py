@@ -50,9 +50,8 @@ def logs(recorded, tmp_path) -> Path:
 
 
 def events(trace: bytes) -> list[dict]:
-    return [
-        line for line in map(json.loads, filter(None, trace.splitlines())) if line.get("event") not in (None, "crash")
-    ]
+    lines = map(json.loads, filter(None, trace.splitlines()))
+    return [line for line in lines if line.get("event") not in (None, "crash") and line.get("label") != "end of log"]
 
 
 def rewrite(path: Path, change) -> None:
@@ -185,12 +184,16 @@ def test_the_arguments_of_rare_inputs_are_read_back(logs) -> None:
 
 
 def test_a_compressed_recording_is_read(vsync, logs) -> None:
-    """A damaged one leaves no half of a trace."""
+    """One that is cut off is replayed up to there. A damaged one leaves no half of a trace."""
     path, trace = logs / "site-2.1.recording", logs / "run.jsonl"
     (packed := logs / "site-2.1.recording.gz").write_bytes(gzip.compress(path.read_bytes()))
     path.unlink()
     assert vsync("replay", logs) == 0
-    packed.write_bytes(packed.read_bytes()[:-100])
+    data = packed.read_bytes()
+    packed.write_bytes(data[:-4])
+    assert vsync("replay", logs) == 2
+    assert vsync("replay", logs, "--allow", "cut-off") == 0
+    packed.write_bytes(data[:-100] + bytes(100 * [255]))
     assert vsync("replay", logs, "-o", trace) == 2
     assert not trace.exists()
 

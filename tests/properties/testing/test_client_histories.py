@@ -547,7 +547,7 @@ def test_processes_share_a_file(tmp_path):
     assert len({mine.unique(), mine.unique(), other.unique()}) == 3
     mine.close()
     other.close()
-    assert json.loads(path.read_text().splitlines()[0]) == {"event": "open", "format": "vsync-history", "version": 1}
+    assert json.loads(path.read_text().splitlines()[0]) == json.loads(OPENED) | {"marks_end": True}
     first, write, second = history = History.load(path)
     assert (first.precedes(write), write.precedes(first), write.precedes(second)) == (False, False, True)
     assert register([first, write])

@@ -1,8 +1,10 @@
 """The trace format: reading, error messages, and writing."""
 
+import bz2
 import gzip
 import io
 import json
+import lzma
 import re
 from collections.abc import Callable
 from functools import cache
@@ -285,11 +287,14 @@ def test_a_trace_is_read_however_it_is_saved(save: Callable[[str], bytes], tmp_p
     assert check_file(tmp_path / "saved.jsonl") == check_file(tmp_path / "plain.jsonl")
 
 
-def test_an_archive_that_is_cut_is_refused(tmp_path: Path) -> None:
-    """An incomplete compressed file is refused, and the message says so."""
-    (tmp_path / "cut.jsonl.gz").write_bytes(gzip.compress(event(event="leave").encode())[:-8])
-    with pytest.raises(InputError, match="end-of-stream"):
-        check_file(tmp_path / "cut.jsonl.gz")
+@pytest.mark.parametrize(
+    "pack", [gzip.compress, bz2.compress, lzma.compress, lambda data: data.decode().encode("utf-16")]
+)
+def test_an_archive_that_is_cut_is_checked_up_to_there(tmp_path: Path, pack: Callable[[bytes], bytes]) -> None:
+    """It is undecided, even if the cut takes no event. So is a file in UTF-16 that ends in half a character."""
+    (tmp_path / "cut").write_bytes(pack(event(event="multicast", message="a").encode())[:-1])
+    result = check_file(tmp_path / "cut")
+    assert (result.counts.events, result.truncated, [*result.unused]) == (1, True, ["cut-off"])
 
 
 def test_equal_events_are_equal_bytes() -> None:

@@ -77,9 +77,9 @@ def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: CommandLine, tmp_path: P
     packed = tmp_path / "packed.jsonl.gz"
     packed.write_bytes(gzip.compress(first.read_bytes()))
     second.write_bytes(second.read_bytes() + b'{"event": "deli')
-    ended = vsync("check", "--merge", "--allow", "cut-off", "--allow", "gaps", str(packed), str(second), str(third))
+    ended = vsync("check", "--merge", "--allow", "cut-off", str(packed), str(second), str(third))
     assert ended == 0, vsync.out
-    assert "the last line is incomplete" in vsync.out
+    assert f"the last line of {second} is cut off" in vsync.out
 
 
 def cut_off(path: str) -> Path:

@@ -1,6 +1,8 @@
 """`vsync replay` for the recordings of real nodes (`vsync.node.site.replay`)."""
 
 import argparse
+import shutil
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -9,7 +11,7 @@ from typing import Any
 from rich.text import Text
 
 from vsync.actions import ActionTaken
-from vsync.check.unused import CUT_OFF, missing_logs
+from vsync.check.unused import ending_early, lost_events, missing_logs
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation.replay_inputs import RecordingTeller
@@ -22,6 +24,7 @@ from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
 from vsync.node.site.replay import ClusterReplay, Replayed
 from vsync.sim.replaying.replay import describe_error
+from vsync.traces.ends import EarlyEnd, end_mark, listing
 from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
 from vsync.traces.writer import encoded, header_fields, whole_file
 from vsync.version import __version__
@@ -91,9 +94,10 @@ class _Walk:
                 return
 
     def gaps(self) -> list[dict[str, Any]]:
-        """Return the lines which say whose further events are missing from the trace."""
-        has_departed = self.faulty is not None and not self.faulty.source.is_as_recorded
-        return [line for site in self.replay.sites if has_departed or site.cut_off for line in site.gaps()]
+        """Return the lines which say whose further events are missing from the trace, if the replay has departed."""
+        if self.faulty is None or self.faulty.source.is_as_recorded:
+            return []
+        return [line for site in self.replay.sites for line in site.gaps()]
 
 
 def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_for_page: Path | None) -> Outcome:
@@ -117,13 +121,14 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_f
             raise InputError(walk.target.why_not_found())
         write(gaps := walk.gaps())
         write_page(gaps)
-    cut = [site for site in replay.sites if site.cut_off]
-    unused = {CUT_OFF: "; ".join(site.cut_off for site in cut)} if cut else {}
+    ends = _early_ends(replay)
+    unused = lost_events(ends)
     if paths != [Path(arguments.file)]:  # one file is replayed alone on purpose
         unused |= missing_logs([f"site {site}" for site in replay.missing])
     fields: dict[str, Any] = dict.fromkeys(("difference", "departure", "failure", "stop"))
     fields |= {"file": arguments.file, "result": "exact", "moves": walk.inputs, "skipped": 0, "lines": walk.lines}
-    fields |= {"truncated": bool(cut), "unused": unused}
+    fields |= {"truncated": any(end.lost for end in ends), "unused": unused}
+    fields["ends_early"] = [end.log for end in ends]
     fields["release"] = (walk.faulty.source.site if walk.faulty else replay.sites[0]).start.release
     if arguments.step:
         fields["steps"] = steps_as_json
@@ -135,6 +140,10 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_f
     return Outcome(exit=Exit.HOLDS, fields=fields)
 
 
+def _early_ends(replay: ClusterReplay) -> list[EarlyEnd]:
+    return [end for site in replay.sites if (end := site.early_end())]
+
+
 def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal) -> None:
     sites = {(each.start.system, each.start.site) for each in walk.replay.sites}
     done = f"{counted(walk.inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
@@ -143,6 +152,8 @@ def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal
     terminal.show(Text(f"{arguments.file}{' and the others' if arguments.program else ''}: {done}.", "green"))
     if not (arguments.step or arguments.until):
         terminal.show(*map(Text, walk.spans.lines()))
+    if note := ending_early(_early_ends(walk.replay)):
+        terminal.show(Text(note, "yellow"))
     if not (arguments.bodies or arguments.output or arguments.page):
         replay = ("vsync", "replay", arguments.file, *arguments.program)
         if arguments.until:
@@ -200,9 +211,19 @@ def _trace(file: str | Path | None, replay: ClusterReplay, is_whole: bool) -> It
         raise InputError(f"{file} is a recording: choose another name for the trace")
     if file == STANDARD_STREAM:
         raise InputError("the trace cannot go to standard output, which has the report: name a file")
-    header = Header(source="vsync node", run=min(replay.runs), promises=PROMISED, incomplete=None if is_whole else True)
-    with whole_file(Path(file)) as partial:
+    with whole_file(Path(file)) as partial, tempfile.TemporaryFile() as body:
         partial.touch(0o600)
+        yield lambda lines: body.writelines(map(encoded, lines))
+        header = Header(
+            source="vsync node",
+            run=min(replay.runs),
+            promises=PROMISED,
+            incomplete=None if is_whole else True,
+            configuration=listing(_early_ends(replay)),  # which are known only now
+            marks_end=True,
+        )
+        body.seek(0)
         with partial.open("wb") as out:
             out.write(encoded(header_fields(header)))
-            yield lambda lines: out.writelines(map(encoded, lines))
+            shutil.copyfileobj(body, out)
+            out.write(encoded(end_mark()))

@@ -10,7 +10,8 @@ and also what TLC gets, for comparison.
 
 A guarantee for which a trace lacks the necessary events is not checked, and never counts as held. If no guarantee can
 be checked, the exit code is 2. So it is if the logs are legal only if a process that looks alive has failed, unless
-they are said to be complete: then that is a violation. Input that was not used also gives 2 (`unused`).
+they are said to be complete: then that is a violation. Input that was not used also gives 2 (`unused`). The rules
+are in `vsync.check.verdict`.
 
 With `--merge`, all files form one trace, as when each node writes its own log. Lines are then counted through all
 files, and `-o` writes the merged trace, so that the other commands can read it. Without it, logs are merged if they
@@ -42,7 +43,7 @@ from rich.text import Text
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.summary import summary_of
-from vsync.check.unused import CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS, missing_logs
+from vsync.check.unused import CAUSES
 from vsync.check.wording import listed
 from vsync.cli.layout import counted
 from vsync.cli.options import add_check_options, check_options, positive, refuse_alone, refuse_beside
@@ -53,12 +54,12 @@ from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.junit import junit
 from vsync.cli.traces.unused import add_allow, processes_of
 from vsync.errors import EngineError, InputError
-from vsync.modelcheck.validation.agreement import check_by_spec
+from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.modelcheck.validation.parts import parts_of, whole_of
 from vsync.traces.concatenated import parted
 from vsync.traces.files import is_file_or_broken_link, is_misnamed_trace, is_trace, opened, rereadable
-from vsync.traces.format import STANDARD_STREAM, AnotherTrace
-from vsync.traces.joined import join
+from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader, open_trace
+from vsync.traces.joined import JOINED, join
 from vsync.traces.rotated import part_of
 from vsync.traces.writer import whole_file, write_whole
 
@@ -97,7 +98,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_check_options(parser)
     add("--require", action="append", metavar="NAME", help="exit with 0 only if this guarantee was checked")
-    add_allow(parser, CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
+    add_allow(parser, *CAUSES)
     add("--model", metavar="NAME", help="check client histories of a register, counter, map, queue or lock")
     add("--initial", metavar="JSON", help="with --model: the initial value of each key")
     add("--budget", type=positive, metavar="N", help="with --model: the most steps of the search for a key")
@@ -133,7 +134,6 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             results = _check_separately(files, options, scratch, terminal)
             runs = _logs_by_run(results)
             results = _with_runs_merged(results, options, scratch)
-        results = [attrs.evolve(each, allowed=arguments.allow or ()) for each in results]
         results += _skipped_traces(arguments.file, traces)
         if arguments.spec:
             results = [
@@ -267,12 +267,21 @@ def _check_separately(
 
 def _with_runs_merged(results: list[FileResult], options: CheckOptions, scratch: Path) -> list[FileResult]:
     """Replace the results for the logs of one run by the result for all of them together."""
+    headless = [each for each in results if each.lacks_header and each.is_file]
     candidates: dict[str | None, list[FileResult]] = {}
     for each in results:
         if each.check_result is not None and each.is_file:
             candidates.setdefault(each.check_result.run, []).append(each)
     for name, alike in candidates.items():
-        for logs in _runs_among(alike, is_named=bool(name)):
+        runs = [*_runs_among(alike, is_named=bool(name))]
+        if name and len(alike) == 1:
+            runs = [alike]
+        for whole in runs:
+            # A file that is cut off in its header names no run, but may be the log that the others refer to.
+            folders = {Path(each.path).parent for each in whole}
+            logs = [*whole, *(each for each in headless if Path(each.path).parent in folders)]
+            if len(logs) == 1:
+                continue
             files = {each.file: Path(each.path) for each in logs}
             merged = _check_merged([*files.items()], options, Path(tempfile.mkdtemp(dir=scratch)), None)
             folder = os.path.relpath(os.path.commonpath([path.absolute().parent for path in files.values()]))
@@ -315,16 +324,10 @@ def _check_merged(
         with whole_file(Path(output)) as temporary:
             is_private = any(log.is_file() and not log.stat().st_mode & 0o004 for _, log in files)
             temporary.touch(0o600 if is_private else 0o666)  # a log with steps has the bodies of messages
-            merged = join(files, temporary, origins=True)
+            merged = join(files, temporary, origins=True, marks_end=True)
             shutil.copy(temporary, path)
     result = _check_one(f"{counted(len(files), 'log')} of one run", path, options, keep_events=True)
-    if result.check_result is not None:
-        unused = {**result.unused, **missing_logs(result.processes.absent if merged.is_rotated else ())}
-        if merged.truncated:
-            unused[CUT_OFF] = "the last line of a log is cut off"
-        check_result = attrs.evolve(result.check_result, truncated=bool(merged.truncated), unused=unused)
-        result = attrs.evolve(result, check_result=check_result)
-    result = attrs.evolve(result, first_lines=merged.first_lines, truncated_logs=merged.truncated)
+    result = attrs.evolve(result, first_lines=merged.first_lines)
     if output is None or not Path(output).is_file():
         return result
     return attrs.evolve(result, file=str(Path(output)), path=Path(output))
@@ -347,14 +350,15 @@ def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: boo
     except AnotherTrace:
         raise
     except InputError as error:
-        return FileResult(file=name, path=path, error=str(error).replace(str(path), name))
+        problem = str(error).replace(str(path), name)
+        return FileResult(file=name, path=path, error=problem, lacks_header=isinstance(error, NoHeader))
 
 
 def _prepare_for_tlc(each: FileResult, lines: int | None, path: Path) -> FileResult:
     """Add the events that TLC will get. If these are only the first `lines`, write them to `path`."""
     parts = parts_of(each.loaded()) if lines is None else whole_of(each.loaded(), lines)
     if lines is not None:
-        with opened(each.path) as source, path.open("wb") as prefix:
+        with opened(each.path, may_be_cut=True) as source, path.open("wb") as prefix:
             prefix.writelines(itertools.islice(source, lines + 1))
     return attrs.evolve(
         each, parts=parts, parts_result=parts.python_result(), prefix_lines=lines, prefix_path=path if lines else None
@@ -374,7 +378,22 @@ def _check_with_tlc(results: list[FileResult], cores: int | None, terminal: Term
     except EngineError as error:
         return [each if each.error else attrs.evolve(each, error=str(error)) for each in results]
     spec = dict(zip((each.file for each in usable), verdicts, strict=True))
-    return [
-        attrs.evolve(each, spec=spec[each.file], error=spec[each.file].unusable) if each.file in spec else each
-        for each in results
-    ]
+    return [_with_spec(each, spec[each.file]) if each.file in spec else each for each in results]
+
+
+def _with_spec(each: FileResult, spec: SpecCheckResult) -> FileResult:
+    """Add TLC's result. It may reject a step only because the packet was sent after the end of another log."""
+    assert each.check_result is not None, "TLC gets only the files that could be read"
+    if spec.protocol and spec.rejection and each.check_result.ends_early:
+        with open_trace(each.path) as reader:
+            step = next((fields for line, fields in reader.objects() if line == spec.protocol.line), {})
+        clock = step.get("clock")
+        # The end of the file itself hides no earlier step, unless the file has one log after the other.
+        ends = [end for end in each.loaded().ends if end.log or JOINED in reader.header.configuration]
+        if isinstance(clock, int) and (earlier := [end for end in ends if end.clock < clock]):
+            log = earlier[0].log or "a log"
+            reason = (
+                f"{spec.rejection}. But {log} ends earlier, and may lack the cause. If it does not, pass --complete."
+            )
+            spec = attrs.evolve(spec, protocol=None, unusable=reason)
+    return attrs.evolve(each, spec=spec, error=spec.unusable)

@@ -1,7 +1,8 @@
 """`vsync check --model`: checks client histories for linearizability, in our format or in Jepsen's.
 
 JSON: `files`, a list of objects with `file`, `verdict`, `reason`, `operations`, which contradict each other,
-and `minimal`: whether they were reduced until none can be left out. With `--spec` there is also `spec`, which is null
+and `minimal`: whether they were reduced until none can be left out; and `ends_early`, if an end mark is missing.
+With `--spec` there is also `spec`, which is null
 if the file could not be read. It has TLC's `verdict` and `reason`, the `unexplained` operation, and any `disagreement`.
 """
 
@@ -14,11 +15,10 @@ import attrs
 import msgspec
 from rich.text import Text
 
-from vsync.check.unused import CUT_OFF
+from vsync.check.unused import CUT_OFF, ending_early, undecided_because, unexcused
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.histories_by_spec import SpecResult, check_by_store, without_watches
-from vsync.cli.traces.unused import undecided_because, unexcused
 from vsync.errors import InputError
 from vsync.testing.histories import History, Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.contradiction import smallest_contradiction
@@ -27,6 +27,7 @@ from vsync.testing.histories.jepsen import read_jepsen
 from vsync.testing.histories.linearizability import BUDGET, NAME
 from vsync.testing.histories.models import MODELS
 from vsync.traces.decoding import unreadable
+from vsync.traces.ends import EarlyEnd
 from vsync.traces.files import opened
 
 EXITS = {"holds": Exit.HOLDS, "violated": Exit.VIOLATED, "undecided": Exit.NOT_CHECKED}
@@ -46,6 +47,7 @@ class _Checked:
     operations: Sequence[str] = ()
     is_minimal: bool = False
     lines: Mapping[Operation, int] = attrs.field(factory=dict)
+    ends_early: bool = False
 
 
 def check_histories(files: Sequence[tuple[str, Path]], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -60,6 +62,9 @@ def check_histories(files: Sequence[tuple[str, Path]], arguments: argparse.Names
             heading = MINIMAL if each.is_minimal else NOT_MINIMAL
             terminal.show(Text(heading), *(Text(f"  {operation}") for operation in each.operations))
         entry = {"reason": each.verdict.reason, "operations": list(each.operations), "minimal": each.is_minimal}
+        if each.ends_early:
+            terminal.show(Text(ending_early([EarlyEnd(log=name)]), style="yellow"))
+            entry["ends_early"] = True
         if spec:
             terminal.show(Text(f"{name}: {spec.sentence}", style=STYLES[spec.exit]))
             # A violation stands even if the other checker has no verdict.
@@ -99,7 +104,7 @@ def _model(name: str, initial: str | None) -> Model:
 
 def _check(path: Path, model: Model, arguments: argparse.Namespace) -> _Checked:
     """Raises InputError if the file cannot be checked."""
-    lines, cut_lines = _read(path)
+    lines, cut_lines, ends_early = _read(path)
     if not any(each.outcome == "ok" for each in lines):
         raise InputError("the history has no operation that succeeded")
     calls = without_watches(lines)
@@ -118,16 +123,16 @@ def _check(path: Path, model: Model, arguments: argparse.Namespace) -> _Checked:
         hint = f"if that is the initial value, pass --initial {quote(msgspec.json.encode(smallest[0].result).decode())}"
         verdict = attrs.evolve(verdict, reason=f"{verdict.reason} ({hint})")
     shown = [f"line {lines[each]}: {each}" for each in smallest or verdict.operations]
-    return _Checked(verdict=verdict, operations=shown, is_minimal=bool(smallest), lines=lines)
+    return _Checked(verdict=verdict, operations=shown, is_minimal=bool(smallest), lines=lines, ends_early=ends_early)
 
 
-def _read(path: Path) -> tuple[dict[Operation, int], Sequence[int]]:
-    """Return the operations with the lines at which they start, and the lines that are cut off."""
-    with opened(path) as file:
+def _read(path: Path) -> tuple[dict[Operation, int], Sequence[int], bool]:
+    """Return the operations with the lines at which they start, the lines that are cut off, and `ends_early`."""
+    with opened(path, may_be_cut=True) as file:
         start = file.read(SNIFFED_BYTES)
     if b'"vsync-trace"' in start:
         raise InputError("this is a trace, not a client history: leave out --model")
     if f'"{FORMAT}"'.encode() not in start:
-        return read_jepsen(path), ()
+        return read_jepsen(path), (), False
     history = History.load(path)
-    return {each: history.line_of(each) for each in history}, history.cut_lines
+    return {each: history.line_of(each) for each in history}, history.cut_lines, history.ends_early

@@ -18,11 +18,12 @@ from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.profiles import PRIMARY
 from vsync.check.results import CheckResult, Finding, Status
 from vsync.check.summary import ViewSummary
-from vsync.check.wording import listed
+from vsync.check.unused import CUT_OFF
+from vsync.check.verdict import VIOLATIONS_MAX
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import STYLES, Exit
 from vsync.cli.traces.conflicts import render_conflicts
-from vsync.cli.traces.file_result import VIOLATIONS_MAX, FileResult
+from vsync.cli.traces.file_result import FileResult
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.traces.files import opened
 from vsync.traces.format import KINDS, open_trace
@@ -71,13 +72,11 @@ def _notes(each: FileResult) -> Iterator[Text]:
         yield Text(" ".join(result.notes), style="yellow")
     if result.profile == PRIMARY and (times["PrimaryComponentMembership"] or times["AgreementOnSuccessors"]):
         yield Text("If the system is partitionable, say so with --profile.", style="dim")
-    if each.first_lines and not result.holds:
+    if each.first_lines and (result.violations or result.conflicts):
         starts = ", ".join(f"{name} at {line}" for name, line in _logs_involved(each, result))
         yield Text(f"Lines are counted through all files: {starts}.")
-    if each.truncated_logs:
-        yield Text(f"{listed(each.truncated_logs)}: the last line is incomplete, and was ignored.", style="yellow")
-    elif result.truncated:
-        yield Text("The last line is incomplete, and was ignored.", style="yellow")
+    if (lost := result.unused.get(CUT_OFF)) and lost not in each.verdict:
+        yield Text(f"Not all input was used: {lost}.", style="yellow")
     if result.unknown:
         names = ", ".join(f"{name} ({count})" for name, count in sorted(result.unknown.items()))
         yield Text(
@@ -195,7 +194,7 @@ def _next_commands(each: FileResult, columns: int, *, all_explained: bool) -> li
 
 def _has_protocol_events(path: Path | str) -> bool:
     """Return whether the first lines of a trace have protocol events, which only TLC checks."""
-    with opened(path) as file:
+    with opened(path, may_be_cut=True) as file:
         return any(b'"action":' in line.replace(b" ", b"") for line in islice(file, SNIFFED_LINES))
 
 
@@ -246,6 +245,8 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
             continue
         if each.check_result.truncated:
             notes["has an incomplete last line, which was ignored"].append(each.file)
+        elif each.check_result.ends_early:
+            notes["may lack later events"] += [each.file] if each.is_file else each.check_result.ends_early
         if each.check_result.unknown:
             notes["has events of unknown kinds, which were skipped"].append(each.file)
         if not each.check_result.counts.events and each.spec is None and _has_protocol_events(each.path):
@@ -260,7 +261,7 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
 def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
     """Return the command that explains the first file with a violation."""
     for each in failing:
-        if each.check_result is not None and not each.check_result.holds and each.is_file:
+        if (result := each.check_result) and (result.violations or result.conflicts) and each.is_file:
             return [Text(), suggested({command("vsync", "explain", each.file, *each.flags): "says why"}, columns)]
     return []
 

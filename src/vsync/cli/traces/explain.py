@@ -28,13 +28,14 @@ from vsync.check.explanations.minimise import Progress, minimised, write_minimis
 from vsync.check.file_check import FileCheck
 from vsync.check.guarantees.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Status
-from vsync.check.unused import CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS
+from vsync.check.unused import CAUSES
+from vsync.check.verdict import missing_event, verdict_of
 from vsync.cli.layout import ROWS_MAX, Hanging, command, counted, rows, suggested
 from vsync.cli.options import add_check_options, check_options, output_file, refuse_beside, repeat_options
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.cli.traces.conflicts import render_conflicts
-from vsync.cli.traces.unused import add_allow, concluded, missing_event
+from vsync.cli.traces.unused import add_allow, concluded
 from vsync.errors import InputError
 from vsync.traces.files import rereadable
 from vsync.traces.format import CONFORM, STANDARD_STREAM, Header
@@ -64,7 +65,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "-o", "--output", type=output_file, metavar="FILE", help="with --minimise: the file for the smaller trace"
     )
     add_check_options(parser)
-    add_allow(parser, CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
+    add_allow(parser, *CAUSES)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -117,7 +118,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         show = command("vsync", "show", file, *repeat_options(options, requested or (), check_result.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": smaller}
-    outcome = Outcome(exit=Exit.NOT_CHECKED if unseen else _exit(check_result), fields=fields)
+    outcome = Outcome(exit=Exit.NOT_CHECKED if unseen else Exit(verdict_of(check_result).code), fields=fields)
     return outcome if found else concluded(outcome, check_result.unused, arguments.allow, terminal)
 
 
@@ -214,11 +215,3 @@ def _nothing_to_explain(check_result: CheckResult) -> str:
     if held:
         return f"There is nothing to explain: {counted(len(held), 'guarantee')} held, none is violated."
     return "There is nothing to explain: the trace exercises no guarantee."
-
-
-def _exit(check_result: CheckResult) -> Exit:
-    if not check_result.accepted:
-        return Exit.VIOLATED
-    if missing_event(check_result):
-        return Exit.NOT_CHECKED
-    return Exit.HOLDS if check_result.holds and check_result.with_status(Status.HELD) else Exit.NOT_CHECKED

@@ -81,7 +81,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     else:
         found = events_of(arguments.system, logs, plain=arguments.plain, skipped=skipped)
     events, gaps = Counter[str](), dict[str, None]()
-    with TraceWriter(output, header) as writer:
+    with TraceWriter(output, attrs.evolve(header, marks_end=True)) as writer:
         for event in validated(found):
             writer.write(event)
             events[event["process"]] += 1

@@ -41,7 +41,8 @@ def junit_text(title: str, named_suites: Iterable[tuple[str, Iterable[TestCase]]
 def _test_cases(each: FileResult) -> Iterator[tuple[str, str, list[str]]]:
     """Yield the name of each test case, the tag of its result ("" if it passed), and its messages."""
     check_result = each.check_result
-    if each.error or each.disagreement or (each.exit and check_result and check_result.holds and not each.unmet):
+    blames_a_guarantee = check_result and (check_result.violations or check_result.conflicts or each.unmet)
+    if each.error or each.disagreement or (each.exit and not blames_a_guarantee):
         yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or each.headline]
     for name in GUARANTEES if check_result else ():
         own = [finding for finding in check_result.findings if finding.guarantee == name] if check_result else []

@@ -118,7 +118,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     failure = failure_of(loaded.header)
     rule = _broken_rule(loaded.header)
     sheets = [attrs.evolve(sheet, opens_at_end=bool(failure or rule or is_itf)) for sheet in sheets]
-    holds = check_result.holds and not (failure or rule) and not is_itf
+    is_clean = check_result.accepted and not check_result.conflicts  # a part of a run is worth drawing, too
+    holds = is_clean and not (failure or rule) and not is_itf
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
     if rule and check_result.accepted:
         verdict = rule
@@ -152,7 +153,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     }
     if failure or rule or not check_result.accepted:
         return Outcome(exit=Exit.VIOLATED, fields=fields)
-    return Outcome(exit=Exit.HOLDS if check_result.holds else Exit.NOT_CHECKED, fields=fields)
+    return Outcome(exit=Exit.HOLDS if is_clean else Exit.NOT_CHECKED, fields=fields)
 
 
 @contextlib.contextmanager

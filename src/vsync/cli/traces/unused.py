@@ -10,11 +10,9 @@ import attrs
 from rich.text import Text
 
 from vsync.check.file_check import FileCheck
-from vsync.check.results import CheckResult
-from vsync.check.unused import members_without_log
+from vsync.check.unused import members_without_log, undecided_because, unexcused
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.traces.format import Delivered, Installed, Multicasted
 
 SKIPPED_LINES = "skipped-lines"
 """The cause that only an import has. The others are in `vsync.check.unused`."""
@@ -27,33 +25,12 @@ def add_allow(parser: argparse.ArgumentParser, *causes: str) -> None:
     )
 
 
-def unexcused(unused: Mapping[str, str], allowed: Iterable[str] | None) -> dict[str, str]:
-    """Return the part of the unused input that the user has not allowed."""
-    return {cause: phrase for cause, phrase in unused.items() if cause not in (allowed or ())}
-
-
-def undecided_because(unused: Mapping[str, str]) -> str:
-    """Name the unused input, and the options that accept it."""
-    return f"{'; '.join(unused.values())}; {' '.join(f'--allow {cause}' for cause in unused)} accepts that"
-
-
-def missing_event(result: CheckResult) -> str:
-    """Return an essential kind of event that a trace lacks while it has unknown kinds, which may be misnamed ones."""
-    if not result.unknown:
-        return ""
-    counts = result.counts
-    kinds = {Installed.kind: counts.views, Multicasted.kind: counts.multicasts, Delivered.kind: counts.deliveries}
-    if not counts.multicasts and not counts.deliveries:
-        kinds = {Installed.kind: counts.views}  # a log of views alone is valid
-    return next((kind for kind, count in kinds.items() if not count), "")
-
-
 def concluded(
     outcome: Outcome, unused: Mapping[str, str], allowed: Iterable[str] | None, terminal: Terminal
 ) -> Outcome:
     """Report the unused input of a whole command. Unless it is allowed, a success becomes undecided."""
     outcome = attrs.evolve(outcome, fields={**outcome.fields, "unused": dict(unused)})
-    if outcome.exit is Exit.HOLDS and (left := unexcused(unused, allowed)):
+    if outcome.exit is not Exit.VIOLATED and (left := unexcused(unused, allowed)):
         terminal.show(Text(f"Undecided: {undecided_because(left)}.", "yellow"))
         return attrs.evolve(outcome, exit=Exit.NOT_CHECKED)
     show_unused(unused, terminal)

@@ -25,6 +25,7 @@ from vsync.node.net.network import Clock
 from vsync.node.storage.append_file import AppendFile, Rotation
 from vsync.node.values.bodies import count_of
 from vsync.node.values.settings import Settings
+from vsync.traces.ends import SITE, end_mark
 from vsync.traces.format import GAP, PROMISED, Header
 from vsync.traces.rotated import RESTATED, ROTATED
 from vsync.traces.writer import encoded, header_fields
@@ -128,11 +129,17 @@ class TraceFile(SiteTrace, AppendFile):
         ]
         return self._header() + b"".join(encoded(fields | {RESTATED: True}) for fields in (*gap, *views, *gap))
 
+    def last_entry(self, *, is_continued: bool) -> bytes:
+        """Return the end mark."""
+        mark = end_mark(str(self._site), is_continued=is_continued)
+        return encoded(mark | {"clock": self.clock} if self.clock else mark)
+
     def _header(self) -> bytes:
-        header = Header(source="vsync node", run=self._system, promises=PROMISED)
+        site = {SITE: str(self._site)}
+        header = Header(source="vsync node", run=self._system, promises=PROMISED, configuration=site, marks_end=True)
         if self._rotation.bytes_max:
             part = {"log": str(self._site), "part": self.part}
-            header = attrs.evolve(header, configuration={ROTATED: part}, incomplete=True)
+            header = attrs.evolve(header, configuration={**site, ROTATED: part}, incomplete=True)
         return encoded(header_fields(header))
 
     def _emit(self, fields: dict[str, Any]) -> None:
@@ -153,7 +160,11 @@ class NodeRecorder(AppendFile):
         super().__init__(Path(f"{beside}{NODE_STEPS}"), "steps", log, Rotation(), private=True)
         self._clock = clock
         self._origin = {"node": settings.address, "start": clock.tick()}
-        self._head = encoded(header_fields(Header(source="vsync node", run="nodes", promises=PROMISED)))
+        self._head = encoded(header_fields(Header(source="vsync node", run="nodes", promises=PROMISED, marks_end=True)))
+
+    def last_entry(self, *, is_continued: bool) -> bytes:
+        """Return the end mark."""
+        return encoded(end_mark() | self._origin | {"clock": self._clock.tick()})
 
     def record_step(self, step: ActionTaken) -> None:
         """Write a step at once."""

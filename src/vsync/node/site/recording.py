@@ -12,7 +12,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from functools import partial
+from pathlib import Path
 from typing import Any
+
+from msgspec.structs import replace
 
 from vsync.actions import ActionTaken
 from vsync.effects import ToProcess
@@ -31,6 +34,7 @@ from vsync.node.site.recording_format import (
     Entry,
     Start,
     checksum_of,
+    end_entry,
     framed,
 )
 from vsync.node.storage.append_file import AppendFile, Rotation
@@ -38,6 +42,16 @@ from vsync.node.values.settings import Settings
 from vsync.protocols.lease import LeaseMachine
 from vsync.site.linked_site import LinkedSite
 from vsync.types import Address
+
+
+class _RecordingFile(AppendFile):
+    def __init__(self, path: Path, start: Start, log: Log) -> None:
+        super().__init__(path, "recording", log, Rotation(), private=True)
+        self._start = start
+        self.unwritten += FIRST_LINE, framed(replace(start, marks_end=True))
+
+    def last_entry(self, *, is_continued: bool) -> bytes:
+        return framed(end_entry(self._start))
 
 
 class SiteRecorder:
@@ -57,8 +71,7 @@ class SiteRecorder:
             self._trace.bootstrapped(start.first_view)
         if settings.record:
             path = folder_of(settings) / f"{'witness' if start.is_witness else 'site'}-{start.site}{SUFFIX}"
-            self._recording = AppendFile(path, "recording", log, Rotation(), private=True)
-            self._recording.unwritten += FIRST_LINE, framed(start)
+            self._recording = _RecordingFile(path, start, log)
 
     def attach(self, linked: LinkedSite) -> None:
         """Take all further inputs of this site and its links, if they are needed."""

@@ -25,7 +25,8 @@ from vsync.protocols.lease import LeaseMachine
 from vsync.site import Site
 from vsync.site.linked_site import LinkedSite
 from vsync.symbol_table import SymbolTable
-from vsync.traces.decoding import decompressed, unreadable
+from vsync.traces.decoding import decompressed, is_cut, unreadable
+from vsync.traces.format import END_OF_LOG
 from vsync.types import Address, SiteView
 from vsync.wire.codec import decoding_hook
 from vsync.wire.link_format import HEADER_BYTES, fast_crc32
@@ -76,7 +77,8 @@ _encode_effects: Final = msgspec.msgpack.Encoder(
 class Start(msgspec.Struct, frozen=True, kw_only=True):
     """What a site is created from. ``first_view`` is that of its system, as far as the node knows.
 
-    A witness answers for a site that has ended. Its recording has only its steps.
+    A witness answers for a site that has ended. Its recording has only its steps. ``marks_end`` promises that the file
+    ends with ``end_entry``.
     """
 
     release: str
@@ -88,6 +90,7 @@ class Start(msgspec.Struct, frozen=True, kw_only=True):
     lease_ms: int
     clock: int
     is_witness: bool
+    marks_end: bool = False
 
 
 class Entry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -126,6 +129,11 @@ def framed(value: Start | Entry) -> bytes:
     """Return a value as it is written to the file."""
     data = _encode(value)
     return _PREFIX.pack(len(data), fast_crc32()(data)) + data
+
+
+def end_entry(start: Start) -> Entry:
+    """Return the end mark. It has the form of an input that changes nothing, so that earlier releases can read it."""
+    return Entry(start.clock, "trace.marked", (), {"site": start.site, "label": END_OF_LOG, "sites": []}, 0)
 
 
 def is_recording(path: Path) -> bool:
@@ -173,14 +181,18 @@ def _entries(path: Path, frames: Iterator[bytes]) -> Iterator[Entry]:
 def _frames(path: Path) -> Iterator[bytes]:
     try:
         with path.open("rb") as plain:
-            file = decompressed(plain, str(path))
+            file = decompressed(plain, str(path), may_be_cut=True)
             if (first := file.readline(len(FIRST_LINE))) != FIRST_LINE:
+                if FIRST_LINE.startswith(first):
+                    raise CutOff(f"{path} is cut off in its first line: leave it out")
                 advice = "use the release that wrote it, and " if first.startswith(MAGIC) else ""
                 raise InputError(
                     f"{path} is not a recording of version {VERSION}: {advice}copy it unchanged, as binary"
                 )
             for number in count():
                 if not (prefix := file.read(_PREFIX.size)):
+                    if is_cut(file):
+                        raise CutOff(f"{path} is cut off in its compressed data, before input {number}")
                     return
                 length, checksum = _PREFIX.unpack(prefix) if len(prefix) == _PREFIX.size else (1, 0)
                 if length > FRAME_BYTES_MAX:

@@ -17,8 +17,9 @@ from vsync.errors import InputError
 from vsync.messages import Payload
 from vsync.node.site.arrivals import Arrivals
 from vsync.node.site.recorder import SiteTrace
-from vsync.node.site.recording_format import OUTGOING, RAISED, CutOff, Entry, checksum_of, new_site, read
+from vsync.node.site.recording_format import OUTGOING, RAISED, CutOff, Entry, checksum_of, end_entry, new_site, read
 from vsync.protocols.lease import LeaseMachine
+from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import GAP
 from vsync.types import Address
 
@@ -60,8 +61,9 @@ class SiteReplay(SiteTrace):
         self._arrivals = Arrivals()
         self._arrivals.watch(self.linked.site)
         self.cut_off = ""
+        self._has_end_mark = False
         self.next = self._read()
-        if not self.next and not self.cut_off:
+        if not self.next and not self.cut_off and not self._has_end_mark:
             self.cut_off = f"{path} is cut off before its first input"
         self._number = 0
         self._with_actions = with_actions
@@ -99,6 +101,15 @@ class SiteReplay(SiteTrace):
         """Return the processes of the site whose end is not recorded so far."""
         return [str(process) for process in self.linked.site.processes if process not in self._ended]
 
+    def early_end(self) -> EarlyEnd | None:
+        """Return how the recording falls short; None if it is whole, or has not been replayed to its end."""
+        lacks_its_mark = self.start.marks_end and not self._has_end_mark and not self.next
+        if not (self.cut_off or lacks_its_mark):
+            return None
+        running = tuple(self.running_processes())
+        site = str(self.start.site)
+        return EarlyEnd(log=str(self.path), processes=running, site=site, lost=self.cut_off, clock=self.clock)
+
     def has_sent(self, datagram: bytes) -> bool:
         """Whether the site has come far enough to send this datagram."""
         link, number, acknowledged = _progress(datagram)
@@ -123,7 +134,11 @@ class SiteReplay(SiteTrace):
 
     def _read(self) -> Entry | None:
         try:
-            return next(self._entries, None)
+            entry = next(self._entries, None)
+            if entry and entry.name == "trace.marked" and entry == end_entry(self.start):
+                self._has_end_mark = True
+                entry = next(self._entries, None)
+            return entry
         except CutOff as problem:
             self.cut_off = str(problem)
             return None

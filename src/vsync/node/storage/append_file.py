@@ -1,7 +1,8 @@
 """An append-only file for traces, recordings and journals.
 
 If a write fails, the error is logged and recording stops. The file then ends one byte after its last whole entry, so
-that no reader takes it for complete.
+that no reader takes it for complete. A file that is closed in order gets an end mark, and a full part gets a mark that
+another one follows (``vsync.traces.ends``).
 
 Each start gets a number of its own, and with rotation its file continues in parts: ``n1.jsonl``, ``n1.part2.jsonl``,
 and after a restart ``n1.2.jsonl``, ``n1.2.part2.jsonl``. Several processes may share the name ``n1.jsonl``.
@@ -70,10 +71,15 @@ class AppendFile:
         self._file: BinaryIO | None = None
         self._head = b""
         self._written = 0
+        self._is_full = False
 
     def continuation(self) -> bytes:
         """Return what a further part begins with."""
         raise NotImplementedError
+
+    def last_entry(self, *, is_continued: bool) -> bytes:
+        """Return the mark with which the file or a part ends, if its format has one."""
+        return b""
 
     def write(self) -> None:
         """Pass the ``unwritten`` data to the operating system. It goes into one part."""
@@ -83,27 +89,38 @@ class AppendFile:
         if self._has_ended:
             return
         try:
+            # A full part is closed only now that there is more to write. If its mark were written at once, a node that
+            # is killed while it is idle would seem to have lost a part.
+            if self._file and self._is_full:
+                _append(self._file, [self.last_entry(is_continued=True)])
+                self._file.close()
+                self._file, self._is_full = None, False
             if self._file is None:
                 self._file, self._written = self._next_file(), -len(self._head)
                 entries.insert(0, self._head)
                 self._remove_oldest()
             self._written += _append(self._file, entries)
             if 0 < self._rotation.bytes_max <= self._written:
-                self._file.close()
-                self._file, self.part = None, self.part + 1
+                self._is_full, self.part = True, self.part + 1
                 self._head = self.continuation()
         except OSError as error:
-            self._has_ended = True
-            self._log.error(
-                f"cannot write the {self._what}; continuing without it", file=self._path, reason=error.strerror
-            )
+            self._give_up(error)
 
     def close(self) -> None:
-        """Write the remaining data, and close the file."""
+        """Write the remaining data and the end mark, and close the file."""
         self.write()
+        if self._file and not self._has_ended:  # after a failed write, the mark would claim that nothing is missing
+            try:
+                _append(self._file, [self.last_entry(is_continued=False)])
+            except OSError as error:
+                self._give_up(error)
         self._has_ended = True
         if self._file:
             self._file.close()
+
+    def _give_up(self, error: OSError) -> None:
+        self._has_ended = True
+        self._log.error(f"cannot write the {self._what}; continuing without it", file=self._path, reason=error.strerror)
 
     def _next_file(self) -> BinaryIO:
         if self._first:

@@ -3,6 +3,9 @@
 An operation is recorded twice: before it starts and after it ends. The order of these records is the real-time order
 that the checkers use. It is exact even where clocks are not: many events of a simulation have the same virtual time,
 and processes that share a file append to it one after the other. Times are kept for reports.
+
+So a file that ends early is still a correct history: the operations that it leaves open have an unknown outcome. Each
+writer promises an end mark all the same, so that a report can say that the run may have been longer.
 """
 
 from __future__ import annotations
@@ -24,7 +27,7 @@ from msgspec.structs import replace
 import vsync
 from vsync.errors import InputError
 from vsync.testing.histories.values import as_json, from_types, hashable, is_json, recorded, shorten, with_types
-from vsync.traces.decoding import unreadable
+from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
 
 FORMAT: Final = "vsync-history"
@@ -116,9 +119,13 @@ class Operation:
         return f"{call} {ending}" if math.isnan(self.start) else f"{call} {ending} [{times}]"  # a log has no times
 
 
-class _Header(msgspec.Struct, tag_field="event", tag="open"):
+class _Header(msgspec.Struct, tag_field="event", tag="open", omit_defaults=True):
+    """A writer's first record, or with `closes` its end mark. Earlier releases would refuse another kind of record."""
+
     format: str
     version: int
+    marks_end: bool = False
+    closes: bool = False
 
 
 class _Invoke(msgspec.Struct, tag_field="event", tag="invoke", omit_defaults=True):
@@ -163,6 +170,7 @@ class History:
         self._pid = os.getpid()
         self._cut_lines: list[int] = []
         self._line_numbers: list[int] = []
+        self._missing_end_marks = 0
         if not is_new:
             self._announce()
 
@@ -170,6 +178,11 @@ class History:
     def cut_lines(self) -> tuple[int, ...]:
         """The numbers of the lines that ``load`` skipped, because they were cut short."""
         return tuple(self._cut_lines)
+
+    @property
+    def ends_early(self) -> bool:
+        """Whether a writer of the file that ``load`` has read did not close it, so later records may be missing."""
+        return self._missing_end_marks > 0
 
     def line_of(self, operation: Operation) -> int:
         """Return the number of the line at which an operation starts, in the file that ``load`` has read."""
@@ -226,9 +239,11 @@ class History:
             return f"{self._writer}.{self._names}" if self._writer else str(self._names)
 
     def close(self) -> None:
-        """Close the file, if there is one."""
-        if self._file:
-            self._file.close()
+        """Write the end mark and close the file, if there is one."""
+        if self._file and not self._file.closed:
+            with _RECORDING, self._file:
+                if self._pid == os.getpid():  # a forked process that has recorded nothing must not speak for its parent
+                    self._write(_Header(FORMAT, VERSION, closes=True))
 
     @classmethod
     def load(cls, path: str | Path) -> History:
@@ -259,6 +274,7 @@ class History:
                     found = f"{path} has the format {record.format}, version {record.version}"
                     raise InputError(f"{found}, but this release reads {FORMAT}, version {VERSION}: upgrade vsync")
                 has_header = True
+                history._missing_end_marks += record.marks_end - record.closes
             elif not has_header:
                 break
             elif isinstance(record, _Invoke):
@@ -286,7 +302,7 @@ class History:
 
     def _announce(self) -> None:
         if self._file:
-            self._write(_Header(FORMAT, VERSION))
+            self._write(_Header(FORMAT, VERSION, marks_end=True))
             self._writer = self._file.tell()  # no other process has its header at this place
 
     def _follow_fork(self) -> None:
@@ -336,9 +352,13 @@ class History:
 
 def _lines_of(path: str | Path) -> Iterator[bytes]:
     """Yield the lines of a file, which may be compressed, without their line breaks."""
-    with opened(path) as file:
+    with opened(path, may_be_cut=True) as file:
         try:
-            yield from (line.removeprefix(MARK).strip() for line in limited_lines(file, str(path)))
+            last = b""
+            for line in limited_lines(file, str(path)):
+                yield (last := line.removeprefix(MARK).strip())
+            if is_cut(file) and not _is_cut_short(last):
+                yield b"{"  # the data stops between two records, so the next one counts as cut short
         except unreadable() as problem:
             raise InputError(f"{path}: cannot read the history: {problem}") from problem
 
@@ -347,7 +367,7 @@ def _create(path: Path) -> bool:
     """Create the file with its first line, unless it exists. Of several processes, exactly one does."""
     with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
         draft = Path(scratch, path.name)
-        draft.write_bytes(msgspec.json.encode(_Header(FORMAT, VERSION)))
+        draft.write_bytes(msgspec.json.encode(_Header(FORMAT, VERSION, marks_end=True)))
         try:
             path.hardlink_to(draft)
         except OSError:  # it exists, or the file system has no links: appending a header serves as well

@@ -1,0 +1,101 @@
+"""The one verdict on a trace. The exit code and the headline of `vsync check`, and `CheckResult.holds`, come from here.
+
+A trace holds if nothing is violated, nothing is left open, and at least one guarantee was exercised.
+"""
+
+from typing import Final, NamedTuple
+
+from vsync.check.results import NOT_REQUESTED, CheckResult, Status
+from vsync.check.unused import undecided_because, unexcused
+from vsync.traces.format import Delivered, Installed, Multicasted
+
+HOLDS: Final = 0
+VIOLATED: Final = 1
+NOT_CHECKED: Final = 2
+VIOLATIONS_MAX: Final = 3
+"""The maximum number of violations that are named in a verdict, or explained below it."""
+
+
+class Verdict(NamedTuple):
+    """A verdict as an exit code, and in words."""
+
+    code: int
+    words: str
+
+
+class TlcOpinion(NamedTuple):
+    """What TLC adds with `--spec`.
+
+    Attributes:
+        has_failed: Whether it could not check the trace.
+        rejection: The protocol step that it rejects, if any.
+        disagreement: How it differs from the trace checker, if it does.
+        steps: How many protocol steps it has checked.
+    """
+
+    has_failed: bool = False
+    rejection: str = ""
+    disagreement: str = ""
+    steps: int = 0
+
+
+WITHOUT_TLC: Final = TlcOpinion()
+
+
+def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> Verdict:
+    """Returns the verdict on a trace. The first of the conditions below that applies decides it."""
+    remark = ""
+    if tlc.has_failed:
+        remark = "; not checked by TLC"
+    elif tlc.disagreement:
+        remark = f"; {tlc.disagreement}"
+    if violations := result.violations:
+        names = [*dict.fromkeys(violation.guarantee for violation in violations)]
+        more = f" and {len(names) - VIOLATIONS_MAX} more" if len(names) > VIOLATIONS_MAX else ""
+        return Verdict(VIOLATED, f"violated: {', '.join(names[:VIOLATIONS_MAX])}{more}{remark}")
+    if (tlc.rejection or tlc.disagreement) and not tlc.has_failed:
+        return Verdict(VIOLATED, f"violated: {tlc.rejection or tlc.disagreement}")
+    if conflicts := result.conflicts:
+        names = [*dict.fromkeys(conflict.guarantee for conflict in conflicts)]
+        return Verdict(NOT_CHECKED, f"undecided: {', '.join(names)}{remark}")
+    if unmet := unmet_requirements(result):
+        reasons = "; ".join(f"{name} is required, but {why}" for name, why in unmet.items())
+        return Verdict(NOT_CHECKED, f"not checked: {reasons}")
+    if kind := missing_event(result):
+        return Verdict(NOT_CHECKED, f"not checked: there is no event named {kind}{remark}")
+    if not result.with_status(Status.HELD) and not tlc.steps:
+        return Verdict(NOT_CHECKED, f"not checked: the trace exercises no guarantee{remark}")
+    if unused := unexcused(result.unused, result.allowed):
+        return Verdict(NOT_CHECKED, f"undecided: {undecided_because(unused)}{remark}")
+    if tlc.has_failed:
+        return Verdict(NOT_CHECKED, f"undecided: {_tally(result)}{remark}")
+    return Verdict(HOLDS, f"holds: {_tally(result)}")
+
+
+def unmet_requirements(result: CheckResult) -> dict[str, str]:
+    """Returns the guarantees that are required but were not checked, each with the reason."""
+    required = [finding for finding in result.findings if finding.guarantee in result.required]
+    checked = {finding.guarantee for finding in required if finding.status is not Status.NOT_CHECKED}
+    return {finding.guarantee: finding.reason for finding in required if finding.guarantee not in checked}
+
+
+def missing_event(result: CheckResult) -> str:
+    """Returns an essential kind of event that a trace lacks while it has unknown kinds, which may be misnamed ones."""
+    if not result.unknown:
+        return ""
+    counts = result.counts
+    kinds = {Installed.kind: counts.views, Multicasted.kind: counts.multicasts, Delivered.kind: counts.deliveries}
+    if not counts.multicasts and not counts.deliveries:
+        kinds = {Installed.kind: counts.views}  # a log of views alone is valid
+    return next((kind for kind, count in kinds.items() if not count), "")
+
+
+def _tally(result: CheckResult) -> str:
+    """Says how many guarantees held, and how many of the requested ones were checked in no group."""
+    held = len(result.with_status(Status.HELD))
+    requested = {finding.guarantee for finding in result.findings if finding.reason != NOT_REQUESTED}
+    checked = {finding.guarantee for finding in result.findings if finding.status is not Status.NOT_CHECKED}
+    words = "1 guarantee held" if held == 1 else f"{held} guarantees held"
+    if unchecked := len(requested - checked):
+        words += f", {unchecked} not checked"
+    return words

@@ -1,0 +1,311 @@
+"""One rule for a log that ends early: what is missing violates nothing, and what is known to be lost is undecided."""
+
+import asyncio
+import gzip
+import json
+import os
+import shutil
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from support.cut_logs import chatter, checked, cut, evidence, planted
+from support.short_logs import trace
+from vsync.check import check_file
+from vsync.check.results import TlcCheckResult
+from vsync.errors import InputError
+from vsync.modelcheck.validation.agreement import SpecCheckResult
+from vsync.modelcheck.validation.protocol import ProtocolResult
+from vsync.testing import History, simulate
+from vsync.traces.recorder import Recorder
+
+CUTS = int(os.environ.get("VSYNC_CUTS", "8"))
+END = b'"end of log"'
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def run_of_nodes(folder: Path, **settings) -> dict[str, bytes]:
+    """Run three nodes, of which one crashes and returns. Return their traces; their recordings are in `folder`."""
+    logs = {}
+
+    async def crash_and_restart(cluster) -> None:
+        logs["folder"] = cluster._folder
+        await cluster.ready()
+        await asyncio.sleep(0.5)
+        cluster.crash(3)
+        await asyncio.sleep(1)
+        cluster.start(3)
+
+    def keep(_) -> None:
+        logs["files"] = {path.name: path.read_bytes() for path in sorted(logs["folder"].glob("*.jsonl"))}
+
+    simulate(chatter, seed=1, faults=crash_and_restart, seconds=4, record=folder, on_trace=keep, **settings)
+    return logs["files"]
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory) -> tuple[dict[str, bytes], Path]:
+    folder = tmp_path_factory.mktemp("recordings")
+    return run_of_nodes(folder), folder
+
+
+def killed(data: bytes) -> bytes:
+    """Return a trace as a kill would have left it: without the crashes at its end, and without its end mark."""
+    return b"".join(line for line in data.splitlines(keepends=True) if b'"crash"' not in line and END not in line)
+
+
+def save(logs: dict[str, bytes]) -> None:
+    for name, data in logs.items():
+        Path(name).write_bytes(data)
+
+
+# -- Traces of nodes
+
+
+@pytest.mark.slow
+def test_a_closed_run_holds_without_a_remark(run, tmp_path) -> None:
+    """The run that the other tests cut has every kind of multicast. Its end marks count as no events."""
+    result, text = checked(run[0], tmp_path), b"".join(run[0].values())
+    assert (result.holds, result.notes, result.ends_early) == (True, (), ())
+    assert all(word in text for word in (b'"cbcast"', b'"abcast"', b'"uniform"', b'"gbcast"', b'"to"', b'"leave"'))
+    assert result.counts.events == text.count(b'"event"') - len(run[0])
+
+
+@pytest.mark.slow
+def test_a_killed_cluster_passes_and_its_logs_are_named(vsync, run) -> None:
+    """Unless the user knows that they lack nothing."""
+    save({name: killed(data) if name == "1.jsonl" else data for name, data in run[0].items()})
+    assert vsync("check", ".") == 0
+    assert "1.jsonl has no end mark" in vsync.out
+    save({name: killed(data) for name, data in run[0].items()})
+    assert vsync("check", ".", "--json") == 0
+    assert vsync.json["files"][0]["judgement"]["ends_early"] == [*run[0]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rotate_bytes", [0, 6000])
+def test_a_correct_run_is_not_violated_wherever_its_logs_are_cut(run, tmp_path, rotate_bytes) -> None:
+    """Each log, and each part, is cut at a byte of its own."""
+    logs = run_of_nodes(tmp_path, rotate_bytes=rotate_bytes, rotate_files=0) if rotate_bytes else run[0]
+    for seed in range(CUTS):
+        chance = Random(seed)
+        result = checked({name: cut(data, chance) for name, data in logs.items()}, tmp_path)
+        assert not result.violations, seed
+        assert result.ends_early
+
+
+@pytest.mark.slow
+def test_a_violation_before_the_cuts_is_still_found(run, tmp_path) -> None:
+    """The logs are cut anywhere after the events that show it."""
+    found = set()
+    for seed in range(CUTS):
+        chance = Random(seed)
+        logs = planted(run[0], chance)
+        if (whole := checked(logs, tmp_path)).violations:
+            sizes = evidence(logs, whole)
+            result = checked({name: cut(data, chance, sizes[name]) for name, data in logs.items()}, tmp_path)
+            assert result.violations, (seed, whole.violations[0])
+            found.add(whole.violations[0].guarantee)
+    assert len(found) >= 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("lose", "phrase"),
+    [
+        (lambda data: killed(data)[:-9], "the last line of 2.jsonl is cut off"),
+        (lambda data: gzip.compress(data)[:-300], "the compressed data of 2.jsonl is cut off"),
+        (lambda data: data.replace(END, b'"continued in the next part"'), "the next part of 2.jsonl is missing"),
+    ],
+)
+def test_a_known_loss_is_undecided_unless_allowed(vsync, run, lose, phrase) -> None:
+    """The merged trace gets the same verdict, from the command and from Python."""
+    save({**run[0], "2.jsonl": lose(run[0]["2.jsonl"])})
+    assert vsync("check", "--merge", *run[0], "-o", "all", "--complete") == 2
+    assert phrase in " ".join(vsync.out.split())
+    assert check_file("all").unused == {"cut-off": phrase}
+    assert check_file("all", allow=["cut-off"]).holds
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [0, 20])
+def test_a_log_that_is_cut_in_its_header_still_belongs_to_its_run(vsync, run, size) -> None:
+    """So the messages of its clients, which are in no view, do not look invented."""
+    save({**run[0], "2.jsonl": run[0]["2.jsonl"][:size]})
+    assert vsync("check", ".", "--allow", "cut-off", "--allow", "missing-logs") == 0
+    assert "2.jsonl is cut off in its header" in " ".join(vsync.out.split())
+
+
+def test_a_process_that_was_killed_before_its_first_event_is_no_missing_log(tmp_path) -> None:
+    """But one of a node that has no log at all is."""
+    view = {"event": "install", "process": "1.1.1", "view": {"id": 1, "members": ["1.1.1", "2.1.1"]}}
+
+    def log(site: str, *events) -> bytes:
+        header = {"format": "vsync-trace", "version": 1, "marks_end": True, "configuration": {"site": site}}
+        return "".join(json.dumps(line) + "\n" for line in (header, *events)).encode()
+
+    assert checked({"a": log("1.1", view), "b": log("2.1")}, tmp_path).holds
+    assert [*checked({"a": log("1.1", view), "b": log("3.1")}, tmp_path).unused] == ["missing-logs"]
+
+
+def test_a_step_that_tlc_rejects_after_the_end_of_another_log_is_undecided(vsync, monkeypatch) -> None:
+    """It may receive a packet whose sending is missing. A step before that end cannot."""
+    for name, clocks in ("a", [1, 4]), ("b", [3, 5]):
+        steps = [{"action": "Flush!Forward", "site": name, "clock": clock} for clock in clocks]
+        Path(trace(f"{name} 1:ab", name, marks_end=True)).write_text(
+            Path(name).read_text() + "".join(json.dumps(step) + "\n" for step in steps)
+        )
+    for line, options, code in (7, [], 1), (8, [], 2), (8, ["--complete"], 1):
+        rejected = ProtocolResult(accepted=False, module="Flush", steps=1, line=line, reason="it is not enabled")
+        verdict = SpecCheckResult(service=TlcCheckResult(first_events={}), protocol=rejected)
+        monkeypatch.setattr("vsync.cli.traces.check.check_by_spec", lambda *_, given=verdict, **__: [given])
+        assert vsync("check", "--merge", "--spec", "a", "b", *options) == code
+
+
+# -- Logs of other systems
+
+
+UNSENT = "p 1:pq !a a b | q 1:pq a"
+
+
+def test_other_logs_keep_their_verdict_until_they_are_declared_cut(vsync) -> None:
+    """A promise without its mark says the same as the option, and --complete overrules it."""
+    assert vsync("check", trace(UNSENT)) == 1
+    for command in "check", "explain", "show":
+        assert vsync(command, "t.jsonl", "--ends-early") == 0
+    assert check_file("t.jsonl", ends_early=True).holds
+    assert check_file(trace(UNSENT, marks_end=True)).holds
+    assert not check_file("t.jsonl", complete=True).accepted
+    with pytest.raises(InputError, match="cannot both"):
+        check_file("t.jsonl", complete=True, ends_early=True)
+
+
+def test_a_recorder_marks_its_end_when_it_is_closed_or_its_process_fails() -> None:
+    """Until then, a missing multicast may be yet to come."""
+    for name, end in ("closed", Recorder.close), ("failed", Recorder.crash):
+        with Recorder(name, "p") as log:
+            log.multicast("a")
+            log.deliver("b", "p")
+            assert check_file(name).holds
+            end(log)
+            assert [each.guarantee for each in check_file(name).violations] == ["DeliveryIntegrity"]
+        assert Path(name).read_bytes().count(END) == 1
+
+
+def test_a_merged_trace_marks_its_end_too(vsync) -> None:
+    """It has one log after the other, so a cut removes multicasts whose deliveries stay."""
+    assert vsync("check", "--merge", trace("p 1:pq !a a b", "p"), trace("q 1:pq !b", "q"), "-o", "all") == 0
+    assert not check_file("all").ends_early
+    Path("all").write_bytes(b"".join(Path("all").read_bytes().splitlines(keepends=True)[:-2]))
+    assert check_file("all").holds
+
+
+@pytest.mark.parametrize(
+    ("logs", "header", "verdict"),
+    [
+        # A reply to p alone, whose multicast comes after a gap.
+        ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr gap !m>p", {}, "holds"),
+        ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr gap !m", {}, "violated: VirtualSynchrony"),
+        # Nothing says to whom m was addressed.
+        ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq | r 1:pqr", {}, "undecided: VirtualSynchrony"),
+        ("p 1:pqr !a a m 2:pq | q 1:pqr a 2:pq", {"marks_end": False}, "violated: VirtualSynchrony"),
+        ("p 1:pqr !a>p a m 2:pq | q 1:pqr 2:pq", {"marks_end": False}, "undecided: VirtualSynchrony"),
+        ("p 1:pqr !a a m 2:pq | q 1:pqr 2:pq | r 1:pqr", {}, "violated: VirtualSynchrony"),
+        ("p 1:pqr m 2:pq | q 1:pqr 2:pq | r 1:pqr", {}, "violated: VirtualSynchrony"),  # it records no multicasts
+        # The system may deliver m in a later view, and p may have done so after its log ends.
+        ("p 1:p !a a !m 2:p", {"without": ["SendingViewDelivery"]}, "holds"),
+        ("p 1:p !a a !m 2:p x", {"without": ["SendingViewDelivery"]}, "violated: Atomicity"),
+        ("p 1:p !a a !m 2:p", {}, "violated: Atomicity"),
+        ("p 1:pq !a a !m 2:pq x | q 1:pq a 2:pq", {"profile": "same-view", "promises": ["Atomicity"]}, "holds"),
+        # The log of q does not begin late, although it begins with a message without a multicast.
+        ("p !z>p | q 2:pq m !a a", {}, "holds"),
+    ],
+)
+def test_what_the_missing_end_may_explain(logs, header, verdict) -> None:
+    """Nothing is violated that some continuation of the logs would make legal, and everything else is."""
+    result = check_file(trace(logs, **{"marks_end": True, **header}), allow=["gaps"] * ("gap" in logs))
+    assert result.verdict.startswith(verdict)
+
+
+def test_a_custom_guarantee_sees_no_effect_without_its_cause() -> None:
+    """It does see what is independent of the missing multicast."""
+    Path("causes.py").write_text(
+        "def known(events):\n"
+        "    sent = {each.message for each in events if each.kind == 'multicast'}\n"
+        "    for each in events:\n"
+        "        if each.kind == 'deliver' and (each.message not in sent or each.message == 'bad'):\n"
+        "            yield 'it is unknown', each\n"
+    )
+    logs = "p m !a | q a | r !b b"
+    assert not check_file(trace(logs), ["causes:known"]).accepted
+    assert check_file(trace(logs), ["causes:known"], ends_early=True).holds
+    assert not check_file(trace(f"{logs} !bad bad"), ["causes:known"], ends_early=True).accepted
+
+
+# -- Recordings and histories
+
+
+@pytest.mark.slow
+def test_recordings_may_be_cut_anywhere(vsync, run) -> None:
+    """The replay does not depart, and neither it nor its trace passes for whole."""
+    for seed in range(CUTS // 4):
+        chance = Random(seed)
+        for path in run[1].glob("*.recording"):
+            Path(path.name).write_bytes(cut(path.read_bytes(), chance, kept=1000))
+        assert vsync("replay", ".", "--allow", "cut-off", "-o", "derived", "--json") == 0, seed
+        assert vsync.json["ends_early"]
+        result = check_file("derived")
+        assert result.accepted, seed
+        assert not result.holds
+
+
+@pytest.mark.slow
+def test_the_recording_of_a_killed_node_passes_and_is_named(vsync, run) -> None:
+    """It lacks only its end mark."""
+    path = Path(shutil.copy(run[1] / "site-3.1.recording", "."))
+    assert vsync("replay", path) == 0
+    assert "end mark" not in vsync.out
+    data = path.read_bytes()
+    path.write_bytes(data[: data.rindex(b"trace.marked") - 19])  # the length, the CRC, the array and the clock
+    assert vsync("replay", path) == 0
+    assert "site-3.1.recording has no end mark" in vsync.out
+
+
+def concurrent_history(path: str, *, is_stale: bool) -> tuple[bytes, int]:
+    """Return the history of two writers of a register, and how many bytes it has up to a read that may be stale."""
+    one, two = History(path), History(path)
+    for value in range(1, 20):
+        write = one.invoke("a", "write", value)
+        two.record("b", "read", result=value)
+        write.ok()
+        if value == 5:
+            two.record("b", "read", result=value - is_stale)
+            size = Path(path).stat().st_size
+    one.close()
+    assert History.load(path).ends_early
+    two.close()
+    two.close()
+    assert not History.load(path).ends_early
+    return Path(path).read_bytes(), size
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_stale", [False, True])
+def test_a_history_may_be_cut_anywhere(vsync, is_stale) -> None:
+    """Between two records it passes, and within one it is undecided. A stale read before the cut is found."""
+    data, size = concurrent_history("whole", is_stale=is_stale)
+    for seed in range(CUTS):
+        Path("cut").write_bytes(part := cut(data[:-1], Random(seed), kept=size))
+        is_between_records = data.startswith(part) and b"\n" in data[len(part) - 1 : len(part) + 1]
+        code = vsync("check", "--model", "register", "cut")
+        if is_stale:
+            assert code == 1, seed
+        else:
+            assert code == (0 if is_between_records else 2), seed
+            assert vsync("check", "--model", "register", "cut", "--allow", "cut-off") == 0
+        assert "cut has no end mark" in vsync.out

@@ -1,0 +1,76 @@
+"""The command and Python give one verdict, and choosing guarantees does not change it."""
+
+from pathlib import Path
+
+import pytest
+
+from support.short_logs import CASES, CROSSED, HEARSAY, trace
+from vsync.check import Status, check_file
+from vsync.check.guarantees import GUARANTEES
+from vsync.errors import InputError
+
+LATE = "p 1:pq !m 2:pq m | q 1:pq 2:pq m"
+FAILED = (Status.VIOLATED, Status.FOLLOWS)
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("logs", "more", "options", "code"),
+    [
+        ("p 1:p", "", {}, 0),
+        ("p", "", {}, 2),
+        (HEARSAY, "", {}, 1),
+        (CROSSED, "", {}, 2),
+        ("p 1:pq", "", {}, 2),
+        ("p 1:pq", "", {"allow": "missing-logs"}, 0),
+        ("p 1:pq", "{", {"allow": "missing-logs"}, 2),
+        ("p 1:p", "{", {"allow": "cut-off"}, 0),
+        ("p 1:p", "", {"require": "FIFO"}, 2),
+        ("p 1:p !a !b a b", "", {"require": "FIFO"}, 0),
+        ("p !a a", '{"event":"view","process":"p"}\n', {"allow": "unknown-events"}, 2),
+    ],
+)
+def test_holds_means_exit_code_0(vsync, logs, more, options, code) -> None:
+    """The words are the same, too."""
+    path = Path(trace(logs))
+    path.write_text(path.read_text() + more)
+    result = check_file(path, **options)
+    assert vsync("check", path, *(f"--{name}={value}" for name, value in options.items())) == code
+    assert result.holds == (code == 0)
+    assert result.verdict in " ".join(vsync.out.split())
+
+
+def test_an_unknown_cause_is_refused() -> None:
+    """It would silently allow nothing."""
+    with pytest.raises(InputError, match="unknown cause 'gap'"):
+        check_file(trace("p 1:p"), allow=["gap"])
+
+
+def test_a_late_message_breaks_atomicity_unless_the_system_may_deliver_late() -> None:
+    """Not asking for SendingViewDelivery differs from not promising it."""
+    assert check_file(trace(LATE), ["Atomicity"]).verdict == "violated: Atomicity"
+    assert check_file(trace(LATE), ["Atomicity"], without=["SendingViewDelivery"]).holds
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("logs", "header"),
+    [
+        *(case[:2] for case in CASES if case[2]),
+        (LATE, {}),
+        (f"{CROSSED} a", {}),  # a violation, and a conflict
+        ("p 1:pqr !a a a 2:pqr | q 1:pqr gap 2:pqr | r 1:pqr 2:pqr", {}),  # a violation, and another before the gap
+    ],
+)
+def test_a_guarantee_alone_has_the_verdict_that_it_has_among_all(logs, header) -> None:
+    """What held holds, and what is broken is violated."""
+    among_all = check_file(trace(logs, **header))
+    for name in GUARANTEES:
+        if any(name in among_all.with_status(status) for status in FAILED):
+            assert not check_file("t.jsonl", [name]).accepted, name
+        elif name in among_all.with_status(Status.HELD):
+            assert check_file("t.jsonl", [name], allow=["gaps", "missing-logs"]).holds, name
