@@ -137,6 +137,7 @@ nav:
   - Testing:
       - guides/checking-traces.md
       - guides/other-systems.md
+      - guides/jepsen.md
       - guides/conformance.md
       - guides/protocol-simulator.md
       - guides/simulation.md
@@ -180,6 +181,7 @@ nav:
       - reference/trace-format.md
       - reference/pattern-format.md
       - reference/scenario-format.md
+      - reference/jepsen.md
       - reference/conform-protocol.md
       - reference/conform-log.md
       - reference/daemon-protocol.md

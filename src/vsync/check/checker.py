@@ -37,6 +37,7 @@ from vsync.check.results import (
     with_conflicts,
 )
 from vsync.check.survivors.observed import conflicts_after
+from vsync.errors import InputError
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,
@@ -93,7 +94,10 @@ def check_file(
         InputError: If the file is not a valid trace, or a guarantee, a cause or the profile is unknown.
     """
     from vsync.check.file_check import FileCheck
+    from vsync.traces.jepsen_store import is_of_jepsen
 
+    if is_of_jepsen(Path(path)):
+        raise InputError(f"{path} has client histories of Jepsen, not a trace: use vsync.testing.check_jepsen")
     required = _names(require)
     options = CheckOptions(
         guarantees=None if guarantees is None else (*guarantees, *required),

@@ -6,6 +6,7 @@
 - ``nodes_machine.NodesMachine`` is a Hypothesis state machine of faults, to which you add calls and invariants.
 - ``replay`` runs the application again on the journal of a real node.
 - ``History`` records what clients asked and were told; ``check_linearizable`` and the other checkers check it.
+- ``check_jepsen`` checks the histories that Jepsen and Maelstrom write.
 
 Every simulated run is also checked against the guarantees of virtual synchrony. docs/guides/simulation.md is the
 manual. The submodules are internal, except ``nodes_machine`` and ``callbacks``.
@@ -84,6 +85,7 @@ __all__ = [
     "Verdict",
     "block",
     "check_durable",
+    "check_jepsen",
     "check_linearizable",
     "check_mutual_exclusion",
     "check_order",
@@ -96,6 +98,7 @@ __all__ = [
 
 if TYPE_CHECKING:
     from vsync.testing.cluster import Cluster, Faults, Part
+    from vsync.testing.histories.jepsen.checking import check_jepsen
     from vsync.testing.journals import Diverged, replay
     from vsync.testing.searching import search
     from vsync.testing.simulation import Simulated, crashes, simulate
@@ -107,6 +110,8 @@ else:  # loading the node and the tools takes longer than checking most historie
     _LISTED = tuple(__all__)  # before vsync.compat adds the old names
 
     def __getattr__(name: str) -> object:
+        if name == "check_jepsen":
+            return import_module(f"{__name__}.histories.jepsen.checking").check_jepsen
         if name in _MODULES:
             return import_module(f"{__name__}.{name}")
         for module in _MODULES if name in __all__ else ():

@@ -14,6 +14,7 @@ Writing:
 From files to lines:
 
 - `files` opens files and pipes, limits the length of lines, and recognizes misspelt event names.
+- `jepsen_store` recognizes the output of Jepsen, and finds the client histories in its folders.
 - `decoding` decompresses a stream and converts UTF-16; `json_lines` parses it, and tolerates a truncated last line.
 - `ends` says whether a log is whole, ends early, or has lost events.
 - `joined` combines the log files of several nodes into one trace, and `rotated` puts the parts of a node's rotated

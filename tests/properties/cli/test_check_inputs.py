@@ -12,7 +12,7 @@ import pytest
 from support.command_line import HEADER, CommandLine, written
 from vsync.check import check_file
 from vsync.testing import History
-from vsync.testing.histories.jepsen import read_jepsen
+from vsync.testing.histories.jepsen.operations import read_jepsen
 from vsync.testing.histories.values import same
 
 
@@ -131,7 +131,7 @@ def test_edn_values_differ_by_type(tmp_path: Path) -> None:
     """Each equals itself and no other, while the order in sets and maps does not matter."""
     text = "".join(READ % each for each in (*EDN_VALUES, "#{1 2 true}", "{:a 1 :b 2}", '"😀"'))
     again = text.replace("1 2 true", "true 2 1").replace(":a 1 :b 2", ":b 2, #_0 :a 1").replace("😀", r"\ud83d\ude00")
-    ones, others = (read_jepsen(written(tmp_path / "history.edn", each)) for each in (text, again))
+    ones, others = (read_jepsen(written(tmp_path / "history.edn", each)).lines for each in (text, again))
     assert [[same(a.result, b.result) for a in ones] for b in others] == [[a is b for a in ones] for b in ones]
 
 
@@ -141,14 +141,15 @@ def test_edn_values_differ_by_type(tmp_path: Path) -> None:
         (READ % "1 :value 2", "line 2: a map has :value twice"),
         (READ % "{[1] 1 [1] 2}", "line 2: a map has [1] twice"),
         (READ % "#{1 1}", "line 2: a set has 1 twice"),
-        (READ % "[007]", "line 2: '007]}' is not a number"),
-        (READ % "~", "line 2: '~}"),
+        (READ % "[007]", "line 2: '007' is not a number"),
+        (READ % "~", "line 2: '~' is not EDN"),
         (READ % ("[" * 500), "nested more than 100 deep"),
         (READ % ("#_" * 500), "nested more than 100 deep"),
-        ((READ % 1)[:-2], "line 2: a bracket is not closed"),
+        (READ % "nil" + (READ % 1)[:-2], "line 4 is cut off"),
+        ((READ % 1)[:-2] + "\n" + READ % 1, "line 2: a bracket is not closed"),
         (READ.replace(" :value %s", ""), "line 2: the entry has no :value"),
         (READ % 1 + "5", "line 3: each entry must be a map"),
-        (READ % 1 + "{:process 2 :type :invoke :f :put :value 1}", "a register has no action 'put'"),
+        (READ % 1 + "{:process 2 :type :invoke :f :put :value 1}", "the workload register has no :put (line 3)"),
         ("0 :invoke :read nil\n0 :ok :read 1 234\n", "line 2: an operation must have"),
         ("0 :invoke :read nil\njepsen.util - 0 okay\n", "line 2: an operation must have"),
         ("hello\n", "no line such as"),
@@ -249,9 +250,10 @@ def test_lines_that_an_import_skips_leave_the_trace_undecided(vsync: CommandLine
         assert vsync("check", tmp_path / "a.jsonl") == code
 
 
-def test_a_history_of_jepsen_needs_a_model(vsync: CommandLine, tmp_path: Path) -> None:
+def test_a_history_of_jepsen_among_traces_needs_a_model(vsync: CommandLine, tmp_path: Path) -> None:
     """The remedy is the option, not a conversion to JSON."""
-    assert vsync("check", written(tmp_path / "h.edn", "{:process 0, :type :invoke, :f :read}\n"), "--json") == 2
+    history = written(tmp_path / "h.edn", "{:process 0, :type :invoke, :f :read}\n")
+    assert vsync("check", history, written(tmp_path / "a.jsonl", HEADER, install("a", "a")), "--json") == 2
     assert "--model" in vsync.json["files"][0]["error"]
 
 

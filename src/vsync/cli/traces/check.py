@@ -59,13 +59,15 @@ from vsync.modelcheck.validation.parts import parts_of, whole_of
 from vsync.traces.concatenated import parted
 from vsync.traces.files import is_file_or_broken_link, is_misnamed_trace, is_trace, opened, rereadable
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader, open_trace
+from vsync.traces.jepsen_store import histories_in, is_of_jepsen
 from vsync.traces.joined import JOINED, join
 from vsync.traces.rotated import part_of
 from vsync.traces.writer import whole_file, write_whole
 
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
-    "violations. A guarantee that a trace does not exercise is counted as not checked; --all lists these."
+    "violations. A guarantee that a trace does not exercise is counted as not checked; --all lists these. "
+    "The output of Jepsen and Maelstrom is recognized, and checked for what its workload promises."
 )
 EXAMPLES = (
     "vsync check logs/ --guarantee VirtualSynchrony",
@@ -86,7 +88,7 @@ TRACE_OPTIONS = ("--merge", "--guarantee", "--require", "--views", "--junit", "-
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add = parser.add_argument
-    add("file", nargs="+", metavar="FILE", help="a trace, a directory of traces, or - for stdin")
+    add("file", nargs="+", metavar="FILE", help="a trace, a directory of traces, a store folder, or - for stdin")
     add("--merge", action="store_true", help="check the files together, as the logs of one run")
     add("-o", "--output", metavar="FILE", help="with --merge: write the merged trace to this file")
     add("--all", action="store_true", help="list every guarantee with its verdict, and why any was not checked")
@@ -99,9 +101,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_check_options(parser)
     add("--require", action="append", metavar="NAME", help="exit with 0 only if this guarantee was checked")
     add_allow(parser, *CAUSES)
-    add("--model", metavar="NAME", help="check client histories of a register, counter, map, queue or lock")
-    add("--initial", metavar="JSON", help="with --model: the initial value of each key")
-    add("--budget", type=positive, metavar="N", help="with --model: the most steps of the search for a key")
+    add("--model", metavar="NAME", help="check client histories of a register, counter, set, map, queue, lock, ...")
+    add("--initial", metavar="JSON", help="for histories: the initial value of each key")
+    add("--budget", type=positive, metavar="N", help="for histories: the most steps of the search for a key")
     add("--views", action="store_true", help="list what happened in each view")
     add("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
     add("--spec", action="store_true", help="also check with TLC: protocol events, or a history (slower; needs Java)")
@@ -115,13 +117,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     options = check_options(arguments, arguments.guarantee, required)
     refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it applies only to TLC")
     refuse_alone(arguments, "--merge", ("--output",), why="otherwise each file is a separate trace")
-    refuse_alone(arguments, "--model", ("--initial", "--budget"), why="it applies only to client histories")
     refuse_beside(arguments, "--model", TRACE_OPTIONS, why="a client history is not a trace")
-    if arguments.model:
+    if arguments.model or all(is_of_jepsen(Path(word)) for word in arguments.file):
         from vsync.cli.traces.check_histories import check_histories
 
+        if given := [option for option in TRACE_OPTIONS if getattr(arguments, option.removeprefix("--"))]:
+            raise InputError(f"{given[0]} applies only to traces, and Jepsen writes client histories")
         with _open_files(arguments.file, of_histories=True) as files:
             return check_histories(files, arguments, terminal)
+    refuse_alone(arguments, "--model", ("--initial", "--budget"), why="it applies only to client histories")
     with _open_files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as directory:
         scratch = Path(directory)
         traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
@@ -208,8 +212,8 @@ def _open_files(words: Sequence[str], *, of_histories: bool = False) -> Iterator
 def _expand(word: str, of_histories: bool) -> list[Path]:
     """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
     path = Path(word)
-    if path.is_dir() and of_histories:  # they have no usual suffix
-        found = _matching(os.path.join(glob.escape(word), "**", "*"))
+    if path.is_dir() and of_histories:
+        found = histories_in(path)
         problem = "there are no files in this directory"
     elif path.is_dir():
         found = sorted(filter(is_trace, path.rglob("*")))

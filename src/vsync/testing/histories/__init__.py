@@ -15,7 +15,8 @@ operations that it names, or is undecided.
 - ``exclusion`` checks locks and semaphores: mutual exclusion, and increasing fencing tokens.
 - ``durability`` checks that nothing disappears that was acknowledged or read.
 - ``order`` checks the causal or total order of messages, as applications see it.
-- ``jepsen`` reads the operations of Jepsen's histories and logs, and ``edn`` their values.
+- ``jepsen`` reads what Jepsen and Maelstrom write, and checks their workloads.
+- ``report`` adds to a verdict what ``vsync check`` shows: the lines of the operations, and a minimal contradiction.
 - ``graph`` finds cycles in what must come before what, for the checkers that need it.
 
 An operation has three possible outcomes, not two. Suppose that a client writes 1 and times out, the write takes effect

@@ -10,16 +10,20 @@ linearization). The reduction adds one necessary operation at a time, and finds 
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Hashable, Iterable, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from vsync.testing.histories.history import Operation
 from vsync.testing.histories.models import MODELS, Model
 from vsync.testing.histories.projections import projected
 from vsync.testing.histories.values import hashable, same
 from vsync.testing.histories.verdict import Verdict, by_key
+
+_LOCK_CHAIN_DIVISOR: Final = 32
+"""With the default budget, the contradiction of a lock may have 31 operations."""
 
 
 def smallest_contradiction(
@@ -36,6 +40,12 @@ def smallest_contradiction(
     candidates.sort(key=lambda each: (each not in verdict.operations, abs(each.completed - stuck.completed)))
     test, needed = _Test(operations, model, budget), list[Operation]()
     try:
+        if model.step is MODELS["lock"].step:
+            # An optional acquire or release can put a lock into either state. So a contradiction is an unbroken chain
+            # of operations, perhaps back to the start, and proving each link necessary takes quadratic time.
+            del candidates[math.isqrt(budget) // _LOCK_CHAIN_DIVISOR :]
+            if not test.contradict(candidates):
+                return None
         while not test.contradict(needed):
             most = 1
             while most < len(candidates) and not test.contradict(needed + candidates[:most]):

@@ -1,0 +1,207 @@
+"""Checks a history for its workload, and explains where the verdict may differ from Jepsen's own."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.unused import CUT_OFF, UNKNOWN_EVENTS, undecided_because
+from vsync.errors import InputError
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.jepsen.operations import JepsenHistory, read_jepsen
+from vsync.testing.histories.jepsen.queues import as_dequeues
+from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting
+from vsync.testing.histories.jepsen.workloads import Workload, named_functions, no_workload, recognize, workload_named
+from vsync.testing.histories.linearizability import BUDGET, check_linearizable
+from vsync.testing.histories.report import MISFITS, Report, model_named, report_linearizability
+from vsync.testing.histories.verdict import Verdict
+from vsync.traces.decoding import unreadable
+from vsync.traces.jepsen_store import HISTORY_NAMES, Run, histories_in, run_of
+
+UNCHECKED: Final = "consistency"
+"""The property in the verdict on a file whose workload is not known."""
+
+
+@attrs.frozen(kw_only=True)
+class Request:
+    """What the user has asked for. The attributes are the arguments of ``check_jepsen``."""
+
+    model: str | None = None
+    initial: Any = None
+    budget: int = BUDGET
+    allow: Collection[str] = ()
+    ends_early: bool = False
+
+
+def check_jepsen(
+    path: Path | str,
+    model: str | None = None,
+    *,
+    initial: Any = None,
+    budget: int = BUDGET,
+    allow: Iterable[str] = (),
+    ends_early: bool = False,
+) -> Verdict:
+    """Check what Jepsen or Maelstrom has written, as ``vsync check`` does.
+
+    Args:
+        path: A history in EDN or JSON, a log, the folder of a run, or a folder with several runs.
+        model: The name of the workload. By default, it is recognized for each history.
+        initial: The initial value of each key.
+        budget: The most steps of the search for each key.
+        allow: The causes of unused input to accept: ``cut-off`` or ``unknown-events``.
+        ends_early: Whether the histories may lack their last operations, such as the final reads.
+
+    Returns:
+        The verdict on the first history that is violated, or else on the first that is undecided, or else on the last.
+        It is true exactly if the command would exit with 0. Its reason names the file, and says what was checked.
+
+    Raises:
+        InputError: The workload is unknown, or there is nothing at the path.
+    """
+    if model is not None:
+        workload_named(model)
+    path = Path(path)
+    files = histories_in(path) if path.is_dir() else [path]
+    if not files or not path.exists():
+        raise InputError(f"there is no history at {path}")
+    allowed = (allow,) if isinstance(allow, str) else tuple(allow)
+    request = Request(model=model, initial=initial, budget=budget, allow=allowed, ends_early=ends_early)
+    problems: tuple[type[Exception], ...] = (InputError, *unreadable())
+    verdicts = []
+    for file in files:
+        try:
+            report = report_jepsen(file, request)
+        except problems as error:
+            reason = str(error).removeprefix(f"{file}: ")
+            report = Report(verdict=Verdict(property=UNCHECKED, status="undecided", reason=reason))
+        headline = f"{file}: {report.verdict.reason}" if report.verdict.reason else str(file)
+        verdicts.append(attrs.evolve(report.verdict, reason="\n  ".join([headline, *report.notes])))
+    failures = sorted((each for each in verdicts if not each), key=lambda each: each.status != "violated")
+    return failures[0] if failures else verdicts[-1]
+
+
+def report_jepsen(path: Path, request: Request) -> Report:
+    """Check one history. Raises InputError, or an error of ``unreadable``, if it cannot be checked."""
+    if path.is_dir():
+        raise InputError(f"this run has none of {', '.join(HISTORY_NAMES)}, and vsync does not read binary histories")
+    run = run_of(path)
+    history = read_jepsen(path, has_keys=run.has_keys)
+    history.is_finished &= not request.ends_early
+    if not any(each.outcome == "ok" for each in history.lines):
+        cause = "" if history.is_finished else f": {history.cut_off or UNFINISHED}"
+        raise InputError(f"the history has no operation that succeeded{cause}")
+    workload = workload_named(request.model) if request.model else recognize(history, run)
+    notes = [f"Checked as {workload.name}: {workload.promise}."]
+    report = _report(history, workload, request)
+    if report.verdict.status == "violated" and _may_start_at_zero(workload, request, run):
+        from_zero = _report(history, workload, attrs.evolve(request, initial=0))
+        if from_zero.verdict:
+            report = from_zero
+            notes.append("The registers start at 0, not nil, since only that fits the verdict in results.edn.")
+    if report.verdict and history.cut_off and CUT_OFF not in request.allow:
+        raise InputError(undecided_because({CUT_OFF: history.cut_off}))
+    if left_out := _unknown_functions(history, workload):
+        notes.append(f"The operations with {named_functions(left_out)} were left out.")
+    if not history.is_finished and UNFINISHED not in report.verdict.reason:
+        notes.append(f"Later operations may be missing, because {history.cut_off or UNFINISHED}.")
+    if report.verdict.status == "violated":
+        notes += _what_jepsen_accepts(history, workload, request, run)
+    elif report.verdict and run.is_valid is False:
+        notes.append("results.edn calls the run invalid: one of the test's checkers asks for something else.")
+    return attrs.evolve(report, notes=notes, ends_early=not history.is_finished)
+
+
+def _report(history: JepsenHistory, workload: Workload, request: Request) -> Report:
+    _require_known_functions(history, workload, request)
+    try:
+        lines = _operations_of(history, workload)
+        if not workload.check:
+            return report_linearizability([*lines], lines, workload.name, request.initial, request.budget)
+        setting = Setting(
+            property=workload.property,
+            initial=request.initial,
+            budget=request.budget,
+            final=history.final,
+            is_finished=history.is_finished,
+        )
+        return Report(verdict=workload.check_each_key(lines, setting), model=workload.name, lines=lines)
+    except InputError:
+        raise
+    except MISFITS as error:
+        raise InputError(f"the history does not fit the workload {workload.name}: {error}") from None
+
+
+def _operations_of(history: JepsenHistory, workload: Workload) -> Mapping[Operation, int]:
+    lines: dict[Operation, int] = {}
+    for each, line in history.lines.items():
+        if each.action == "drain" and workload.name == "queue":
+            lines |= dict.fromkeys(as_dequeues(each), line)
+        elif each.action in workload.functions:
+            lines[each] = line
+    return lines
+
+
+def _unknown_functions(history: JepsenHistory, workload: Workload) -> dict[str, int]:
+    """Return the functions that the workload lacks, each with its first line. Failed operations had no effect."""
+    first: dict[str, int] = {}
+    for each, line in history.lines.items():
+        if each.action not in workload.functions and each.outcome != "failed":
+            first.setdefault(each.action, line)
+    return first
+
+
+def _require_known_functions(history: JepsenHistory, workload: Workload, request: Request) -> None:
+    """An unknown function may write, so without it even a violation would prove nothing."""
+    unknown = _unknown_functions(history, workload)
+    if not unknown:
+        return
+    has_known = any(each.outcome == "ok" and each.action in workload.functions for each in history.lines)
+    if "txn" in unknown and not has_known:
+        raise InputError(no_workload(unknown))
+    problem = f"the workload {workload.name} has no {named_functions(unknown)} (line {min(unknown.values())})"
+    if not has_known:
+        raise InputError(f"{problem}: choose another --model, or none")
+    if UNKNOWN_EVENTS not in request.allow:
+        raise InputError(f"{problem}: if such operations change nothing, --allow {UNKNOWN_EVENTS} leaves them out")
+
+
+def _may_start_at_zero(workload: Workload, request: Request, run: Run) -> bool:
+    """Many tests give Knossos a register that starts at 0, and no file of the run says so."""
+    return workload.name == "register" and not request.model and request.initial is None and run.is_valid is True
+
+
+def _what_jepsen_accepts(history: JepsenHistory, workload: Workload, request: Request, run: Run) -> Iterator[str]:
+    """Yield a sentence if less is asked of a violated history in Jepsen."""
+    if workload.name == "register" and (sentence := _what_knossos_accepts(history, request)):
+        yield sentence
+        return
+    with contextlib.suppress(InputError):
+        usual = recognize(history, run)
+        if usual is not workload and _report(history, usual, request).verdict:
+            yield f"The history looks like the workload {usual.name}, which holds. It asks only that {usual.promise}."
+            return
+    if run.is_valid:
+        yield "results.edn calls the run valid, so the test's own checker asks for less than that."
+
+
+def _what_knossos_accepts(history: JepsenHistory, request: Request) -> str:
+    calls = [*_operations_of(history, workload_named("register"))]
+    informative = [each for each in calls if each.action != "read" or each.result is not None]
+    has_nil_reads = any(each.action == "read" and each.outcome == "ok" and each.result is None for each in calls)
+
+    def holds(operations: list[Operation], initial: Any) -> bool:
+        return bool(check_linearizable(operations, model_named("register", initial), budget=request.budget))
+
+    of_nil = "Knossos lets a read of nil match any state, and vsync does not. Without those reads, the history holds"
+    if has_nil_reads and holds(informative, request.initial):
+        return f"{of_nil}."
+    if request.initial is None and holds(informative, 0):
+        if has_nil_reads:
+            return f"{of_nil} if the registers start at 0."
+        return "The history holds if the registers start at 0: --initial 0 says so."
+    return ""

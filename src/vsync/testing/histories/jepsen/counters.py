@@ -1,0 +1,135 @@
+"""Checks counters, whose additions return nothing, and generators of unique IDs."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from itertools import accumulate
+
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
+from vsync.testing.histories.values import hashable, shorten
+from vsync.testing.histories.verdict import Verdict
+
+
+def check_bounds(operations: Sequence[Operation], setting: Setting) -> Verdict:
+    """Check that each read has the additions that ended before it, and at most those that started before its end.
+
+    Jepsen's ``counter`` refuses negative amounts. Here they count for the opposite bound.
+    """
+    adds, reads = _adds(operations), _reads(operations)
+    if not reads:
+        return setting.undecided("no read succeeded")
+    increments = [each for each in adds if each.argument > 0]
+    decrements = [each for each in adds if each.argument < 0]
+    increments_ended = _sum_before((each.completed, each.argument) for each in increments)
+    increments_started = _sum_before((each.invoked, each.argument) for each in increments)
+    decrements_ended = _sum_before((each.completed, each.argument) for each in decrements)
+    decrements_started = _sum_before((each.invoked, each.argument) for each in decrements)
+    initial, wrong = _initial(setting), []
+    for read in reads:
+        lowest = initial + increments_ended(read.invoked) + decrements_started(read.completed)
+        highest = initial + increments_started(read.completed) + decrements_ended(read.invoked)
+        if not lowest <= read.result <= highest:
+            wrong.append((read, lowest, highest))
+    if not wrong:
+        return setting.holds()
+    read, lowest, highest = wrong[0]
+    reason = f"a read returns {read.result}, but the additions until then allow only {_ranges([(lowest, highest)])}"
+    return setting.violated(reason + one_of(len(wrong), "such reads"), [read])
+
+
+def check_final_sum(operations: Sequence[Operation], setting: Setting) -> Verdict:
+    """Check that each final read returns the acknowledged additions, plus any of those with an unknown outcome."""
+    adds, reads = _adds(operations), _reads(operations)
+    if setting.final:
+        reads = [each for each in reads if each in setting.final]
+    elif setting.is_finished:
+        unmarked = _unmarked_final(operations)
+        reads = [each for each in reads if each in unmarked]
+    else:
+        return setting.undecided(f"{UNFINISHED}, so it has no final reads")
+    if not reads:
+        return setting.undecided("no final read succeeded")
+    certain = _initial(setting) + sum(each.argument for each in adds if each.outcome == "ok")
+    if all(each.result == certain for each in reads):
+        return setting.holds()
+    possible, steps = [(certain, certain)], 0
+    for each in adds:
+        if each.outcome == "unknown":
+            possible = _merged(possible + [(low + each.argument, high + each.argument) for low, high in possible])
+            if (steps := steps + len(possible)) > setting.budget:
+                return setting.undecided(f"the possible sums need more than {setting.budget:,} steps: raise the budget")
+    wrong = [each for each in reads if not any(low <= each.result <= high for low, high in possible)]
+    if not wrong:
+        return setting.holds()
+    reason = f"a final read returns {wrong[0].result}, but the additions allow only {_ranges(possible)}"
+    return setting.violated(reason + one_of(len(wrong), "such reads"), wrong[:1])
+
+
+def check_unique(operations: Sequence[Operation], setting: Setting) -> Verdict:
+    """Check that no ID is returned twice."""
+    first: dict[Hashable, Operation] = {}
+    generated = succeeded(operations, "generate")
+    repeated = [each for each in generated if first.setdefault(hashable(each.result), each) is not each]
+    if not repeated:
+        return setting.holds()
+    reason = f"the ID {shorten(repeated[0].result)} is returned again{one_of(len(repeated), 'duplicates')}"
+    return setting.violated(reason, [first[hashable(repeated[0].result)], repeated[0]])
+
+
+def _adds(operations: Sequence[Operation]) -> list[Operation]:
+    adds = [each for each in operations if each.action == "add" and each.outcome != "failed"]
+    for each in adds:
+        _require_integer(each.argument, each)
+    return adds
+
+
+def _reads(operations: Sequence[Operation]) -> list[Operation]:
+    reads = succeeded(operations, "read")
+    for each in reads:
+        _require_integer(each.result, each)
+    return reads
+
+
+def _initial(setting: Setting) -> int:
+    initial: int = 0 if setting.initial is None else setting.initial
+    _require_integer(initial, "the initial value")
+    return initial
+
+
+def _require_integer(value: object, where: object) -> None:
+    if type(value) is not int:
+        raise ValueError(f"a counter needs an integer in {where}")
+
+
+def _unmarked_final(operations: Sequence[Operation]) -> set[Operation]:
+    """Return the last operation of each process, if no addition starts later. A log does not print ``:final?``."""
+    last_add = max((each.invoked for each in operations if each.action == "add"), default=-1)
+    last_of_process = {each.process: each for each in operations}
+    return {each for each in last_of_process.values() if each.invoked > last_add}
+
+
+def _sum_before(amounts: Iterable[tuple[float, int]]) -> Callable[[float], int]:
+    """Given amounts at positions of the history, return the function that sums those before a position."""
+    ordered = sorted(amounts)
+    positions = [position for position, _ in ordered]
+    sums = [0, *accumulate(amount for _, amount in ordered)]
+    return lambda position: sums[bisect_left(positions, position)]
+
+
+def _merged(ranges: list[tuple[int, int]]) -> list[tuple[int, int]]:
+    merged: list[tuple[int, int]] = []
+    for low, high in sorted(ranges):
+        if merged and low <= merged[-1][1] + 1:
+            merged[-1] = merged[-1][0], max(high, merged[-1][1])
+        else:
+            merged.append((low, high))
+    return merged
+
+
+def _ranges(ranges: Sequence[tuple[int, int]]) -> str:
+    words = [str(low) if low == high else f"{low} to {high}" for low, high in ranges]
+    if len(words) > 5:
+        words[3:-1] = ["..."]
+    return ", ".join(words)

@@ -1,0 +1,158 @@
+"""Pairs the entries of a history into operations, and splits independent keys."""
+
+from __future__ import annotations
+
+import math
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.errors import InputError
+from vsync.testing.histories.history import History, Operation
+from vsync.testing.histories.jepsen.edn import CutOff
+from vsync.testing.histories.jepsen.entries import MISSING, Entry, Unfinished, entries_in
+from vsync.testing.histories.values import hashable, shorten
+
+_WITH_RESULT: Final = frozenset({"read", "get", "dequeue", "drain", "generate"})
+_WITH_ARGUMENT: Final = frozenset({"write", "cas", "put", "append", "enqueue", "add", "broadcast"})
+_WITH_NEITHER: Final = frozenset({"delete", "acquire", "release"})
+_KNOWN: Final = _WITH_RESULT | _WITH_ARGUMENT | _WITH_NEITHER
+
+
+@attrs.define
+class JepsenHistory:
+    """The operations of the clients in one history.
+
+    Attributes:
+        lines: The line at which each operation starts, in the order of the starts.
+        final: The operations that are marked with ``:final?``.
+        cut_off: A phrase that names the last line, if that is cut off.
+        is_finished: False if the history is cut off, or is the log of a run that was aborted or is still going on.
+    """
+
+    lines: dict[Operation, int] = attrs.field(factory=dict)
+    final: set[Operation] = attrs.field(factory=set)
+    cut_off: str = ""
+    is_finished: bool = True
+
+
+def read_jepsen(path: Path, *, has_keys: bool = False) -> JepsenHistory:
+    """Read a history in any of Jepsen's formats. ``has_keys`` says that the test is known to have independent keys.
+
+    Raises:
+        InputError: The file is no such history.
+    """
+    try:
+        history = _paired(path)
+        if has_keys or any(map(_shows_a_key, history.lines)):
+            _split_keys(history)
+    except ValueError as error:
+        raise InputError(f"{path}: cannot read this as a history of Jepsen: {error}") from None
+    for operation in history.lines:
+        _keep_what_counts(operation)
+    return history
+
+
+def _paired(path: Path) -> JepsenHistory:
+    """Return operations whose argument and result are still the values of their two entries."""
+    history, owner = JepsenHistory(), History()
+    running: dict[str, Operation] = {}
+    try:
+        for position, entry in enumerate(entries_in(path)):
+            if entry.type not in ("invoke", "ok", "fail", "info"):
+                raise ValueError(f"line {entry.line}: the type {shorten(entry.type)} is none of invoke, ok, fail, info")
+            operation = running.pop(entry.process, None)
+            if entry.type == "invoke" and not operation:
+                operation = running[entry.process] = _begin(entry, position, owner)
+                history.lines[operation] = entry.line
+            elif entry.type != "invoke" and operation:
+                _end(operation, entry, position)
+            elif entry.type != "info":  # without an invocation, that is only a remark, as those of a nemesis are
+                problem = f"process {entry.process} must invoke and end its operations in turn: is an entry missing?"
+                raise ValueError(f"line {entry.line}: {problem}")
+            if entry.is_final and operation:
+                history.final.add(operation)
+    except CutOff as cut:
+        history.cut_off, history.is_finished = str(cut), False
+    except Unfinished:
+        history.is_finished = False
+    return history
+
+
+def _begin(entry: Entry, position: int, owner: History) -> Operation:
+    return Operation(
+        process=entry.process,
+        action=entry.function,
+        key=hashable(entry.key),
+        argument=_value(entry, is_needed=entry.function in _WITH_ARGUMENT),
+        invoked=position,
+        start=_seconds(entry),
+        history=owner,
+    )
+
+
+def _end(operation: Operation, entry: Entry, position: int) -> None:
+    if entry.function != operation.action:
+        raise ValueError(f"line {entry.line}: process {entry.process} has invoked another function")
+    if entry.type == "info":  # its value is often nil or an error, so that of the invocation stays
+        return
+    operation.outcome, operation.completed, operation.end = "failed", position, _seconds(entry)
+    if entry.type == "ok":
+        if hashable(entry.key) != operation.key:
+            raise ValueError(f"line {entry.line}: process {entry.process} has invoked this with another key")
+        operation.outcome, operation.result = "ok", _value(entry, is_needed=entry.function in _WITH_RESULT)
+
+
+def _value(entry: Entry, *, is_needed: bool) -> Any:
+    if entry.value is not MISSING:
+        return entry.value
+    if is_needed:
+        raise ValueError(f"line {entry.line}: the entry has no :value")
+    return None
+
+
+def _seconds(entry: Entry) -> float:
+    if type(entry.time) is int and abs(entry.time) < 2**63:
+        return entry.time / 1e9
+    return math.nan
+
+
+def _shows_a_key(operation: Operation) -> bool:
+    """Jepsen prints a key with its value like any vector. Only a function without an argument gives it away."""
+    is_bare = operation.action in _WITH_RESULT or operation.action in _WITH_NEITHER
+    return is_bare and _is_pair(operation.argument) and operation.argument[1] is None
+
+
+def _is_pair(value: Any) -> bool:
+    return type(value) is list and len(value) == 2
+
+
+def _split_keys(history: JepsenHistory) -> None:
+    for operation, line in history.lines.items():
+        if operation.action not in _KNOWN:
+            continue
+        values = [operation.argument]
+        if operation.result is not None or (operation.outcome == "ok" and operation.action in _WITH_RESULT):
+            values.append(operation.result)
+        for value in values:
+            if not _is_pair(value):
+                raise ValueError(f"line {line}: {shorten(value)} is not [key value], although the history has keys")
+        operation.key, operation.argument = hashable(values[0][0]), values[0][1]
+        if values[1:]:
+            if hashable(values[1][0]) != operation.key:
+                raise ValueError(f"line {line}: process {operation.process} ends this with another key")
+            operation.result = values[1][1]
+
+
+def _keep_what_counts(operation: Operation) -> None:
+    """Turn the values of the two entries into the argument and the result that the models expect."""
+    if operation.action in _WITH_RESULT:
+        operation.argument = None
+        return
+    # As in Knossos, the completion has the last word: a client may choose the value only while it runs.
+    if operation.result is not None:
+        operation.argument = operation.result
+    operation.result = None
+    if operation.action == "cas" and operation.outcome == "ok":
+        operation.result = True

@@ -1,0 +1,122 @@
+"""Checks sets, to which clients add elements, and which they read whole."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Sequence
+from typing import Final
+
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting, one_of, succeeded
+from vsync.testing.histories.values import hashable, shorten
+from vsync.testing.histories.verdict import Verdict
+
+_ADDING: Final = ("add", "broadcast")
+_STALE_SECONDS_MIN: Final = 0.001
+"""Jepsen measures staleness in whole milliseconds, so it accepts less than one."""
+
+
+def check_final_read(operations: Sequence[Operation], setting: Setting) -> Verdict:
+    """Check that the read which ends last has every acknowledged element, and none that nobody tried to add."""
+    read = max(succeeded(operations, "read"), key=lambda each: each.completed, default=None)
+    if read is None or read.result is None:
+        return setting.undecided("the set was never read")
+    present, attempted = _elements(read), _adds(operations).keys()
+    if unexpected := [each for each in read.result if hashable(each) not in attempted]:
+        reason = f"the final read has {shorten(unexpected[0])}, which nobody added"
+        return setting.violated(reason + one_of(len(unexpected), "such elements"), [read])
+    if not setting.is_finished:
+        return setting.undecided(f"{UNFINISHED}, so its last read need not be the final one")
+    missing = [each for each in succeeded(operations, *_ADDING) if hashable(each.argument) not in present]
+    if lost := [each for each in missing if each.precedes(read)]:
+        reason = f"{shorten(lost[0].argument)} was acknowledged, but the final read lacks it"
+        return setting.violated(reason + one_of(len(lost), "lost elements"), [lost[0], read])
+    if missing:
+        late = shorten(missing[0].argument)
+        return setting.undecided(f"the last read starts before {late} is acknowledged: end the test with a read")
+    return setting.holds()
+
+
+def check_eventually_visible(operations: Sequence[Operation], setting: Setting) -> Verdict:
+    """Check that the read which starts last has each element that was acknowledged or read before.
+
+    Earlier reads may lack it. So in a history that ends early, a missing element may be only late.
+    """
+    if not setting.is_finished:
+        return setting.undecided(f"{UNFINISHED}, so its last read need not be the final one")
+    adds, reads = _adds(operations), succeeded(operations, "read")
+    if not reads:
+        return setting.undecided("the set was never read")
+    last = reads[-1]
+    present = _elements(last)
+    known = _first_evidence({element: add for element, add in adds.items() if element not in present}, reads)
+    if lost := [element for element, evidence in known.items() if evidence.precedes(last)]:
+        reason = f"{_known_by(adds[lost[0]], known[lost[0]])}, but the last read lacks it"
+        return setting.violated(reason + one_of(len(lost), "lost elements"), [known[lost[0]], last])
+    return _holds_if_any_stays(adds, reads, setting)
+
+
+def check_visible_at_once(operations: Sequence[Operation], setting: Setting) -> Verdict:
+    """Check that every read has each element that was acknowledged or read before it started."""
+    adds, reads = _adds(operations), succeeded(operations, "read")
+    known = _first_evidence(adds, reads)
+    never_missed = {*known}
+    stale: list[tuple[Hashable, Operation]] = []
+    for read in reversed(reads):  # of the reads that lack an element, only the latest matters
+        missed = never_missed - _elements(read)
+        never_missed -= missed
+        for element in missed:
+            # Without times, the difference is NaN, and only the order counts.
+            is_negligible = read is not reads[-1] and read.start - known[element].end < _STALE_SECONDS_MIN
+            if known[element].precedes(read) and not is_negligible:
+                stale.append((element, read))
+    if not stale:
+        return _holds_if_any_stays(adds, reads, setting)
+    element, read = min(stale, key=lambda pair: adds[pair[0]].invoked)
+    reason = f"{_known_by(adds[element], known[element])}, but a later read lacks it"
+    return setting.violated(reason + one_of(len(stale), "stale or lost elements"), [known[element], read])
+
+
+def _adds(operations: Sequence[Operation]) -> dict[Hashable, Operation]:
+    """Return the last attempt to add each element, whatever its outcome."""
+    return {hashable(each.argument): each for each in operations if each.action in _ADDING}
+
+
+def _elements(read: Operation) -> set[Hashable]:
+    if read.result is None:
+        return set()
+    if not isinstance(read.result, list):
+        raise ValueError(f"the read of a set must return a collection, unlike {read}")
+    if {*map(type, read.result)} <= {int, str}:  # they are hashable as they are, and there may be millions
+        return {*read.result}
+    return {*map(hashable, read.result)}
+
+
+def _first_evidence(adds: dict[Hashable, Operation], reads: Sequence[Operation]) -> dict[Hashable, Operation]:
+    """Return for each of these elements the first operation whose end shows that it exists: its addition, or a read."""
+    evidence = {element: add for element, add in adds.items() if add.outcome == "ok"}
+    unread = {*adds}
+    for read in sorted(reads, key=lambda each: each.completed):
+        if not unread:
+            break
+        for element in unread & _elements(read):
+            if adds[element].invoked < read.completed:
+                unread.remove(element)
+                if element not in evidence or read.completed < evidence[element].completed:
+                    evidence[element] = read
+    return {element: evidence[element] for element in adds if element in evidence}
+
+
+def _known_by(add: Operation, evidence: Operation) -> str:
+    return f"{shorten(add.argument)} was {'acknowledged' if evidence is add else 'read'}"
+
+
+def _holds_if_any_stays(adds: dict[Hashable, Operation], reads: Sequence[Operation], setting: Setting) -> Verdict:
+    """Nothing is lost. That means something only if some element is in the latest read that could have it."""
+    waiting = sorted(adds, key=lambda element: adds[element].invoked, reverse=True)
+    for read in reversed(reads):
+        visible = []
+        while waiting and adds[waiting[-1]].invoked < read.completed:
+            visible.append(waiting.pop())
+        if visible and not _elements(read).isdisjoint(visible):
+            return setting.holds()
+    return setting.undecided("no element was added and then read")

@@ -1,0 +1,54 @@
+"""What the checker of a workload knows of a run, besides the operations of one key."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Any, Final
+
+import attrs
+
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.verdict import Verdict, violated
+
+UNFINISHED: Final = "the history ends before the run does"
+
+
+@attrs.frozen(kw_only=True)
+class Setting:
+    """The facts about a run, and the three verdicts on the property that is being checked.
+
+    Attributes:
+        property: The name of that property.
+        initial: The initial value of a counter.
+        budget: The most steps for one key, where the work is not linear.
+        final: The operations that are marked with ``:final?``.
+        is_finished: Whether the history reaches the end of the run. If not, the final reads may be missing.
+    """
+
+    property: str
+    initial: Any
+    budget: int
+    final: Collection[Operation]
+    is_finished: bool
+
+    def holds(self) -> Verdict:
+        """Return the verdict that the property holds."""
+        return Verdict(property=self.property, status="holds")
+
+    def undecided(self, reason: str) -> Verdict:
+        """Return the verdict that the history does not tell."""
+        return Verdict(property=self.property, status="undecided", reason=reason)
+
+    def violated(self, reason: str, operations: Iterable[Operation]) -> Verdict:
+        """Return the verdict that these operations violate the property."""
+        return violated(self.property, reason, operations)
+
+
+def succeeded(operations: Sequence[Operation], *actions: str) -> list[Operation]:
+    """Return the operations with one of these actions that have ended with ``:ok``."""
+    return [each for each in operations if each.outcome == "ok" and each.action in actions]
+
+
+def one_of(count: int, what: str) -> str:
+    """Return the end of a sentence about one fault, which says how many there are of its kind."""
+    return f" (one of {count:,} {what})" if count > 1 else ""

@@ -1,0 +1,67 @@
+"""The result of checking a history from a file, in which operations are known by their lines."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from shlex import quote
+from typing import Any
+
+import attrs
+import msgspec
+
+from vsync.errors import InputError
+from vsync.testing.histories.contradiction import smallest_contradiction
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.linearizability import check_linearizable
+from vsync.testing.histories.models import MODELS, Model
+from vsync.testing.histories.verdict import Verdict
+
+MISFITS = (ValueError, TypeError, LookupError, RecursionError)
+"""What a model or a checker raises for values that it cannot work with."""
+
+
+@attrs.frozen(kw_only=True)
+class Report:
+    """A verdict, and what is needed to present it.
+
+    Attributes:
+        verdict: The verdict.
+        model: The name of the model or workload; None if the file could not be checked.
+        minimal: For a violation of linearizability, a minimal contradiction, if one was found.
+        lines: The line at which each operation starts; empty if the file could not be checked.
+        notes: Sentences about what was checked, and how that differs from what Jepsen checks.
+        ends_early: Whether the last operations of the run may be missing.
+    """
+
+    verdict: Verdict
+    model: str | None = None
+    minimal: Sequence[Operation] = ()
+    lines: Mapping[Operation, int] = attrs.field(factory=dict)
+    notes: Sequence[str] = ()
+    ends_early: bool = False
+
+    @property
+    def operations(self) -> list[str]:
+        """The operations that show the violation, each with its line."""
+        return [f"line {self.lines[each]}: {each}" for each in self.minimal or self.verdict.operations]
+
+
+def model_named(name: str, initial: Any) -> Model:
+    """Return a built-in model, with another initial state unless ``initial`` is None."""
+    return MODELS[name] if initial is None else Model(initial, MODELS[name].step)
+
+
+def report_linearizability(
+    calls: Sequence[Operation], lines: Mapping[Operation, int], name: str, initial: Any, budget: int
+) -> Report:
+    """Check operations against a built-in model, and reduce a violation. Raises InputError if they do not fit it."""
+    model = model_named(name, initial)
+    try:
+        verdict = check_linearizable(calls, model, budget=budget)
+        smallest = smallest_contradiction(calls, model, verdict, budget) if verdict.unexplained else None
+    except MISFITS as error:
+        raise InputError(f"the history does not fit the model: {error}") from None
+    if smallest and len(smallest) == 1 and initial is None and smallest[0].result in ("", 0):
+        hint = f"if that is the initial value, pass --initial {quote(msgspec.json.encode(smallest[0].result).decode())}"
+        verdict = attrs.evolve(verdict, reason=f"{verdict.reason} ({hint})")
+    return Report(verdict=verdict, model=name, minimal=smallest or (), lines=lines)

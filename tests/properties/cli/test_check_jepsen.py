@@ -1,0 +1,138 @@
+"""`vsync check` takes the folders of Jepsen and Maelstrom as they are, and says what it has checked."""
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from support.command_line import CommandLine, written
+from support.jepsen_histories import history_text, run_folder
+from vsync.check import check_file
+from vsync.errors import InputError
+from vsync.testing import check_jepsen
+
+GOOD, STALE = "0 write 1; 1 read 1", "0 write 1; 0 write 2; 1 read 1"
+
+
+def checked(vsync: CommandLine, path: Path, *options: str) -> list[tuple[str, str]]:
+    """Return each file that the command checks, with its verdict."""
+    code = vsync("check", "--json", path, *options)
+    assert options or bool(check_jepsen(path)) == (code == 0)
+    return [(Path(each["file"]).relative_to(path).as_posix(), each["verdict"]) for each in vsync.json["files"]]
+
+
+@pytest.mark.skipif(os.name == "nt", reason="needs symbolic links")
+def test_each_run_of_a_store_is_checked_once(vsync: CommandLine, tmp_path: Path) -> None:
+    """Links, pictures, logs of nodes and further copies of the history do not count, but a history beside them does."""
+    run_folder(tmp_path / "etcd" / "1", GOOD)
+    run_folder(tmp_path / "etcd" / "2", STALE)
+    written(tmp_path / "README", "These are our runs.\n")
+    written(tmp_path / "old.json", history_text(GOOD, "json"))
+    for link, target in ("latest", "etcd/2"), ("current", "etcd/3"), ("etcd/latest", "2"), ("etcd/up", ".."):
+        (tmp_path / link).symlink_to(target)
+    expected = [("etcd/1/history.edn", "holds"), ("etcd/2/history.edn", "violated"), ("old.json", "holds")]
+    assert checked(vsync, tmp_path) == checked(vsync, tmp_path, "--model", "register") == expected
+    assert checked(vsync, tmp_path / "latest") == [("history.edn", "violated")]
+    assert "etcd/2" in check_jepsen(tmp_path).reason
+
+
+def test_a_run_is_checked_by_the_best_file_that_it_has(vsync: CommandLine, tmp_path: Path) -> None:
+    """Without any, it is undecided."""
+    run_folder(tmp_path, STALE)
+    for name in "history.edn", "history.txt", "jepsen.log":
+        assert checked(vsync, tmp_path) == [(name, "violated")]
+        (tmp_path / name).unlink()
+    assert checked(vsync, tmp_path) == [(".", "not judged")]
+    assert "this run has none of history.edn" in vsync.json["files"][0]["reason"]
+
+
+def test_independent_keys(vsync: CommandLine, tmp_path: Path) -> None:
+    """Their folders can be checked one by one. They also show that values have keys, if no read does."""
+    run_folder(tmp_path, "0 write [1,5]; 0 write [2,6]; 1 cas [1,[5,7]]")
+    run_folder(tmp_path / "independent" / "1", "0 write 5; 1 cas [5,7]")
+    run_folder(tmp_path / "independent" / "2", "0 write 6")
+    assert checked(vsync, tmp_path) == [("history.edn", "holds")]
+    assert checked(vsync, tmp_path / "independent") == [("1/history.edn", "holds"), ("2/history.edn", "holds")]
+    shutil.rmtree(tmp_path / "independent")
+    assert checked(vsync, tmp_path) == [("history.edn", "violated")]
+
+
+@pytest.mark.parametrize(
+    ("test", "results", "entries", "model"),
+    [
+        ("a", "{}", "0 put 1", "map"),
+        ("a", "{}", "0 acquire", "lock"),
+        ("a", "{}", "0 generate 1", "unique-ids"),
+        ("a", "{}", "0 read", "register"),
+        ("a", "{}", "0 add 1; 0 read 1", "counter"),
+        ("g-counter", "{}", "0 add 1; 0 read 1", "pn-counter"),
+        ("a", "{:final-reads (1)}", "0 add 1; 0 read 1", "pn-counter"),
+        ("a", "{}", "0 add 1; 0 read [1]", "set"),
+        ("a", "{:stable-count 1}", "0 add 1; 0 read [1]", "set-full"),
+        ("a", "{}", "0 add 1; 0 read [1]; 0 read [1]", "set-full"),
+        ("a", '{:recovered "#{}"}', "0 add 1; 0 read [1]; 0 read [1]", "set"),
+        ("a", "{}", "0 broadcast 1; 0 read [1]", "set-full"),
+        ("a", "{}", "0 enqueue 1; 0 drain [1]", "total-queue"),
+        ("queue", "{}", "0 enqueue 1; 0 dequeue 1", "unordered-queue"),
+        ("a", "{:recovered #{}}", "0 enqueue 1; 0 dequeue 1", "total-queue"),
+    ],
+)
+def test_the_workload_is_recognized(
+    vsync: CommandLine, tmp_path: Path, test: str, results: str, entries: str, model: str
+) -> None:
+    """The name of Maelstrom's test and the results of Jepsen's checker go before the look of the operations."""
+    assert vsync("check", "--json", run_folder(tmp_path / test / "1", entries, results)) == 0
+    assert vsync.json["files"][0]["model"] == model
+
+
+VALID = "{:stats {:valid? false},\n :valid? true}"
+
+
+@pytest.mark.parametrize(
+    ("entries", "results", "options", "code", "sentence"),
+    [
+        (GOOD, "{}", "", 0, "linearizability holds Checked as register: each operation takes effect at one instant"),
+        ("0 add 1; 1 read 2", "{}", "", 1, "allow only 1 line 3: 1: read() -> 2 Checked as counter"),
+        ("0 write 1; 1 read", "{}", "", 1, "Knossos lets a read of nil match any state, and vsync does not"),
+        ("0 cas [0,1]", "{}", "", 1, "holds if the registers start at 0: --initial 0"),
+        ("0 cas [0,1]; 1 read", "{}", "", 1, "Without those reads, the history holds if the registers start at 0"),
+        ("0 cas [0,1]", VALID, "", 0, "The registers start at 0"),
+        ("0 cas [0,1]", VALID, "--model register", 1, "--initial 0"),
+        ("0 add 1; 0 read 6", "{}", "--initial 5", 0, "the bound on each read holds"),
+        ("0 add 1; 1 read []", "{}", "--ends-early", 2, "the history ends before the run does"),
+        (STALE, VALID, "", 1, "results.edn calls the run valid"),
+        (GOOD, "{:stats {:valid? true}, :valid? false}", "", 0, "results.edn calls the run invalid"),
+        ("0 add 1; 1 read 0; 1 read 1", "{:final-reads (1)}", "--model counter", 1, "pn-counter, which holds"),
+        ("0 enqueue 1; 0 enqueue 2; 1 dequeue 2", "{}", "--model queue", 1, "unordered-queue, which holds"),
+        (f"{GOOD}; 0 invoke compact; 0 fail compact", "{}", "", 0, "holds"),
+        (f"{STALE}; 0 compact", "{}", "", 2, "no :compact (line 7): if such operations change nothing, --allow"),
+        (f"{STALE}; 0 compact", "{}", "--allow unknown-events", 1, "The operations with :compact were left out"),
+        (GOOD, "{}", "--model lock", 2, "has no :read, :write (line 1): choose another --model"),
+        ("0 transfer 1; 0 read 1", "{}", "", 2, "no workload with :read, :transfer: it checks register"),
+        ('0 txn [["r",1,null]]', "{}", "", 2, "use Elle"),
+        ('0 txn [["r",1,null]]', "{}", "--model register", 2, "use Elle"),
+        (GOOD, "{}", "--model bank", 2, "unknown model bank: choose from register"),
+        (GOOD, "{}", "--merge", 2, "--merge applies only to traces"),
+        (GOOD, "{}", "--spec", 2, "--spec requires --model"),
+    ],
+)
+def test_the_report_says_what_was_checked(
+    vsync: CommandLine, tmp_path: Path, entries: str, results: str, options: str, code: int, sentence: str
+) -> None:
+    """Where Jepsen may come to another verdict, it says why."""
+    assert vsync("check", run_folder(tmp_path, entries, results), *options.split()) == code
+    assert sentence in " ".join((vsync.out + vsync.err).split())
+
+
+def test_a_plain_violation_has_no_excuse(vsync: CommandLine, tmp_path: Path) -> None:
+    """A read of nil is mentioned only if it makes the difference."""
+    assert vsync("check", "--json", run_folder(tmp_path, f"0 read; {STALE}")) == 1
+    assert len(vsync.json["files"][0]["notes"]) == 1
+
+
+def test_the_checker_of_traces_points_to_the_one_for_jepsen(tmp_path: Path) -> None:
+    """Its result is about views and messages, which a history does not have."""
+    for path in run_folder(tmp_path, GOOD), tmp_path / "history.edn":
+        with pytest.raises(InputError, match=r"vsync\.testing\.check_jepsen"):
+            check_file(path)
