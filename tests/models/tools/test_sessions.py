@@ -11,7 +11,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, as_released, services, serving
 from vsync import tools
 from vsync.testing import Cluster, simulate
-from vsync.tools.members import presence
+from vsync.tools.members import lineage, presence
 
 
 def build(service: tools.Client) -> tuple[tools.Map, tools.Queue]:
@@ -251,3 +251,64 @@ async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs
     await asyncio.sleep(1)
     assert (jobs[3:], waiting.done()) == (["next"], False)
     waiting.cancel()
+
+
+async def let_a_member_come_and_go(live: Live, make=build) -> None:
+    other = serving(await live.nodes[1].spawn().__aenter__(), make)
+    await asyncio.sleep(0.1)
+    other.stop()
+    await asyncio.sleep(1.2)
+
+
+@cluster_test(1, worlds=("virtual",), seconds=60)
+async def test_keys_are_lost_when_the_members_name_another_state(live: Live) -> None:
+    """A member of an older release names none. A session that holds only locks reclaims them, so it continues."""
+
+    def with_locks(client: tools.Client) -> tuple:
+        return build(client)[0], tools.Semaphores(client)
+
+    (a,), client = await services(live, with_locks, 1)
+    map, locks = with_locks(client)
+    async with tools.Session(client.node, timeout=3) as of_lock, locks.hold("door", session=of_lock):
+        with pytest.raises(tools.LockLost, match="had no log"):  # noqa: PT012
+            async with tools.Session(client.node, timeout=3) as of_key:
+                await map.put("k", 1, ephemeral=of_key)
+                await let_a_member_come_and_go(live, with_locks)
+                entry = a._member.entries.required.pop(lineage.LINEAGE)
+                await let_a_member_come_and_go(live, with_locks)
+                a._member.entries.required[lineage.LINEAGE] = entry
+                a.group._membership.lineage = "another"
+                await let_a_member_come_and_go(live, with_locks)
+        assert a.group._membership.lineage == "another"
+        await asyncio.sleep(1)
+
+
+@pytest.mark.slow
+def test_a_holder_is_told_if_the_last_member_fails_while_another_joins() -> None:
+    """In some of these runs the joiner continues the group, without its state."""
+    groups_continue = []
+    for delay in (0.012, 0.016, 0.02):
+        groups, starts, joining = set(), [], asyncio.Event()
+
+        async def main(node: vsync.Node, groups=groups, starts=starts, joining=joining) -> None:
+            if node.number == 3:
+                starts.append(node.number)
+                await build(tools.Client(node, "s", wait=True))[0].put("k", 1, ephemeral=True)
+            else:
+                await asyncio.sleep(2 * (node.number - 1))
+                build(service := tools.Service(node, "s"))
+                if node.number == 2:
+                    joining.set()
+                async with service:
+                    groups.add(service.group.address)
+                    await asyncio.Event().wait()
+            await asyncio.Event().wait()
+
+        async def faults(cluster: Cluster, delay=delay, joining=joining) -> None:
+            await joining.wait()
+            await asyncio.sleep(delay)
+            cluster.crash(1)
+
+        simulate(main, faults=faults, seconds=6)
+        groups_continue.append(len(groups) == 1 and len(starts) == 2)
+    assert any(groups_continue)

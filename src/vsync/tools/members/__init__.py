@@ -22,6 +22,7 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``sessions``: ``Session``, the owner of keys, jobs, locks and leadership, at its holder: how it survives an exclusion,
   and how the holder is told of its loss.
 - ``session_expiry``: how the oldest member ends the session of a holder that stays away.
+- ``lineage``: how a holder learns that a service without a log has lost its state.
 - ``session_calls``: how a call in a session's block is repeated until the session is back or lost.
 - ``results``: what the members remember, so that a write that is repeated takes effect once.
 - ``rejoining``: a member that joins again after an exclusion, while the block of its service continues.

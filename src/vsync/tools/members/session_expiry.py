@@ -15,6 +15,7 @@ from typing import NamedTuple
 from vsync.node import Excluded, Refused
 from vsync.node.values import calls
 from vsync.node.values.events import TIMED_OUT
+from vsync.tools.members.lineage import tell_lineage
 from vsync.tools.members.member import Member
 from vsync.tools.members.presence import PRESENCE, RENEW, timeout_of
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
@@ -42,6 +43,7 @@ class SessionExpiry:
         self._absences = Deadlines(clock := member.share(ServiceClock))
         clock.deadlines.append(lambda: self._absences)
         member.add_entry(RENEW, Entry(handler=self._renew, body=str), None)
+        tell_lineage(member)
         member.background.append(self._keep_expiring)
 
     def note(self, owner: str) -> None:

@@ -39,11 +39,13 @@ from vsync.node.host.waiters import Waiters
 from vsync.node.values import calls
 from vsync.node.values.events import TIMED_OUT
 from vsync.tools.members.departure import LockLost
+from vsync.tools.members.lineage import lineage_of
 from vsync.tools.members.presence import PRESENCE, RENEW, name_of, session_name, site_of
 from vsync.tools.members.session_calls import SessionBlock
 from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.background import RETRY_SECONDS, DetachedTasks, in_background
 from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 
 TIMEOUT_SECONDS: Final = 10
@@ -70,6 +72,7 @@ class SessionKeeper:
         self.on_end: Callable[[], object] = lambda: None
         self.ended_error: type[Excluded] = Excluded  # what a call raises that finds it ended
         self.unlogged: dict[str, object] = {}  # by service without a log: the system and the group that have its keys
+        self._lineages: dict[str, str] = {}  # by such a service: the name of its state, as last heard
         # For how long its process may be frozen at a daemon; with None, until that excludes it.
         self.frozen_seconds_max = float(timeout) if node else None
         self._node, self._timeout = node, timeout
@@ -127,8 +130,13 @@ class SessionKeeper:
 
     async def notice_lost_state(self, caller: Caller, service: str) -> None:
         """End the session if the service has begun again without its keys. Raises as a call does."""
-        group = caller.process.system, (await caller.watches.of(service)).address
-        if self.unlogged.get(service, group) != group and not self.ended:
+        watch = await caller.watches.of(service)
+        group = caller.process.system, watch.address
+        is_lost = self.unlogged.get(service, group) != group
+        if not is_lost and LOGGED not in watch.entries and (lineage := await lineage_of(caller, watch)):
+            is_lost = service in self.unlogged and self._lineages.get(service, lineage) != lineage
+            self._lineages[service] = lineage
+        if is_lost and not self.ended:
             self.end(f"all members of {service!r} have failed, and it had no log")
             self.on_loss()
 

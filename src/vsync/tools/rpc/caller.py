@@ -125,7 +125,11 @@ class Caller:
     @contextlib.contextmanager
     def repeating(self) -> Iterator[None]:
         """Mark a block whose requests this task repeats after an exclusion, so that their loss is not reported."""
-        self._repeating.add(task := asyncio.current_task())
+        task = asyncio.current_task()
+        if task in self._repeating:  # the outer block ends it
+            yield
+            return
+        self._repeating.add(task)
         try:
             yield
         finally:
