@@ -73,10 +73,9 @@ class Evidence:
             self._check(behaviour)
 
     def overview(self) -> Iterator[Row]:
-        """Yields for each behaviour: its name, module, models, refinements, composition, traces and proofs."""
+        """Yields for each behaviour: its name, module, refinements, composition, traces and proofs."""
         for each in self.specified:
-            own = self._models_of(each, each.module)
-            holding = [model for model in own if model.verdict == "holds"]
+            holding = [model for model in self._models_of(each, each.module) if model.verdict == "holds"]
             refining = [model for model in holding if model.kind == "refinement"]
             composed = [model for model in self._models_of(each, COMPOSED) if model.verdict == "holds"]
             refined = dict.fromkeys(name for model in refining for name in self._refined_by(model))
@@ -84,13 +83,18 @@ class Evidence:
             yield (
                 each.name,
                 f"{module}, except {each.leaves_out}" if each.leaves_out else module,
-                _count(holding),
-                _count([model for model in own if model.kind == "planted bug"]),
                 _marked(", ".join(refined) or "yes", _any_in_ci(refining)) if refining else "no",
                 _marked("yes", _any_in_ci(composed)) if composed else "no",
                 self._traces(each),
                 ", ".join(f"**`{proof.name}`**" for proof in self._proofs(each)) or "no",
             )
+
+    def counts(self) -> Iterator[Row]:
+        """Yields for each behaviour: its name, and how many models hold, and how many have a planted bug."""
+        for each in self.specified:
+            own = self._models_of(each, each.module)
+            holding = [model for model in own if model.verdict == "holds"]
+            yield each.name, _count(holding), _count([model for model in own if model.kind == "planted bug"])
 
     def bounds(self) -> Iterator[Row]:
         """Yields for each behaviour its largest explored model that CI checks, and the largest of all."""
@@ -101,14 +105,14 @@ class Evidence:
                 yield each.name, in_ci, "the same" if in_ci == of_all else of_all
 
     def refinements(self) -> Iterator[Row]:
-        """Yields for each model in which a protocol with multicasts refines the service: its bounds and size."""
+        """Yields for each model in which a protocol with multicasts refines the service: its bounds and search."""
         for model in self.models:
             is_listed = re.fullmatch(rf"MC{model.checks}(Service.*|Full|RefinesFull|Random|ManyRuns)", model.name)
             if is_listed and model.kind == "refinement" and model.checks in MULTICASTING:
                 yield _refinement(model)
 
     def store(self) -> Iterator[Row]:
-        """Yields for each model in which a logged service refines the store: its bounds and size."""
+        """Yields for each model in which a logged service refines the store: its bounds and search."""
         holding = (model for model in self.models if model.kind == "refinement")
         return (_refinement(model) for model in holding if "StoreProp" in model.configuration.listed.properties)
 
@@ -117,11 +121,10 @@ class Evidence:
         return ((f"`{proof.name}`", proof.proves, proof.abstracts) for proof in PROOFS.values())
 
     def ties(self) -> Iterator[Row]:
-        """Yields for each model that compares the specification with a proof: its name, bounds and states."""
+        """Yields for each model that compares the specification with a proof: its name, bounds and search."""
         for model in self.models:
             if model.folder.name == "proofs" and model.verdict == "holds":
-                states = f"{model.states:,}" if model.states else "random runs" if model.random else "not pinned"
-                yield _marked(f"`{model.name}`", model.in_ci), _bounds(model), states
+                yield _marked(f"`{model.name}`", model.in_ci), _bounds(model), _search(model)
 
     def apalache(self) -> Iterator[Row]:
         """Yields for each proof: its name, the sizes, and Apalache's current verdicts on it and on its mistakes."""
@@ -149,9 +152,8 @@ class Evidence:
                 yield (
                     f"`{seam['module']}` of `{seam['provider']}`: {seam['assumes']}" if bug is bugs[0] else "",
                     f"`{name}`",
-                    f"{_marked(f'`{bug.name}`', bug.in_ci)}: {bug.note.partition('; ')[2]}",
+                    _marked(f"`{bug.name}`", bug.in_ci),
                     f"{_marked(f'`{twin.name}`', twin.in_ci)}: {twin.note}",
-                    f"{twin.states:,}" if twin.states else "not pinned",
                 )
 
     # ------------------------------------------------------------------------------------------- the columns
@@ -215,8 +217,12 @@ class Evidence:
 
 
 def _refinement(model: Model) -> Row:
-    size = f"{model.random.runs:,} random runs" if model.random else f"{model.states or 0:,}"
-    return f"`{model.checks}`", _marked(f"`{model.name}`", model.in_ci), model.note, size
+    return f"`{model.checks}`", _marked(f"`{model.name}`", model.in_ci), model.note, _search(model)
+
+
+def _search(model: Model) -> str:
+    """Returns how TLC explores a model. The number of its states would change with each edit of the specification."""
+    return f"{model.random.runs:,} random runs" if model.random else "exhaustive"
 
 
 def _bounds(model: Model) -> str:

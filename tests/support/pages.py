@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
 import shlex
@@ -12,12 +11,11 @@ from functools import cached_property
 from pathlib import Path
 
 from support.paths import ROOT
-from vsync_dev.manual.filling import MARKER, filled
+from vsync_dev.manual.filling import PART
 
 DOCS = ROOT / "docs"
 FENCE = re.compile(r'^(?:<!-- ([^\n]*) -->\n)?```(\w*)(?: title="([^"]+)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
 NEW_FOLDER = re.compile(r"^<!-- in a (new folder|copy of the checkout) -->\n", re.MULTILINE)
-GENERATED = re.compile(r"<!-- generated: .*?<!-- end -->", re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -63,15 +61,9 @@ class Page:
         return Path(os.path.relpath(self.path, ROOT)).as_posix()
 
     @cached_property
-    def source(self) -> str:
-        """The text as it is stored, with markers in place of the generated parts."""
-        return self.path.read_text(encoding="utf-8")
-
-    @cached_property
     def text(self) -> str:
-        """The text with its generated parts, as the site shows it."""
-        with contextlib.chdir(ROOT):  # where an installed vsync looks for the tests
-            return filled(self.source)
+        """The text as it is stored."""
+        return self.path.read_text(encoding="utf-8")
 
     @cached_property
     def prose(self) -> str:
@@ -86,7 +78,7 @@ class Page:
     @cached_property
     def examples(self) -> list[Example]:
         """The parts of the page that have code. The first is named like the page, and the others get a number."""
-        parts, examples = ["new folder", *NEW_FOLDER.split(MARKER.sub("", self.source))], []
+        parts, examples = ["new folder", *NEW_FOLDER.split(PART.sub("", self.text))], []
         for folder, text in zip(parts[::2], parts[1::2], strict=True):
             if blocks := [Block(*found) for found in FENCE.findall(text)]:
                 name = f"{self}-{len(examples) + 1}" if examples else str(self)

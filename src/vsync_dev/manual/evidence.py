@@ -10,13 +10,14 @@ from vsync_dev.evidence import Evidence
 from vsync_dev.manual.markdown import table
 
 EVIDENCE_HEADINGS = {
-    "overview": ["Behaviour", "Specified by", "Models", "Bugs", "Refines", "Composed", "Traces", "Proved"],
+    "overview": ["Behaviour", "Specified by", "Refines", "Composed", "Traces", "Proved"],
+    "counts": ["Behaviour", "Models", "Bugs"],
     "bounds": ["Behaviour", "Largest model in CI", "Largest model"],
     "proofs": ["Proof", "Proves", "Leaves out"],
-    "ties": ["Model", "Bounds", "States"],
-    "refinements": ["Protocol", "Model", "Bounds", "States"],
-    "store": ["Module", "Model", "Bounds", "States"],
-    "seams": ["Assumption", "Invariant", "Planted bug", "Holds without the bug", "States"],
+    "ties": ["Model", "Bounds", "Search"],
+    "refinements": ["Protocol", "Model", "Bounds", "Search"],
+    "store": ["Module", "Model", "Bounds", "Search"],
+    "seams": ["Assumption", "Invariant", "Planted bug", "Holds without the bug"],
     "apalache": ["Proof", "Sizes", "Invariants", "Planted mistakes"],
 }
 

@@ -10,7 +10,6 @@ import pytest
 import vsync as package
 from support.command_line import CommandLine, unwrapped
 from vsync.cli.start.examples import without_dangling_links
-from vsync_dev.manual.filling import MARKER
 
 
 @pytest.fixture
@@ -90,9 +89,6 @@ def test_the_generated_traces_and_the_manual_are_written_and_no_link_dangles(fol
     assert list(folder.glob("traces/good/link/*.jsonl"))
     assert list(folder.glob("docs/*.md"))
     assert "| `address` |" in Path("docs/reference/settings.md").read_text(encoding="utf-8")
-    assert "`python -m vsync_dev.manual reference/paper.md`" in Path("docs/reference/paper.md").read_text("utf-8")
-    unfilled = {page.name for page in folder.rglob("*.md") if MARKER.search(page.read_text(encoding="utf-8"))}
-    assert unfilled == {"spec-coverage.md", "paper.md", "verification.md", "dev-tools.md"}
     assert not Path("traces/hatch_build.py").exists()
     assert not Path("docs/tooling").exists()
     for page in folder.rglob("*.md"):

@@ -24,20 +24,22 @@ def test_each_module_with_models_and_each_proof_belongs_to_a_behaviour() -> None
     assert checked - SERVICES == {behaviour.module for behaviour in evidence.specified}
     rows = list(evidence.overview())
     assert [name for name in PROOFS if not any(f"`{name}`" in row[-1] for row in rows)] == []
-    assert [row[0] for row in rows if row[2] == "none"] == []
+    assert [row[0] for row in evidence.counts() if row[1] == "none"] == []
 
 
 def test_a_claim_goes_with_its_evidence(tmp_path: Path) -> None:
     """Without its models in CI, its refinements and its trace module, the row of the links claims none of them."""
     spec = shutil.copytree(spec_directory(), tmp_path / "spec")
     (spec / "checks" / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Transmit"]\n')
-    ((_, _, models, _, refines, _, traces, proved),) = Evidence(spec).overview()
+    evidence = Evidence(spec)
+    ((_, models, _),), ((_, _, refines, _, traces, proved),) = evidence.counts(), evidence.overview()
     assert ("**" in models, refines, traces, proved) == (True, "**`Channels`**", "**`TraceLink`**", "no")
     (spec / "checks" / "traces" / "TraceLink.tla").unlink()
     for listed in (spec / "network" / "models" / "models.toml", spec / "checks" / "rules" / "network" / "models.toml"):
         listed.write_text(listed.read_text().replace("verify = true", "").replace("ci = true", ""))
         listed.write_text(listed.read_text().replace('"refinement"', '"safety"'))
-    ((_, _, models, _, refines, _, traces, _),) = Evidence(spec).overview()
+    evidence = Evidence(spec)
+    ((_, models, _),), ((_, _, refines, _, traces, _),) = evidence.counts(), evidence.overview()
     assert ("**" in models, refines, traces) == (False, "no", "no")
     (spec / "checks" / "behaviours.toml").write_text('[Links]\nmodule = "Link"\nactions = ["Teleport"]\n')
     with pytest.raises(InputError, match="Link has no Teleport"):

@@ -10,10 +10,11 @@ from itertools import takewhile
 
 import pytest
 
-from support.pages import DOCS, GENERATED, Page, manual
+from support.pages import DOCS, Page, manual
 from support.paths import ROOT
 from vsync.cli.commands import COMMANDS, DEV
 from vsync.cli.parser import Parser, load_command
+from vsync_dev.manual.filling import PART
 
 
 def test_links_lead_to_files_and_headings() -> None:
@@ -53,7 +54,7 @@ def test_pages_that_the_source_names_exist() -> None:
 def test_no_page_has_a_placeholder() -> None:
     """Outside code, a word like FULL_SIZE or TODO is a gap that its author meant to fill."""
     placeholder = re.compile(r"\b(?:[A-Z]+_[A-Z_]+|TODO|TBD|FIXME)\b")
-    texts = {str(page): re.sub(r"`[^`]*`", "", GENERATED.sub("", page.prose)) for page in manual()}
+    texts = {str(page): re.sub(r"`[^`]*`", "", PART.sub("", page.prose)) for page in manual()}
     assert [(name, word) for name, text in texts.items() for word in placeholder.findall(text)] == []
 
 

@@ -1,9 +1,8 @@
 """`vsync examples DIR`: writes small applications, sample traces, scenarios and the manual into a directory.
 
-The traces go into `DIR/traces`, so the commands of the manual work in `DIR` unchanged. The pages get their generated
-tables from `vsync_dev.manual`; in place of one that takes long to make, a note names the command that prints it. Links
-to files that are not written, such as the source code, become plain text. Nothing is overwritten: if a file exists with
-other content, nothing is written at all.
+The traces go into `DIR/traces`, so the commands of the manual work in `DIR` unchanged. Links to files that are not
+written, such as the source code, become plain text. Nothing is overwritten: if a file exists with other content,
+nothing is written at all.
 
 JSON: `directory`, and `written`, the list of the files that did not exist yet.
 """
@@ -13,7 +12,6 @@ import posixpath
 import re
 from collections.abc import Collection, Iterator
 from pathlib import Path
-from pkgutil import resolve_name
 
 from rich.text import Text
 
@@ -86,12 +84,11 @@ def without_dangling_links(page: str, text: str, names: Collection[str]) -> str:
 def _missing(directory: Path) -> dict[str, bytes]:
     """Return the files that the directory lacks, with their contents. Raises InputError if another one differs."""
     sources = dict(samples())
-    filled = resolve_name("vsync_dev.manual.filling:filled_as_installed")  # by name, like the commands of `vsync dev`
     missing, different = {}, []
     for name, source in sources.items():
         target, content = directory / name, source.read_bytes()
         if name.endswith(".md"):
-            content = without_dangling_links(name, filled(content.decode(), quick=True), sources).encode()
+            content = without_dangling_links(name, content.decode(), sources).encode()
         if not target.exists():
             missing[name] = content
         elif not target.is_file() or target.read_bytes() != content:
