@@ -29,11 +29,13 @@ from vsync.requests import Multicasting, Request
 from vsync.types import Address, MessageId
 
 BATCH_BYTES_MAX: Final = 1 << 18
+"""The size in bytes of a full batch."""
 BATCH_MESSAGES_MAX: Final = 1 << 10
+"""The number of messages in a full batch."""
 LARGE_BYTES_MIN: Final = 1 << 13
 """A message of this size is sent by itself."""
 
-BATCH_TIMER: Final = "gather"
+BATCH_TIMER: Final = "gather"  # the name of the timer that ends the wait for a further multicast
 BATCH_MS: Final = 1
 """How long a multicast waits for the next one, if its caller has said that more follow."""
 
@@ -44,11 +46,14 @@ class BatchingQueue(RequestQueue):
     def __init__(self, multicasts: GbcastMachine) -> None:
         super().__init__()
         self.is_flushing = False  # while this is set, nothing is held back
+        # The calls to kill a group that are in flight. Nothing is held back meanwhile: a sender may be a member, and
+        # its queued multicasts would be dropped when it is killed.
         self.kills: set[MessageId] = set()  # nor while these calls to kill a group are in flight: senders may be in it
         self.expects_more = False  # whether a caller is about to multicast again
-        self._multicasts = multicasts
-        self._latest: dict[tuple[str, tuple[Address, ...]], MessageId] = {}  # by kind and destinations
-        self._timer_is_set = False
+        self._multicasts = multicasts  # read to see which ABCASTs are in flight
+        # This site's last small ABCAST, by kind and destinations.
+        self._latest: dict[tuple[str, tuple[Address, ...]], MessageId] = {}
+        self._timer_is_set = False  # whether BATCH_TIMER is running
 
     def is_full(self, process: Address) -> bool:
         """Whether the queued multicasts of a process fill a batch."""
@@ -58,15 +63,22 @@ class BatchingQueue(RequestQueue):
     def has_news_of(self, process: Address) -> bool:
         """Whether the multicast that a process has just queued may change what begins next. Most do not."""
         expected, self.expects_more = self.expects_more, False
+        # A multicast behind others of its process changes nothing, unless it fills the batch or ends an announced
+        # series. Skipping the rest saves a pass through all layers for each message.
         return expected or len(self.queues[process].entries) == 1 or self.is_full(process)
 
     def is_held(self, first: Request) -> bool:
         """Whether the next request of a process waits for an ABCAST like it that is in flight."""
-        if type(first) is not Multicasting or (latest := self._latest.get((first.kind, first.to))) is None:
+        if type(first) is not Multicasting:
+            return False
+        latest = self._latest.get((first.kind, first.to))
+        if latest is None:
             return False
         return (
             (self._is_in_flight(latest) or self._is_round_open(latest))
+            # A large message goes by itself, so it gains nothing by waiting.
             and first.payload.weight < LARGE_BYTES_MIN
+            # Nor does a full batch. In the other three cases, the sender or the epoch may be about to end.
             and not (self.is_full(first.process) or self.is_flushing or self.kills or self._multicasts.to_close())
         )
 
@@ -77,10 +89,13 @@ class BatchingQueue(RequestQueue):
         if kind == "gbcast" or first.payload.weight >= LARGE_BYTES_MIN:
             return batch
         room = BATCH_BYTES_MAX - FRAME_BYTES - first.payload.weight
+        # The list is a copy, because the loop deletes queues.
         for process, queue in [(process, queue) for process, queue in self.queues.items() if is_free(process)]:
             entries, room_before = queue.entries, room
             while entries and len(batch) + 1 < BATCH_MESSAGES_MAX:
                 _, request, size = entries[0]
+                # The first request that does not fit ends this process's share: a later one must not overtake it. One
+                # with cached views begins by itself, since those views have to be checked.
                 if type(request) is not Multicasting or request.kind != kind or request.to != to or request.cached:
                     break
                 if size > room or size >= LARGE_BYTES_MIN + FRAME_BYTES:
@@ -103,6 +118,7 @@ class BatchingQueue(RequestQueue):
             type(content) is MessageBatch
             or (type(content) is ProcessMessage and content.payload.weight < LARGE_BYTES_MIN)
         ):
+            # Without this, the table would keep an entry for every list of destinations that was ever used.
             if len(self._latest) > 2 * UNSTABLE_MAX:
                 self._latest = {route: id for route, id in self._latest.items() if self._is_in_flight(id)}
             self._latest[content.kind, content.to] = m.id
@@ -117,7 +133,7 @@ class BatchingQueue(RequestQueue):
         return [SetTimerFor(owner=self._multicasts.who, timer=timer)]
 
     def timer_fired(self) -> None:
-        """Wait for the caller no longer."""
+        """Stop waiting for the caller's next multicast."""
         self._timer_is_set = self.expects_more = False
 
     def _is_in_flight(self, id: MessageId) -> bool:
@@ -132,4 +148,5 @@ class BatchingQueue(RequestQueue):
         if m is None or type(m.payload) is not MessageBatch:
             return False
         other = self._multicasts.first_in_queue()
+        # The other is concurrent if its sender's clock had not passed the batch's number when it began.
         return other is not None and other.stamp.clock <= m.stamp.number and m.to <= other.to

@@ -1,9 +1,9 @@
 """The delivery queue: keeps the events of each process in order during a state transfer.
 
-Deliveries, views, configuration, refusals, notifications of monitors, the end of a call of ``flush``, and a kill: a
-process that waits for the state of a group that it has joined, or for its welcome there, gets all of these afterwards,
-in the order in which they reached the site. A kill is the last event of a process, and it stops only then. Its lookups
-show the groups as of the last event that it got.
+A process waits when it has joined a group, and has not got the state or the welcome yet. Meanwhile all its events are
+queued: deliveries, views, changes of configuration, refusals, notifications of monitors, the end of a call of
+``flush``, and a kill. It gets them afterwards, in the order in which they reached the site. A kill is the last event of
+a process, which stops only then. Its lookups show the groups as of the last event that it got.
 
 A monitor may belong to a process, or to the site. A notification to the site about a group comes when the local members
 of the group have got everything before it.
@@ -46,8 +46,9 @@ class DeliveryQueue:
     """
 
     def __init__(self, transfers: StateTransferMachine) -> None:
-        self.transfers = transfers
-        self.shown: dict[tuple[Address, Address], Group] = {}  # by waiting process and group: what it has last seen
+        self.transfers = transfers  # its inboxes hold the queued events
+        # By waiting process and group: the group as the process has last seen it.
+        self.shown: dict[tuple[Address, Address], Group] = {}
         self.held: dict[Notify, set[Address]] = {}  # notifications, each with the processes that must catch up first
 
     def is_empty(self) -> bool:
@@ -55,18 +56,25 @@ class DeliveryQueue:
         return not (self.shown or self.held or self.transfers.anyone_waits())
 
     def pass_through(self, deliveries: list[GroupsEffect]) -> list[TransferEffect]:
-        """Release the effects of Groups!Deliver while the queue is empty. Recording adds a step before each."""
+        """Release the deliveries of a message while the queue is empty."""
         released = cast("list[TransferEffect]", deliveries)
         if not self.transfers.recording:
             return released
-        steps = (self.transfers.record_update(each) if type(each) is ForProcess else [] for each in released)
-        return [effect for each, before in zip(released, steps, strict=True) for effect in (*before, each)]
+        # The trace needs a step of the state transfer before each delivery.
+        recorded: list[TransferEffect] = []
+        for effect in released:
+            if type(effect) is ForProcess:
+                recorded += self.transfers.record_update(effect)
+            recorded.append(effect)
+        return recorded
 
     def put(self, effect: ForProcess, before: Mapping[Address, Group]) -> list[Released]:
         """Queue an event for a process. If it reports a change of a group, ``before`` has the group as it was."""
         process, event = effect.process, effect.effect
         if process in self.transfers.waiting():
             group = event.group if isinstance(event, InstallView | Leave | Reconfigure) else None
+            # Without the older copy, a lookup would show the process a view that it has not been told of yet. The first
+            # copy is kept, since the process has seen none of the later changes.
             if group is not None and group in before:
                 self.shown.setdefault((process, group), before[group])
         elif self.shown:
@@ -75,23 +83,26 @@ class DeliveryQueue:
 
     def notify(self, notice: Notify, processes: Collection[Address]) -> list[Released]:
         """Queue the notification of a monitor behind all events that these processes have still to get."""
+        # It also waits wherever an earlier notification of the same monitor waits, or it would overtake that one.
         before = [behind for other, behind in self.held.items() if other.ticket == notice.ticket]
         behind = self.transfers.waiting().intersection(processes).union(*before)
         if not behind:
             return [notice]
         self.held[notice] = set(behind)
+        # A copy goes into each inbox as a marker. When all copies have come out, `_caught_up` releases it.
         for process in sorted(behind):
             self.transfers.pass_on(ForProcess(process=process, effect=notice))
         return []
 
     def from_transfers(self, effects: Iterable[TransferEffect]) -> list[Released]:
-        """Take what the state transfers release. Nothing reaches a process after a kill."""
+        """Handle the events that the state transfers have released, and return those that go to the driver now."""
         released: list[Released] = []
         killed: set[Address] = set()
         for effect in effects:
             if self.shown:
                 self._note_shown(effect)
             match effect:
+                # The kill was the last event of p. What was queued behind it is dropped.
                 case ForProcess(process=p) | TakeState(process=p) if p in killed:
                     pass
                 case ForProcess(process=p, effect=Notify() as notice):
@@ -110,7 +121,7 @@ class DeliveryQueue:
         return released + [notice for held in list(self.held) for notice in self._caught_up(held, process)]
 
     def as_shown(self, group: Group, processes: Collection[Address]) -> Group:
-        """The group as these processes have seen it last; as the site knows it, if one of them is up to date."""
+        """Return the group as the first of these processes last saw it, or its present state if one is up to date."""
         waiting = self.transfers.waiting()
         shown = [self.shown.get((p, group.address), group) if p in waiting else group for p in processes]
         return group if not shown or group in shown else shown[0]
@@ -123,7 +134,7 @@ class DeliveryQueue:
         return [message for message in messages if isinstance(message, ProcessMessage)]
 
     def holds(self, sender: Address, number: int) -> bool:
-        """Whether one of the first so many multicasts of this sender is queued for some process."""
+        """Whether one of the sender's multicasts up to this number is still queued for some process."""
         queued = (m.id for process in self.transfers.waiting() for m in self.messages_for(process))
         return any(id.sender == sender and id.number <= number for id in queued)
 
@@ -139,10 +150,11 @@ class DeliveryQueue:
                 pass
 
     def _forget(self, process: Address) -> None:
+        """Forget the older copies of groups that were kept for a process."""
         self.shown = {key: group for key, group in self.shown.items() if key[0] != process}
 
     def _caught_up(self, notice: Notify, process: Address) -> list[Notify]:
-        """The notification, if this was the last process that had to catch up with it."""
+        """Note that a process has reached a held notification, and release it if no other is still behind."""
         behind = self.held.get(notice, set())
         if process not in behind:
             return []

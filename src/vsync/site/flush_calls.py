@@ -1,13 +1,15 @@
 """Calls of ``flush``: each returns when everybody has delivered what the process has multicast before it.
 
-The multicasts must be stable, and all processes must have delivered them: one that waits for the state of another group
-delivers later than its site, and a site forgets what is stable at the end of an epoch, although others may have to
-deliver it still. So the site of the process asks all sites to which its multicasts went. Each of them answers when its
-own processes have delivered them, and its groups have excluded those that failed before they could. Sites that are
-excluded are not waited for. A site may have answered in an epoch that the asking one has still to begin, with the views
-of groups that exclude somebody. So the call returns when that has begun.
+It is not enough that the multicasts are stable, which only says that the *sites* have delivered them. A process that
+waits for the state of another group delivers later than its site. And a site forgets its messages at the end of an
+epoch, although others may still have to deliver them. So a call takes three steps:
 
-Channels are first in, first out. So when a site is asked, it has received the multicasts.
+1. The caller's site asks all sites to which the multicasts went. Channels are FIFO, so a site that is asked has
+   received them.
+2. Each site answers when its processes have delivered them, and its groups have excluded those that failed before they
+   could. Sites that are excluded are not waited for.
+3. The call returns when all have answered and the multicasts are stable. If the caller's site is closing an epoch, the
+   call waits for the next one. An answer may have come from there, and rely on a view that excludes a failed process.
 
 Spec: Groups (``Flushed``, ``ReturnFlush``).
 Paper: Birman and Joseph 1987, section 3.4.
@@ -25,47 +27,46 @@ from vsync.messages import DeliveryAsked, DeliveryConfirmed, FlushPacket
 from vsync.types import Address, Kind
 
 Lacks = Callable[[Address, int], bool]
-"""Whether a process of this site has still to deliver one of the first so many multicasts of a process."""
+"""``lacks(sender, n)``: whether a local process has still to deliver one of the sender's first n multicasts."""
 
 
 @define(kw_only=True)
 class _Call:
-    """A call of ``flush``: how many multicasts the process had made, and the sites that have not confirmed them.
+    """A call of ``flush`` that has not returned."""
 
-    ``of_site`` is the number of the call at this site, as long as the multicasts are not stable; then None.
-    """
-
-    process: Address
-    ticket: int
+    process: Address  # the caller
+    ticket: int  # the caller's own number for the call
+    # This site's ticket for the call in the multicast protocols; None once the multicasts are stable.
     of_site: int | None
-    number: int
-    awaited: set[Address]
+    number: int  # how many multicasts the process had made before the call
+    awaited: set[Address]  # the sites that have not confirmed their delivery
+    # None until all have answered. Then the (view, epoch) that this site was closing, or (0, 0) if it was closing none.
     closed: tuple[int, int] | None = None
-    """The epoch that this site was closing when it had all answers."""
 
 
 @frozen(kw_only=True)
 class Returned:
-    """This call of ``flush`` returns; the process had made this number of multicasts before."""
+    """A call of ``flush`` returns."""
 
-    process: Address
-    ticket: int
-    number: int
+    process: Address  # the caller
+    ticket: int  # the caller's own number for the call
+    number: int  # how many multicasts the process had made before the call
 
 
 class FlushCalls:
     """The calls of ``flush`` of the processes of one site, and what other sites have asked it about theirs."""
 
     def __init__(self, who: Address) -> None:
-        self.who = who
+        self.who = who  # the address of this site
         self.reached: dict[Address, set[Address]] = {}  # by process: where its multicasts since its last call went
-        self.calls: list[_Call] = []
+        self.calls: list[_Call] = []  # the calls that have not returned, oldest first
         self.is_waited_for = False  # whether another site has asked since the last acknowledgement of deliveries
         self.made = 0  # how many calls there have been
-        self.asked: set[tuple[Address, Address, int]] = set()  # site, process, and how many multicasts it asks about
+        # The questions of other sites that it cannot answer yet: (site, process, number of multicasts).
+        self.asked: set[tuple[Address, Address, int]] = set()
 
     def pending(self) -> list[tuple[Address, int]]:
-        """The calls that have not returned: process and ticket."""
+        """Return the process and the ticket of each call that has not returned."""
         return [(call.process, call.ticket) for call in self.calls]
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -75,8 +76,12 @@ class FlushCalls:
         self.reached.setdefault(process, set()).update(sites)
 
     def call(self, process: Address, ticket: int, number: int) -> list[SendToSite]:
-        """Take a call of a process that has made ``number`` multicasts. It is now the call ``made`` of this site."""
+        """Register a call of a process that has made ``number`` multicasts, and ask the sites that they went to.
+
+        Afterwards, ``made`` is this site's ticket for the call.
+        """
         self.made += 1
+        # The call covers the multicasts before earlier calls too. Without their sites, it could return before they do.
         earlier = [call.awaited for call in self.calls if call.process == process]
         awaited = self.reached.pop(process, set()).union(*earlier)
         self.calls.append(_Call(process=process, ticket=ticket, of_site=self.made, number=number, awaited=awaited))
@@ -113,9 +118,10 @@ class FlushCalls:
         self.reached.pop(process, None)
 
     def site_view_installed(self, members: Collection[Address], expected: Collection[Address]) -> None:
-        """Wait only for the sites of the next view.
+        """Stop waiting for the sites that are not among the ``members`` of the new view.
 
-        ``expected`` has also those that join in a later view, of which the site knows: they may have asked already.
+        Questions are kept if they come from an ``expected`` site. Those include the joiners of a later view that is
+        already agreed, which may have installed it first, and do not ask twice.
         """
         for sites in (*self.reached.values(), *(call.awaited for call in self.calls)):
             sites.intersection_update(members)
@@ -131,10 +137,12 @@ class FlushCalls:
             if not lacks(process, number):
                 self.asked.remove((site, process, number))
                 answers.append(SendToSite(to=site, payload=DeliveryConfirmed(process=process, number=number)))
+        # This site sends itself no question, so it checks its own processes once the others have answered.
         for call in [call for call in self.calls if call.awaited == {self.who}]:
             if not lacks(call.process, call.number):
                 call.awaited.clear()
         answered = [call for call in self.calls if not call.awaited and call.of_site is None]
+        # The epoch is noted once. If each new closing counted, back-to-back GBCASTs could delay the call forever.
         for call in answered:
             call.closed = call.closed or (epoch if closing else (0, 0))
         done = [call for call in answered if call.closed != epoch]
@@ -142,6 +150,7 @@ class FlushCalls:
         return answers + [Returned(process=call.process, ticket=call.ticket, number=call.number) for call in done]
 
     def _confirmed(self, site: Address, process: Address, number: int) -> None:
+        """Note a site's answer, which also covers the earlier calls of the process."""
         for call in self.calls:
             if call.process == process and call.number <= number:
                 call.awaited.discard(site)

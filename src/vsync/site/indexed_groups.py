@@ -27,8 +27,11 @@ class IndexedGroups(GroupsMachine):
         super().__init__(who, recording=recording, requests=requests)
         # The local processes whose groups have changed since this was emptied, each with those that it is still in.
         self.regrouped: dict[Address, dict[Address, Group]] = {}
-        self._by_name: dict[str, Address] = {}
-        self._by_member: dict[Address, dict[Address, set[Address]]] = {}  # by site and process; no entry is empty
+        self._by_name: dict[str, Address] = {}  # the address of each group of the directory, by name
+        # The groups of each process, by its site and then by process; no entry is empty.
+        self._by_member: dict[Address, dict[Address, set[Address]]] = {}
+        # A cache of `reached`. It depends on the directory, the view of the sites and the running processes, and is
+        # cleared whenever one of them changes. A stale entry would send a message to the members of an earlier view.
         self._reached: dict[tuple[Address, ...], tuple[frozenset[Address], tuple[Address, ...]]] = {}
 
     # -- Updates --------------------------------------------------------------------------------
@@ -47,10 +50,11 @@ class IndexedGroups(GroupsMachine):
         super().remove_process(p)
 
     def enter(self, groups: Iterable[Group]) -> None:
-        """Every new view of the sites comes here, too."""
+        """Update the indexes, and then the directory. This is also called for each new view of the sites."""
         groups = list(groups)
         for group in groups:
             g = group.address
+            # The directory still has the old view here, which is why `super().enter` comes last.
             were, are = set(self.view_of(g).members), set(group.view.members)
             for p in self.running.keys() & (were - are):
                 self.regrouped.setdefault(p, {}).pop(g, None)
@@ -81,12 +85,14 @@ class IndexedGroups(GroupsMachine):
 
     def reached(self, to: tuple[Address, ...]) -> tuple[frozenset[Address], tuple[Address, ...]]:
         if (found := self._reached.get(to)) is None:
+            # Without a bound, a process that multicasts to ever new lists would fill the memory.
             if len(self._reached) >= REACHED_MAX:
                 self._reached.clear()
             found = self._reached[to] = super().reached(to)
         return found
 
     def _remove_member(self, p: Address, g: Address) -> None:
+        """Remove a membership from ``_by_member``, along with the entries that become empty."""
         processes = self._by_member[p.at]
         processes[p].remove(g)
         if not processes[p]:

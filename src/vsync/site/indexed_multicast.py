@@ -28,25 +28,33 @@ from vsync.protocols.gbcast import GbcastMachine
 from vsync.types import Address, MessageId
 from vsync.wire.sizes import weight
 
-_NOTHING: dict[Address, int] = {}
+_NOTHING: dict[Address, int] = {}  # the delivery counts of a member that has acknowledged nothing; never changed
 
 
 class MessageIndex:
-    """Which of the held messages each scan has to look at. A collection may have too many, but lacks none."""
+    """Which of the held messages each scan has to look at.
+
+    The invariant: a collection may have too many entries, but lacks none. A scan therefore checks each candidate again.
+    """
 
     def __init__(self) -> None:
-        self.cbcasts: dict[MessageId, Message] = {}  # for this member, and not delivered
-        self.abcasts: dict[MessageId, Message] = {}  # likewise
+        self.cbcasts: dict[MessageId, Message] = {}  # the CBCASTs for this member that it has not delivered
+        self.abcasts: dict[MessageId, Message] = {}  # the ABCASTs for this member that it has not delivered
         self.numbered: set[MessageId] = set()  # those of them that are held with their numbers
+        # A heap of those ABCASTs by their place in the order. An entry's place is never above the message's true place,
+        # so an entry at the top that is still right is the first of the queue.
         self.places: list[tuple[Place, MessageId]] = []  # a heap of these; a place may have grown since it was pushed
         self.unplaced: set[MessageId] = set()  # the ABCASTs that are not in the heap yet
         self.own: dict[MessageId, int] = {}  # this member's multicasts, with their sizes
-        self.own_bytes = 0
+        self.own_bytes = 0  # the sum of those sizes
         self.unordered: dict[MessageId, Message] = {}  # its ABCASTs that it holds without a number, the oldest first
         self.agreeing: dict[MessageId, Message] = {}  # ABCASTs that may need a proposal, a note or a release
-        self.naming_numbers: dict[MessageId, Message] = {}  # those that name a number which this member may lack
-        self.common: frozenset[Address] = frozenset()  # destinations that all messages have
-        self.maybe_stable: set[MessageId] = set()
+        # Messages that name a predecessor's number which this member may lack.
+        self.naming_numbers: dict[MessageId, Message] = {}
+        self.common: frozenset[Address] = frozenset()  # a subset of the destinations of every held message
+        # A held message that is not waiting for its delivery here is in one of the next three collections.
+        self.maybe_stable: set[MessageId] = set()  # to be examined by the next call of `forgettable`
+        # By a destination that has not acknowledged them; not examined again until it is heard from.
         self.awaiting_ack_from: defaultdict[Address, set[MessageId]] = defaultdict(set)
         self.stable: set[MessageId] = set()  # found to be forgettable, and not forgotten yet
 
@@ -58,8 +66,8 @@ class IndexedMulticast(GbcastMachine):
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
-        self._index = MessageIndex()
-        self._only_me = frozenset({who})
+        self._index = MessageIndex()  # kept up to date by the methods under "Updates"
+        self._only_me = frozenset({who})  # the set of this member alone, built once
 
     # -- Updates --------------------------------------------------------------------------------
 
@@ -77,8 +85,9 @@ class IndexedMulticast(GbcastMachine):
             del self.received[id]
             index.own_bytes -= index.own.pop(id, 0)
         for messages in (index.cbcasts, index.abcasts, index.unordered, index.agreeing, index.naming_numbers):
-            for id in messages.keys() - self.received.keys() if messages else ():
-                del messages[id]
+            if messages:  # most are empty, and the difference would cost a scan
+                for id in messages.keys() - self.received.keys():
+                    del messages[id]
         index.stable = set()
 
     def keep(self, messages: Iterable[Message]) -> None:
@@ -96,7 +105,10 @@ class IndexedMulticast(GbcastMachine):
         else:
             index.cbcasts.pop(id, None)
         q = self.unacknowledged_by(m)
-        (index.maybe_stable if q is None else index.awaiting_ack_from[q]).add(id)
+        if q is None:
+            index.maybe_stable.add(id)
+        else:
+            index.awaiting_ack_from[q].add(id)
 
     def hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
         super().hear(q, time)
@@ -105,7 +117,9 @@ class IndexedMulticast(GbcastMachine):
     # -- Scans ----------------------------------------------------------------------------------
 
     def next_action(self) -> list[ProcessEffect] | None:
-        """Between view changes and GBCASTs only the messages can enable an action, and mostly none does."""
+        """Take one enabled action, as the plain machine would, but look only where the index has candidates."""
+        # The shortcut covers only the actions on messages. A GBCAST, a queued multicast or a view change needs the
+        # rest.
         if self.closes or self.settles or self.outgoing or not 0 < self.current == self.known:
             return super().next_action()
         index = self._index
@@ -128,13 +142,15 @@ class IndexedMulticast(GbcastMachine):
 
     def carried(self, to: frozenset[Address]) -> tuple[Message, ...]:
         index = self._index
+        # If every held message goes to all these destinations, nothing is carried, and no scan is needed.
         if not self.received or to <= index.common:
             return ()
+        # `common` only shrinks as messages arrive, so it is computed again here. Some may have been forgotten since.
         index.common = frozenset.intersection(*[m.to for m in self.received.values()])
         return super().carried(to)
 
     def forgettable(self) -> set[MessageId]:
-        """A message that was delivered here names none that is pending, since its causes came first."""
+        """Return the messages that need not be held any longer, examining only those for which there is news."""
         index = self._index
         candidates, index.maybe_stable = index.maybe_stable, set()
         for m in filter(None, map(self.received.get, candidates)):
@@ -144,6 +160,7 @@ class IndexedMulticast(GbcastMachine):
                 index.awaiting_ack_from[q].add(m.id)
             elif m.id in index.naming_numbers and self.names_number(m):
                 index.maybe_stable.add(m.id)
+            # A message that was delivered here names none that is pending, since its causes came first.
             elif self.who in m.to or not self.names_pending(m):
                 index.stable.add(m.id)
             else:
@@ -154,24 +171,29 @@ class IndexedMulticast(GbcastMachine):
         if (m := self.received.get(id)) is not None and m.stamp.number:
             return m.stamp.number
         naming = self._index.naming_numbers
-        return max([y.number for x in naming.values() for y in x.stamp.after if y.id == id], default=0) if naming else 0
+        if not naming:
+            return 0
+        return max([y.number for x in naming.values() for y in x.stamp.after if y.id == id], default=0)
 
     def queue(self) -> list[Message]:
         return in_order(filter(self.present, self._index.abcasts.values()))
 
     def first_in_queue(self) -> Message | None:
-        """A place with a proposal or a number only grows, so the heap is corrected when an entry reaches its top."""
+        """Return the ABCAST that precedes all others in the queue, from the top of the heap."""
         index = self._index
         abcasts, places = index.abcasts, index.places
+        # With one ABCAST at a time, the heap is never needed.
         if len(abcasts) == 1 and not places:
             (m,) = abcasts.values()
             return m if self.present(m) else None
+        # A message enters the heap once it has a proposal or a number (phase 1). From then on its place only grows.
         for id in [*index.unplaced]:
             if id not in abcasts:
                 index.unplaced.remove(id)
             elif self.present(abcasts[id]) and (place := self.own_place(abcasts[id]))[0] == 1:
                 index.unplaced.remove(id)
                 heappush(places, (place, id))
+        # Entries are corrected only when they reach the top: delivered ones are dropped, and moved ones sink.
         while places:
             pushed, id = places[0]
             if id not in abcasts:
@@ -180,6 +202,7 @@ class IndexedMulticast(GbcastMachine):
                 heapreplace(places, (place, id))
             else:
                 return abcasts[id]
+        # All that are left have no place of phase 1 yet, or belong to a later epoch.
         return super().first_in_queue() if abcasts else None
 
     def unordered(self) -> list[Message]:
@@ -187,7 +210,7 @@ class IndexedMulticast(GbcastMachine):
         return in_order([m for m in unordered.values() if self._is_unordered(m)]) if unordered else []
 
     def in_agreement(self) -> list[Message]:
-        """Of this member's ABCASTs without a number, only the oldest can be ordered."""
+        """Return the ABCASTs for which this member may have a step of the three phases to take."""
         index = self._index
         found: list[Message] = []
         for m in [*index.agreeing.values()]:
@@ -195,6 +218,7 @@ class IndexedMulticast(GbcastMachine):
                 found.append(m)
             else:
                 del index.agreeing[m.id]
+        # Of this member's own ABCASTs without a number, only the oldest can be ordered.
         if index.unordered and (oldest := next(filter(self._is_unordered, index.unordered.values()), None)):
             found.append(oldest)
         if len(found) > 1:
@@ -202,16 +226,19 @@ class IndexedMulticast(GbcastMachine):
         return found
 
     def context_after_multicast(self, m: Message) -> Predecessors:
-        """One pass over the context: of its entries, only the new one can have been delivered here."""
+        """Compute the same context as the plain machine, in one pass."""
         context = [Predecessor(id=x.id, to=x.to - m.to, number=x.number) for x in self.context if not x.to <= m.to]
-        if to := m.to - self._only_me if self.has_delivered(m.id) else m.to:
+        # Of all entries, only the new one can have been delivered here.
+        to = m.to - self._only_me if self.has_delivered(m.id) else m.to
+        if to:
             context.append(Predecessor(id=m.id, to=to, number=m.stamp.number))
         return frozenset(context)
 
     def context_after_delivery(self, m: Message) -> Predecessors:
-        """Only the entries that the message names can change."""
+        """Compute the same context as the plain machine, changing only the entries that the message names."""
         context = {x.id: x for x in self.context}
         for x in m.stamp.after:
+            # If m goes wherever x does, it is enough to wait for m.
             if x.to <= m.to:
                 context.pop(x.id, None)
             elif x.id in self.received:
@@ -224,7 +251,8 @@ class IndexedMulticast(GbcastMachine):
     def _add(self, m: Message) -> None:
         """Index a message that was not held before."""
         index, id, kind = self._index, m.id, m.stamp.kind
-        is_own, is_pending = id.sender == self.who, self.who in m.to and not self.has_delivered(id)
+        is_own = id.sender == self.who
+        is_pending = self.who in m.to and not self.has_delivered(id)
         if is_own:
             index.own[id] = size = weight(m.payload)
             index.own_bytes += size
@@ -236,8 +264,10 @@ class IndexedMulticast(GbcastMachine):
             if is_pending:
                 index.abcasts[id] = m
                 index.unplaced.add(id)
-            if is_own or is_pending:
-                (index.unordered if is_own else index.agreeing)[id] = m
+            if is_own:
+                index.unordered[id] = m
+            elif is_pending:
+                index.agreeing[id] = m
         if len(self.received) == 1:
             index.common = m.to
         elif not index.common <= m.to:
@@ -253,6 +283,7 @@ class IndexedMulticast(GbcastMachine):
             index.abcasts[id] = m
             index.numbered.add(id)
         index.unordered.pop(id, None)
+        # With its number, only a uniform ABCAST has a phase left.
         if m.stamp.kind == "uniform" and (is_pending or id in index.own):
             index.agreeing[id] = m
         else:
@@ -262,11 +293,13 @@ class IndexedMulticast(GbcastMachine):
         """A destination that is not known to have delivered the message; None if the message is stable."""
         sender, number = m.id.sender, m.id.number
         for q in m.to:
-            if (self.time if q == self.who else self.heard.get(q, _NOTHING)).get(sender, 0) < number:
+            delivered = self.time if q == self.who else self.heard.get(q, _NOTHING)
+            if delivered.get(sender, 0) < number:
                 return q
         return None
 
     def _is_unordered(self, m: Message) -> bool:
+        """Whether an ABCAST of this epoch has no known number yet."""
         return self.present(m) and not self.number(m.id)
 
     def _has_step_left(self, m: Message) -> bool:
@@ -277,6 +310,7 @@ class IndexedMulticast(GbcastMachine):
 
 
 def _merge(context: dict[MessageId, Predecessor], id: MessageId, to: frozenset[Address], number: int) -> None:
+    """Merge one entry into a context, as ``cbcast_lists.merged`` does for all."""
     if known := context.pop(id, None):
         to, number = to & known.to, number or known.number
     if to:

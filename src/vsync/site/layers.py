@@ -69,19 +69,23 @@ class Layers:
     def __init__(
         self, who: Address, initial_view: SiteView | None, *, recording: bool, pace: Pace | None, limits: Limits | None
     ) -> None:
-        self.who = who
+        self.who = who  # the address of this site
+        # Suspects silent sites; None if the driver reports suspicions itself.
         self.detector = FailureDetectorMachine(who, pace) if pace else None
-        self.views = SiteViewsMachine(who, initial_view, recording=recording)
+        self.views = SiteViewsMachine(who, initial_view, recording=recording)  # agrees on the views of the sites
+        # The flush, CBCAST, ABCAST and GBCAST among the sites.
         self.multicasts = IndexedMulticast(who, recording=recording)
-        self.requests = BatchingQueue(self.multicasts)
-        self.groups = IndexedGroups(who, recording=recording, requests=self.requests)
+        self.requests = BatchingQueue(self.multicasts)  # the calls of local processes that have not begun
+        self.groups = IndexedGroups(who, recording=recording, requests=self.requests)  # the directory of process groups
+        # Gives joiners the state of their group.
         self.transfers = StateTransferMachine(who, limits, recording=recording)
+        # Holds the events of processes that wait for a state or a welcome.
         self.deliveries = DeliveryQueue(self.transfers)
-        self.monitors = MonitorsMachine()
-        self.flush_calls = FlushCalls(who)
-        self.replies = DirectReplies(who)
-        self.now_ms = 0
-        self.ceased = False
+        self.monitors = MonitorsMachine()  # who wants to be notified of failures and joins
+        self.flush_calls = FlushCalls(who)  # the calls of `flush` that have not returned
+        self.replies = DirectReplies(who)  # replies, which bypass the multicast protocols
+        self.now_ms = 0  # the latest time that an input has given
+        self.ceased = False  # whether the site has been excluded, and has shut down
         self._unreported: list[View] = []  # the site views that are installed, while the site has no directory
 
     # -- For the site ---------------------------------------------------------------------------
@@ -92,6 +96,8 @@ class Layers:
             out = []
         self._drain(effects, out)
         detector, views = self.detector, self.views
+        # A site that is considered gone for another reason than silence, such as a restart, is passed to the failure
+        # detector as well. `has_news` only saves that call when neither the suspects nor the time can have changed.
         has_news = detector and (views.wanted or detector.now_ms != self.now_ms) and views.known
         if detector and has_news and (doubts := detector.doubt(views.suspects, self.now_ms)):
             self._drain(self.detected(doubts), out)
@@ -100,12 +106,12 @@ class Layers:
         return out
 
     def run_transfers(self, effects: Iterable[TransferEffect]) -> list[SiteEffect]:
-        """The same for the effects of a state transfer, after which a process may wait no longer."""
+        """Like ``run``, for the effects of a state transfer. These may end the wait of a process."""
         out: list[SiteEffect] = []
         return self.run(self._release(self.deliveries.from_transfers(effects), out), out)
 
     def pass_replies(self, effects: Iterable[SendToSite | ForProcess], out: list[SiteEffect]) -> list[SiteEffect]:
-        """The same for direct replies, which change nothing in the protocols."""
+        """Like ``run``, for direct replies. These change nothing in the protocols, so no request can begin."""
         if self.deliveries.is_empty():  # so no process has to get something else first
             out += effects
         else:
@@ -123,6 +129,7 @@ class Layers:
 
     def kill_received(self, kill: Message) -> list[SiteEffect]:
         """Hold nothing back until this call to kill a group is delivered, since local senders may be members."""
+        # A killed process loses its queued requests, so what it has already multicast must go out first.
         out = self.flush_batches()
         if self.who in kill.to and not self.multicasts.has_delivered(kill.id):
             self.requests.kills.add(kill.id)
@@ -130,6 +137,7 @@ class Layers:
 
     def process_crashed(self, process: Address) -> list[SiteEffect]:
         """Send what a crashed process has multicast, and remove it from all layers."""
+        # This comes first, because the groups drop the queued requests of a crashed process.
         out = self.flush_batches() if self.requests.of(process) else []
         noticed = self.groups.process_crashed(process)
         self.flush_calls.process_crashed(process)
@@ -149,6 +157,7 @@ class Layers:
     def views_message_received(self, source: Address, message: SiteMessage) -> list[SiteViewsEffect]:
         """Take a message about views. Without a failure detector, adopt the suspicions that another site reports."""
         effects = self.views.message_received(source, message)
+        # With a failure detector, the site judges for itself. A report about another view is out of date.
         if self.detector or not isinstance(message, Report) or message.views[-1] != self.views.view:
             return effects
         suspected = [change.who for change in message.wanted if change.change == "fail" and change.who != self.who]
@@ -165,6 +174,7 @@ class Layers:
                 trusted.append(effect.site)
             else:
                 others.append(effect)
+        # One at a time, the site could propose a view without the first suspect before it learns of the second.
         return [*others, *self.views.update_suspicions(suspected, trusted)] if suspected or trusted else others
 
     def current_and_joining(self, view: View) -> frozenset[Address]:
@@ -181,7 +191,9 @@ class Layers:
             self._dispatch(begun, out)
 
     def _dispatch(self, effects: Iterable[Effect], out: list[SiteEffect]) -> None:
+        """Hand each effect to the layer that it is for, or append it to ``out`` if it is for the driver."""
         for effect in effects:
+            # An excluded site must do nothing more, not even finish the effects of this input.
             if self.ceased:
                 return
             match effect:
@@ -204,6 +216,7 @@ class Layers:
                     if effect.process in self.groups.running:  # it may have been killed in this step
                         self._dispatch(self._release(self.deliveries.put(effect, self.groups.before), out), out)
                 case BeginEpoch():
+                    # The changes of the GBCASTs take effect here, after all other messages of the epoch.
                     self._dispatch(self.groups.epoch_over(), out)
                 case CallFlush(process=process, ticket=ticket):
                     asked = self.flush_calls.call(process, ticket, self.groups.running[process])
@@ -211,10 +224,12 @@ class Layers:
                 case CompleteFlush():
                     self.flush_calls.stable(effect.ticket)
                 case InstallSiteView():
+                    # The multicast protocols stop when they are told of the view, so what is held back begins first.
                     out += self.flush_batches()
                     self._dispatch(self.view_agreed(effect.view, effect.previous.sites), out)
                 case InstallView():
                     self._dispatch(self._site_view_installed(effect.view, out), out)
+                    # Replies that name this view come after its failures have been reported.
                     self._dispatch(self.replies.site_view_installed(effect.view.id), out)
                 case AwaitWelcome():
                     self.transfers.await_welcome(effect.process, effect.group)
@@ -243,13 +258,17 @@ class Layers:
         if is_idle and not multicasts.is_kept_open:
             return None
         waiting = self.transfers.waiting()
+        # Nothing can begin now. If something is waiting, the next epoch must stay open until it has begun, or a site
+        # that sends GBCASTs back to back would starve this one.
         if multicasts.frozen:
             multicasts.keep_epoch_open(not is_idle and groups.has_to_begin(waiting, self._as_shown))
             return None
+        # In the last two cases the multicast would be queued below, with destinations that may be stale by then.
         if not (is_idle or multicasts.outgoing or multicasts.held_back()):
             begun = groups.take_up(may_begin=multicasts.may_begin, waiting=waiting, as_told=self._as_shown)
             if begun is not None:
                 return begun
+        # All that could begin has begun, so a GBCAST of another site need not wait any longer.
         if multicasts.is_kept_open and (closing := multicasts.allow_close()):
             return closing
         multicasts.keep_epoch_open(not is_idle)
@@ -273,21 +292,19 @@ class Layers:
                 self._drain([done], out)
 
     def lacks(self, sender: Address, number: int) -> bool:
-        """Whether a local process has still to deliver one of the first so many multicasts of this process.
-
-        One that has failed may lack them for ever: the groups have to exclude it first.
-        """
-        held = (m for m in self.multicasts.received.values() if self.who in m.to)
-        return (
-            bool(self.groups.failed_here)
-            or self.deliveries.holds(sender, number)
-            or any(
-                each.id.sender == sender and each.id.number <= number
-                for m in held
-                if not self.multicasts.has_delivered(m.id)
-                for each in multicasts_in(m.payload)
-            )
+        """Whether a local process has still to deliver one of the sender's multicasts up to this number."""
+        # A process that has failed will never deliver them. Until its groups have excluded it, the caller of `flush`
+        # would take it for a member that has them.
+        if self.groups.failed_here:
+            return True
+        # The site may have delivered them, while a process that waits for a state has not.
+        if self.deliveries.holds(sender, number):
+            return True
+        undelivered = (
+            m for m in self.multicasts.received.values() if self.who in m.to and not self.multicasts.has_delivered(m.id)
         )
+        ids = (each.id for m in undelivered for each in multicasts_in(m.payload))
+        return any(id.sender == sender and id.number <= number for id in ids)
 
     # -- Up: what processes are told ------------------------------------------------------------
 
@@ -296,6 +313,7 @@ class Layers:
         effects = self.groups.delivered(message)
         if self._unreported:
             self._report_views(out)
+        # The usual case needs no dispatch: no process is waiting, so deliveries go straight out.
         if type(message.payload) in (ProcessMessage, MessageBatch) and self.deliveries.is_empty():
             out += self.deliveries.pass_through(effects)
         else:
@@ -303,6 +321,7 @@ class Layers:
             self._dispatch(effects, out)
 
     def _transferred(self, effects: Iterable[TransferEffect], out: list[SiteEffect]) -> None:
+        """Pass the effects of the state transfers through the delivery queue, and dispatch what follows."""
         self._dispatch(self._release(self.deliveries.from_transfers(effects), out), out)
 
     def _release(self, released: Iterable[Released], out: list[SiteEffect]) -> list[Effect]:
@@ -319,17 +338,19 @@ class Layers:
         return following
 
     def _notify(self, notices: Iterable[Notify], members: Collection[Address], out: list[SiteEffect]) -> None:
-        """Queue each notification behind the events of its monitor's process, or of these if it has none."""
+        """Queue each notification behind the events of its monitor's owner, or of ``members`` if it has none."""
         for notice in notices:
             owner = self.monitors.owners.get(notice.ticket)
             out.extend(self.deliveries.notify(notice, (owner,) if owner else members))
 
     def _as_shown(self, group: Group, process: Address) -> Group:
+        """Return the group as this process has last been told of it."""
         return self.deliveries.as_shown(group, [process])
 
     # -- Views ----------------------------------------------------------------------------------
 
     def _group_view_installed(self, installed: GroupViewInstalled, out: list[SiteEffect]) -> None:
+        """Give a group's new view to the monitors and the state transfers, before any process is told of it."""
         group, view, previous, running = installed.group, installed.view, installed.previous, self.groups.running
         members = {*previous.members, *view.members} & running.keys()
         self._notify(self.monitors.group_view_installed(group, view, previous, installed.left), members, out)
@@ -339,13 +360,16 @@ class Layers:
     def _site_view_installed(self, view: View, out: list[SiteEffect]) -> list[Effect]:
         """Install a site view: everything multicast in the view before has been delivered."""
         previous = self.groups.site_view
+        # A kill that was in flight has been delivered with its view, or never will be.
         self.requests.kills.clear()
         self._unreported.append(view)
         self._report_views(out)
         self.flush_calls.site_view_installed(view.members, self.current_and_joining(view))
         stops = self._release(self.deliveries.from_transfers(self.transfers.site_view_installed(view.members)), out)
+        # The first view of a site has no predecessor to compare it with.
         if 0 < previous.id < view.id:
             self._notify(self.monitors.site_view_installed(_as_site_view(view), _as_site_view(previous)), (), out)
+        # Only now may the agreement forget old views. Until the flush is complete, another site may still lack them.
         return [*stops, *self.views.view_installed(view.id), *self.groups.site_view_installed(view)]
 
     def _report_views(self, out: list[SiteEffect]) -> None:

@@ -4,16 +4,16 @@ Packets of the site are encoded and handed to the links at once; a packet to sev
 full, its packets are queued here, in order. Packets that arrive over a link are decoded and handed to the site. The
 class does no I/O: its driver, a simulator or a node, passes in datagrams and timers, and carries out the effects.
 
-Packets pass on messages that others have multicast. What the receiver has had goes without its content, and large
-packets go in parts (``vsync.wire.parts``).
+Some packets, such as a flush, forward messages that others have multicast. A message that the receiver has already had
+is forwarded without its content. Large packets are split into parts (``vsync.wire.parts``).
 
 Any datagram of a link shows that its sender is running. So few heartbeats are needed (``vsync.protocols.heartbeats``).
 
 A site may be excluded while it is running. It must still learn of that: from the commitment of the view that excludes
 it, or from the answer to its own packets, which are based on an old view. So the link with an excluded site is kept
-until a newer incarnation of it is in a view or sends a datagram. Until then, this costs at most one link for each site,
-with what it has accepted, and one datagram in eight seconds. What the link had no room for is dropped, but for what
-concerns views.
+until a newer incarnation of it is in a view or sends a datagram. This costs at most one link for each site, with the
+data that the link has accepted, and one datagram in eight seconds. Packets that are still queued here for such a site
+are dropped, except those about views.
 
 All sites that knew the excluded one may have been replaced by then. Its heartbeats, or its requests to join, still come
 to their addresses, and the sites there dismiss it. So a driver sends each datagram to the node of its destination,
@@ -73,15 +73,15 @@ LinkedEffect = SiteEffect | SendDatagram
 #: The prefix of the names of the links' timers.
 LINK = "link "
 
-#: How many messages a site notes that another one has had, beyond twice those that it holds.
+#: An entry of ``had`` is pruned when it exceeds twice the number of held messages by more than this.
 NOTED_MAX = 16
 
-_ABOUT_VIEWS = frozenset(get_args(SiteMessage))
+_ABOUT_VIEWS = frozenset(get_args(SiteMessage))  # the types of the packets of the agreement on views
 
-_INCOMPLETE = WITH_MESSAGES | {Part}
+_INCOMPLETE = WITH_MESSAGES | {Part}  # the types of the packets that `_whole` may have to complete
 _NONE = frozenset[MessageId]()
 
-PROBE = encode(Heartbeat())
+PROBE = encode(Heartbeat())  # a heartbeat that goes through the link, so that it must be acknowledged
 
 
 class LinkedSite:
@@ -108,14 +108,17 @@ class LinkedSite:
         wide: bool = False,
         stream: bool = False,
     ) -> None:
-        self.site = site
+        self.site = site  # the protocols
+        # A reliable FIFO channel to each peer.
         self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide, stream=stream)
-        self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}  # for links that are full; whether about views
-        self.had: dict[Address, set[MessageId]] = {}  # messages that were passed on to another site, or by it
-        self.said: dict[Address, int] = {}  # the number of the last fragment for each peer that is no heartbeat
-        self._has_heard = False  # whether the site has got something of the last datagram
+        # For each full link: its queued packets, each with whether it is about views; no entry is empty.
+        self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}
+        self.had: dict[Address, set[MessageId]] = {}  # by peer: the messages that were forwarded to it or by it
+        self.said: dict[Address, int] = {}  # by peer: the number of the last fragment that is not a heartbeat
+        self._has_heard = False  # whether the last datagram gave the site a packet, and with it a sign of life
+        # Decides which heartbeats are sent.
         self.heartbeats = Heartbeats(site.detector, self.links) if site.detector else None
-        self.parts: dict[Address, Parts] = {}  # the parts of a packet that have come from there
+        self.parts: dict[Address, Parts] = {}  # by peer: the parts of a large packet that have come so far
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -137,8 +140,10 @@ class LinkedSite:
         effects = links.datagram_received(data, now_ms)
         self._has_heard = False
         out = self._linked(effects, now_ms) if effects else []
+        # A datagram without a whole packet, such as an acknowledgement, still shows that its sender is running.
         if (source := links.heard) and not self._has_heard and (following := site.heard(source, now_ms)):
             self._pass_on(following, now_ms, out)
+        # The sender may have been excluded without knowing it. If a packet to it is in flight, the dismissal waits.
         if (source := links.overheard) and site.is_outsider(source) and not self.has_in_flight(source):
             self._pass_on(site.overheard(source), now_ms, out)
         return out
@@ -187,12 +192,14 @@ class LinkedSite:
             if kind is Heartbeat or (kind is JoinRequest and self._is_over(to)):
                 beats.append(to)
                 continue
+            # A multicast is a run of effects with the same payload, which is encoded once for all of them.
             if effect.payload is not payload:
                 payload, encoded = effect.payload, {}
             known = self._known_to(to, payload) if kind in WITH_MESSAGES and held_in(payload) else _NONE
             if known not in encoded:
                 encoded[known] = in_parts(encode(abridged(payload, known) if known else payload, PACKET_BYTES_MAX))
             for data in encoded[known]:
+                # If older packets are queued, this one goes behind them even if the link has room. The channel is FIFO.
                 if to in self.waiting or not self.links.may_send(to):
                     self._enqueue(to, data, about_views=kind in _ABOUT_VIEWS)
                 else:
@@ -222,14 +229,17 @@ class LinkedSite:
         """Send heartbeats to these sites, or to the incarnations that have followed them."""
         links, heartbeats, vouch = self.links, self.heartbeats, b""
         for to in sites:
-            if (link := links.linked.get(to)) is None:
-                link = links.linked.get(to := links.latest(to))
+            link = links.linked.get(to)
+            if link is None:
+                to = links.latest(to)
+                link = links.linked.get(to)
             sign = heartbeats.sign(to, link) if heartbeats else "beat"
             if sign == "nothing":
                 continue
             if sign == "probe":
                 shown = links.send(to, PROBE, now_ms)
             elif sign == "vouch" and heartbeats and links.may_send(to):
+                # It is the same for all peers, so it is encoded once.
                 vouch = vouch or encode(heartbeats.vouched(self.site.views.current))
                 shown = links.remind(to, now_ms) if to in heartbeats.stalled else []
                 shown += links.send(to, vouch, now_ms)
@@ -238,7 +248,7 @@ class LinkedSite:
             out += self._linked(shown, now_ms)
 
     def _is_over(self, contact: Address) -> bool:
-        """Whether a later incarnation has followed. It gets a heartbeat in place of a request to join."""
+        """Whether a later incarnation has replaced this contact. That one gets a heartbeat, not a request to join."""
         return self.links.latest(contact) != contact
 
     def _linked(self, effects: Iterable[LinkEffect], now_ms: int) -> list[LinkedEffect]:
@@ -263,6 +273,7 @@ class LinkedSite:
                 resumed = effect.to
             elif isinstance(effect, EndLink):
                 self._drop(effect.peer)
+        # Queued packets go first, before the site can answer what was delivered with new ones.
         if resumed:
             self._resume(resumed, now_ms, out)
         for delivered in for_site:
@@ -270,34 +281,33 @@ class LinkedSite:
         return out
 
     def _hand_over(self, source: Address, data: bytes, now_ms: int, out: list[LinkedEffect]) -> None:
-        """Hand the site the packets in what a link has delivered."""
+        """Decode the packets that a link has delivered, and hand them to the site."""
         site = self.site
         packet: Any
         for packet in unbundled(data):
             if type(packet) is Vouch:
                 believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
-            elif (whole := self._whole(source, packet) if type(packet) in _INCOMPLETE else packet) is not None:
+            else:
+                whole = self._whole(source, packet) if type(packet) in _INCOMPLETE else packet
+                if whole is None:  # more parts are to come
+                    continue
                 effects = site.received(source, whole, now_ms)
                 if type(whole) is Report and self.heartbeats:
                     self.heartbeats.doubt(whom(whole.wanted, "fail"))
-            else:
-                continue
             self._has_heard = True
             if effects:
                 self._pass_on(effects, now_ms, out)
 
     def _known_to(self, to: Address, packet: Packet) -> frozenset[MessageId]:
-        """The messages that a packet passes on although its receiver has had them; note that it gets the others.
-
-        A site has had its own messages, and those that this site has multicast to it; but a GBCAST goes out only with
-        the messages of its epoch.
-        """
+        """Return the forwarded messages of a packet that its receiver has had, and note that it now gets the others."""
         who, multicasts = self.site.who, self.site.multicasts
         had, held = self.had.setdefault(to, set()), held_in(packet)
         known = []
         for m in held:
             sender = m.id.sender
+            # A site has had what this one has multicast to it. A GBCAST is the exception: it has no packet of its own,
+            # and first goes out among the messages of its epoch.
             is_sent = sender == who and m.stamp.kind != "gbcast"
             if m.id in had or sender == to or (to in m.to and (is_sent or multicasts.delivered_at(to, m.id))):
                 known.append(m.id)
@@ -305,10 +315,11 @@ class LinkedSite:
         return frozenset(known)
 
     def _note(self, had: set[MessageId], messages: Iterable[Message]) -> None:
-        """Note that a site has had these messages; forget it of those that no packet can pass on any more."""
+        """Note that a site has had these messages."""
         for m in messages:
             had.add(m.id)
         held = self.site.multicasts.received
+        # Only held messages can be forwarded, so the others may go. Without this the set would grow forever.
         if len(had) > NOTED_MAX + 2 * len(held):
             had.intersection_update(held)
 
@@ -326,7 +337,7 @@ class LinkedSite:
         return packet
 
     def _drop(self, peer: Address) -> None:
-        """Keep nothing that concerns the link with a site that has ended."""
+        """Forget all that is kept for a peer whose link has ended."""
         for kept in (self.waiting, self.had, self.parts, self.said):
             kept.pop(peer, None)
 
@@ -337,7 +348,7 @@ class LinkedSite:
         """
         here = self.site.here_or_joining(view)
         for peer in [peer for peer in self.waiting if peer not in here]:
-            self.waiting[peer] = deque(each for each in self.waiting[peer] if each[1])
+            self.waiting[peer] = deque((data, about_views) for data, about_views in self.waiting[peer] if about_views)
             if not self.waiting[peer]:
                 del self.waiting[peer]
 

@@ -9,9 +9,9 @@ back as a new incarnation. It has also failed when a later incarnation of it is 
 node has never been in a view, and otherwise *recovers*.
 
 In the simulator, a site that joins has incarnation 1. A node that enters a running cluster gets the number of the next
-view as its incarnation, so there the list of nodes tells instead: a node is added to the list, and the first site with
-its number joins. A site that has started in between has not seen the addition. It takes an absent learner for new,
-since a node is a learner only until it has got its states.
+view as its incarnation, so there the list of nodes decides: after a node is added to the list, its first site joins,
+and later ones recover. A site that started after the addition has not seen it. Such a site treats every learner that is
+not in the view as new, since a node is a learner only until it has got its states.
 
 Events come in the order of the views. For one change of view, those who are gone come first, then those who are new,
 the oldest first in both cases. For one event, the monitors are notified in the order in which they were set.
@@ -22,7 +22,7 @@ told (``DeliveryQueue``), and it ends with the process.
 A state machine calls no callbacks. It returns a ``Notify`` for each notification, with the ticket under which the
 monitor was set, and the driver calls the routine that belongs to the ticket.
 
-A function of the views of SiteViews and Flush.
+Spec: none of its own. The notifications are a function of the views of SiteViews and Flush.
 Paper: Birman and Joseph 1987, sections 3.2 (pg_monitor) and 5 (site monitor).
 """
 
@@ -74,6 +74,7 @@ def _latest(view: SiteView) -> tuple[Address, ...]:
 
 
 def _arrival(site: Address, view: int, newcomers: Collection[Address]) -> SiteEvent:
+    """Return the event for a site that is new in a view: it joins if it is its node's first, and else recovers."""
     if site.incarnation == 1 or site in newcomers:
         return SiteJoined(site=site, view=view)
     return SiteRecovered(site=site, view=view)
@@ -86,11 +87,15 @@ class MonitorsMachine:
     """
 
     def __init__(self) -> None:
+        # The monitors of sites, by ticket: the number of the monitored site, or None for all.
         self.of_sites: dict[int, int | None] = {}
+        # The monitors of groups, by ticket: the group, and the monitored process or None for all.
         self.of_groups: dict[int, tuple[Address, Address | None]] = {}
-        self.owners: dict[int, Address] = {}  # the processes to which monitors belong
+        self.owners: dict[int, Address] = {}  # by ticket: the process to which the monitor belongs, if there is one
+        # An index: the tickets for each monitored group and for each owner. The inner dictionaries are ordered sets, so
+        # that monitors are notified in the order in which they were set. None is empty.
         self._tickets: dict[Address, dict[int, None]] = {}  # by the group that is monitored, and by owner
-        self._list_version: int | None = None  # of the list of nodes in the last agreed view
+        self._list_version: int | None = None  # the version of the list of nodes in the last agreed view
         self._awaited: set[int] = set()  # the numbers of the added nodes that have not been in a view yet
         self._newcomers: set[Address] = set()  # the first sites of added nodes
 
@@ -148,6 +153,7 @@ class MonitorsMachine:
     def site_view_agreed(self, view: SiteView) -> None:
         """Note which sites are the first of their nodes. Each view is agreed before it is installed."""
         listed = view.nodes or NodeList(version=0, nodes=())
+        # This is the site's first view, so it has no earlier list to compare with.
         if self._list_version is None:
             # A forced quorum makes learners of the nodes that it evicts. Those were added before its era.
             era_began = listed.era << COUNT_BITS
@@ -156,6 +162,7 @@ class MonitorsMachine:
             added = [node for node in listed.nodes if node.added > self._list_version]
         self._list_version = listed.version
         self._awaited.update(node.number for node in added)
+        # Only the first site of an added node is a newcomer, so its number is no longer awaited afterwards.
         self._newcomers.update(site for site in view.sites if site.site in self._awaited)
         self._awaited.difference_update(site.site for site in view.sites)
 
@@ -165,9 +172,10 @@ class MonitorsMachine:
         Raises ``LocalProtocolError`` if a view was skipped.
         """
         _follows(view.id, previous.id)
+        events = site_events(view, previous, self._newcomers) if self.of_sites else ()  # the test only saves work
         return [
             Notify(ticket=ticket, event=event)
-            for event in (site_events(view, previous, self._newcomers) if self.of_sites else ())
+            for event in events
             for ticket, number in self.of_sites.items()
             if number in (None, event.site.site)
         ]
@@ -180,9 +188,10 @@ class MonitorsMachine:
         Raises ``LocalProtocolError`` if a view was skipped.
         """
         _follows(view.id, previous.id)
+        events = process_events(group, view, previous, left) if group in self._tickets else ()
         return [
             Notify(ticket=ticket, event=event)
-            for event in (process_events(group, view, previous, left) if group in self._tickets else ())
+            for event in events
             for ticket in self._tickets[group]
             if self.of_groups[ticket][1] in (None, event.process)
         ]
@@ -190,15 +199,18 @@ class MonitorsMachine:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _belongs(self, ticket: int, owner: Address | None) -> None:
+        """Record the owner of a monitor, so that the monitor ends with that process."""
         if owner is not None:
             self.owners[ticket] = owner
             self._tickets.setdefault(owner, {})[ticket] = None
 
     def _unused(self, ticket: int) -> None:
+        """Raise ``LocalProtocolError`` if the ticket is in use."""
         if self.is_set(ticket):
             raise LocalProtocolError(f"monitor {ticket} is set already; choose another ticket")
 
 
 def _follows(number: int, previous: int) -> None:
+    """Raise ``LocalProtocolError`` if a view was skipped, since a process that came and went in it would be missed."""
     if number != previous + 1:
         raise LocalProtocolError(f"view {number} does not follow view {previous}: report each view, in order")

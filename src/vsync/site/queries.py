@@ -18,8 +18,8 @@ class SiteQueries:
     """
 
     def __init__(self, layers: Layers) -> None:
-        self._layers = layers
-        self.who = layers.who
+        self._layers = layers  # the state machines, connected
+        self.who = layers.who  # the address of this site
         self.detector, self.views, self.multicasts = layers.detector, layers.views, layers.multicasts
         self.groups, self.transfers, self.monitors = layers.groups, layers.transfers, layers.monitors
 
@@ -60,8 +60,11 @@ class SiteQueries:
     def has_majority(self) -> bool:
         """Return whether this site is in a view and suspects less than half of its voters."""
         views = self.views
-        if not views.known or not (suspects := views.suspects):
-            return bool(views.known)
+        if not views.known:
+            return False
+        suspects = views.suspects
+        if not suspects:
+            return True
         return majority(set(views.current.sites).difference(suspects), views.current.voters)
 
     def suspects(self) -> tuple[Address, ...]:
@@ -75,6 +78,7 @@ class SiteQueries:
     def silent_sites(self, longer_than_ms: int) -> set[Address]:
         """Return the sites from which the failure detector has heard nothing for longer than this."""
         detector = self.detector
+        # Without a failure detector, the site does not measure silence.
         return {site for site in detector.records if detector.silence(site) > longer_than_ms} if detector else set()
 
     def blamed_sites(self) -> set[Address]:
@@ -127,6 +131,7 @@ class SiteQueries:
     def votes_version(self) -> object:
         """Return a value that differs from an earlier one whenever ``votes`` has to be stored again."""
         views = self.views
+        # Only the last view counts. Forgetting an older one is no reason to write to disk.
         return views.known[-1:], views.promised, views.accepted, views.ceased
 
     @property
@@ -183,11 +188,13 @@ class SiteQueries:
             The group with its view and configuration, but without its credentials; None if there is no such group;
             ``Unknown.NOT_KNOWN_YET`` at a site that has just joined and has no directory yet.
         """
+        # None would say that the group does not exist, which a site without the directory cannot know.
         if not self.groups.informed:
             return Unknown.NOT_KNOWN_YET
         if (group := self.groups.lookup(name)) is None:
             return None
         members = [p for p in group.view.members if p in self.groups.running]
+        # Even the sealed credentials stay in the site.
         return replace(self._layers.deliveries.as_shown(group, [process] if process else members), credentials="")
 
     def monitor_owner(self, ticket: int) -> Address | None:

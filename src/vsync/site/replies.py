@@ -4,9 +4,9 @@ A reply needs no atomicity, since it has one destination, and its caller learns 
 neither stamped, nor kept until it is stable, nor forwarded in a flush. It may overtake multicasts, or be overtaken.
 
 One order is kept: a reply names the latest site view that its sender knows, and is delivered only after that view.
-Suppose that a delivers the ABCASTs x and y, answers y, and fails, while the flush makes b deliver y before x. Without
-the rule, the caller of y could have both answers before it hears of the failure, and return the one of a, which no
-survivor has computed. With it, the failure comes before the answer of b, and the caller discards that of a.
+Suppose that A delivers the ABCASTs x and y, answers y, and fails, while the flush makes B deliver y before x. Without
+the rule, the caller of y could have both answers before it hears of the failure, and return that of A, which no
+survivor has computed. With the rule, the failure comes before B's answer, and the caller discards A's.
 
 Spec: Reads (Settles), RecoveryGroup (NamesItsView).
 """
@@ -23,9 +23,9 @@ class DirectReplies:
     """The direct replies of one site."""
 
     def __init__(self, who: Address) -> None:
-        self.who = who
+        self.who = who  # the address of this site
         self.installed = 0  # the number of the last site view of which the local processes have been told
-        self.early: list[DirectReply] = []  # those that name a later one
+        self.early: list[DirectReply] = []  # the replies that name a later view, in the order of their arrival
 
     def send(self, sender: Address, to: Address, data: bytes, view: SiteView) -> list[SendToSite] | list[ForProcess]:
         """Send a reply in the latest agreed view. One to a process outside that view is dropped."""
@@ -42,6 +42,7 @@ class DirectReplies:
 
     def received(self, reply: DirectReply) -> list[ForProcess]:
         """Deliver a reply, or keep it until its view is installed."""
+        # That view may report a failure that the receiver has not been told of yet, and on which the reply depends.
         if reply.view > self.installed:
             self.early.append(reply)
             return []
@@ -49,5 +50,7 @@ class DirectReplies:
 
     def site_view_installed(self, number: int) -> list[ForProcess]:
         """Deliver the replies that have waited for this view. Call it after the failures of the view are reported."""
-        self.installed, early, self.early = number, self.early, []
+        self.installed = number
+        # Replies that name a still later view go back into the list.
+        early, self.early = self.early, []
         return [effect for reply in early for effect in self.received(reply)]

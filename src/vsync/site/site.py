@@ -78,7 +78,7 @@ class Site(SiteQueries):
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
             raise InputError(f"call_bytes_max is {call_bytes_max}: give a number from 1 to {CALL_BYTES_LIMIT}")
         super().__init__(Layers(who, initial_view, recording=recording, pace=pace, limits=limits))
-        self.call_bytes_max = call_bytes_max
+        self.call_bytes_max = call_bytes_max  # how many bytes a process may hand in with one call
 
     # -- Membership of sites --------------------------------------------------------------------
 
@@ -100,6 +100,7 @@ class Site(SiteQueries):
 
     def trust(self, site: Address) -> list[SiteEffect]:
         """Withdraw a suspicion. With a failure detector, only a packet from the site does that: it may have crashed."""
+        # Otherwise a crashed site could be trusted for good, since the detector reports each suspicion only once.
         return [] if self.detector else self._layers.run(self.views.trust(site))
 
     def change_nodes(self, nodes: NodeList) -> list[SiteEffect]:
@@ -151,6 +152,8 @@ class Site(SiteQueries):
         layers = self._layers
         if layers.ceased:
             return []
+        # The packets of the multicast protocols are the most frequent, and are checked here to get the kills as well.
+        # All checks come before `heard`, so that a refused packet changes nothing.
         if is_packet(payload):
             self.multicasts.check(source, payload)
             kills = self.groups.check(payload) if type(payload) in WITH_MESSAGES else ()
@@ -180,6 +183,7 @@ class Site(SiteQueries):
         layers = self._layers
         if self.detector is None or layers.ceased:
             return []
+        # This is `_advance_time`, without the call.
         if now_ms > layers.now_ms:
             layers.now_ms = now_ms
         effects = self.detector.heard(source, now_ms)
@@ -201,6 +205,7 @@ class Site(SiteQueries):
             return layers.run(layers.detected(self.detector.timer_fired(timer, now_ms))) if self.detector else []
         if timer == JOIN:
             return layers.run(self.views.timer_fired(timer))
+        # The only other timer is that of the multicast protocols, which send their acknowledgements.
         layers.flush_calls.acknowledged()
         return layers.run(self.multicasts.timer_fired(timer))
 
@@ -259,7 +264,8 @@ class Site(SiteQueries):
         A process that is no member and lacks the group's credentials gets ``Refuse``.
         """
         requests = self._layers.requests
-        requests.is_flushing = True  # the senders of what is held back may be members
+        # The senders of what is held back may be members, and lose their queues when killed.
+        requests.is_flushing = True
         try:
             return self._request(Killing(process=process, group=group, credentials=credentials))
         finally:
@@ -312,6 +318,8 @@ class Site(SiteQueries):
             payload=as_message(payload),
             cached=tuple(cached),
         )
+        # An oversized or ill-typed message must be refused here, before it is queued and other sites have to decode it.
+        # `is_plain` is a quick test that saves the full check for the usual message.
         if not is_plain(request, self.call_bytes_max):
             check_size(checked(request), self.call_bytes_max)
         self.groups.request(request)
@@ -386,8 +394,10 @@ class Site(SiteQueries):
     # -- Helpers --------------------------------------------------------------------------------
 
     def _request(self, request: Request) -> list[SiteEffect]:
+        """Validate a call of a process, queue it, and begin what can begin."""
         check_size(checked(request), self.call_bytes_max)
         return self._layers.run(self.groups.request(request))
 
     def _advance_time(self, now_ms: int) -> None:
+        """Move the site's clock forward, and never back: a caller that gives no time passes 0."""
         self._layers.now_ms = max(self._layers.now_ms, now_ms)
