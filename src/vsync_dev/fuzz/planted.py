@@ -1,46 +1,21 @@
 """Planted bugs: the decoder with one thing broken, which the fuzzer and the tests have to find.
 
-Each bug replaces one function of the codec.  ``symptom`` is what the fuzzer calls it: the decoder ``crashes``,
-``hangs``, ``allocates`` without bound, or ``accepts`` malformed input.
+Each bug replaces one function of the codec.  Its ``killer`` is the symptom that the fuzzer reports: the decoder
+``crashes``, ``hangs``, ``allocates`` without bound, or ``accepts`` malformed input.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from typing import Any
 
-from attrs import frozen
-
+from vsync.sim.mutants.planting import Mutant, Planting
 from vsync.symbol_table import Field
 from vsync.wire import codec
 
 CRASHES, HANGS, ALLOCATES, ACCEPTS = "crashes", "hangs", "allocates", "accepts"
 
-
-@frozen(kw_only=True)
-class Bug:
-    """One broken decoder: what is broken, the symptom, and which function is replaced."""
-
-    name: str
-    broken: str
-    symptom: str
-    owner: Any
-    attribute: str
-    replacement: Any
-
-    @contextmanager
-    def applied(self) -> Iterator[None]:
-        """Break the decoder for the duration of the block."""
-        whole = getattr(self.owner, self.attribute)
-        setattr(self.owner, self.attribute, self.replacement)
-        try:
-            yield
-        finally:
-            setattr(self.owner, self.attribute, whole)
-
-
-BUGS: dict[str, Bug] = {}
+BUGS: dict[str, Mutant] = {}
 """Every planted bug, by its name."""
 
 
@@ -48,14 +23,12 @@ def _planted(symptom: str, function: str) -> Callable[[Any], Any]:
     """Register a replacement under its name; its docstring says what is broken."""
 
     def register(replacement: Any) -> Any:
+        def patch(planting: Planting) -> None:
+            planting.setattr(codec, function, replacement)
+
         name = replacement.__name__
-        BUGS[name] = Bug(
-            name=name,
-            broken=replacement.__doc__,
-            symptom=symptom,
-            owner=codec,
-            attribute=function,
-            replacement=replacement,
+        BUGS[name] = Mutant(
+            name=name, machine="Codec", broken=replacement.__doc__, search="", killer=symptom, patch=patch
         )
         return replacement
 

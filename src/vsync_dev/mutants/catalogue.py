@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer
-from vsync.sim.mutants.planting import MUTANTS, Mutant, Patch, Planting
-from vsync_dev.fuzz.planted import BUGS, Bug
+from vsync.sim.mutants.planting import MUTANTS, Mutant
+from vsync_dev.fuzz.planted import BUGS
 from vsync_dev.mutants import cbcast, failure_detector, link
 
 __all__ = ["CODE", "MODULES", "MUTANTS", "chosen"]
@@ -16,16 +16,7 @@ MODULES = (
 )  # fmt: skip
 """The modules with the mutants of the state machines."""
 
-
-def _of_decoder(bug: Bug) -> Mutant:
-    def plant(planting: Planting) -> None:
-        planting.setattr(bug.owner, bug.attribute, bug.replacement)
-
-    patch: Patch = plant
-    return Mutant(name=bug.name, machine="Codec", broken=bug.broken, search="", killer=bug.symptom, patch=patch)
-
-
-CODE = MUTANTS | {bug.name: _of_decoder(bug) for bug in BUGS.values()}
+CODE = MUTANTS | BUGS
 """Every mutant of the code by its name, grouped by state machine."""
 
 

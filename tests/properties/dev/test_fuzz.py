@@ -12,10 +12,11 @@ import pytest
 from support.command_line import as_process
 from vsync.cli import main
 from vsync.errors import RemoteProtocolError
+from vsync.sim.mutants.planting import Mutant
 from vsync_dev.fuzz import fuzzer as fuzz
 from vsync_dev.fuzz.fuzzer import DECODERS, Decoder
 from vsync_dev.fuzz.mutations import MUTATIONS
-from vsync_dev.fuzz.planted import BUGS, HANGS, Bug
+from vsync_dev.fuzz.planted import BUGS, HANGS
 
 ENOUGH = 20_000
 """Inputs in which each planted bug is found."""
@@ -49,12 +50,12 @@ def test_valid_input_is_accepted() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS.values(), ids=lambda bug: bug.name)
-def test_each_planted_bug_is_found(bug: Bug) -> None:
+def test_each_planted_bug_is_found(bug: Mutant) -> None:
     """A decoder that is broken is found out, by the symptom that the bug is known to have."""
-    timeout_ms = 100 if bug.symptom == HANGS else fuzz.TIMEOUT_MS
+    timeout_ms = 100 if bug.killer == HANGS else fuzz.TIMEOUT_MS
     with bug.applied():
-        report = fuzz.fuzz(ENOUGH, seed=1, timeout_ms=timeout_ms, wanted=bug.symptom)
-    assert bug.symptom in report.found
+        report = fuzz.fuzz(ENOUGH, seed=1, timeout_ms=timeout_ms, wanted=bug.killer)
+    assert bug.killer in report.found
     assert report.inputs < ENOUGH
 
 
