@@ -28,7 +28,6 @@ Spec: `spec/checks/apalache/apalache.toml`.
 
 import re
 import threading
-import tomllib
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -50,7 +49,7 @@ from vsync.modelcheck.apalache.apalache import (
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
 from vsync.modelcheck.apalache.itf import read_itf
 from vsync.modelcheck.catalog.results import APALACHE, find_results, read_results, update_results
-from vsync.modelcheck.catalog.toml_files import update_tables
+from vsync.modelcheck.catalog.toml_files import tables_in, update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
 from vsync.modelcheck.tla.sources import Sources
 
@@ -174,24 +173,11 @@ def read_tables(path: Path) -> dict[str, dict[str, Any]]:
 
     Raises InputError if the file has anything but tables.
     """
-    tables = _written_tables(path)
+    tables = tables_in(path)
     results = find_results(path.parent)
     for name, entry in read_results(results)[APALACHE].items() if results else ():
         if name in tables or "proof" in entry:  # the models of the proofs need no table
             tables[name] = entry | tables.get(name, {})
-    return tables
-
-
-def _written_tables(path: Path) -> dict[str, dict[str, Any]]:
-    try:
-        tables = tomllib.loads(path.read_text(encoding="utf-8"))
-    except OSError as error:
-        raise InputError(f"cannot read the list of models for Apalache, {path}: {error}") from error
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise InputError(f"{path} is not valid TOML: {error}") from error
-    for name, table in tables.items():
-        if not isinstance(table, dict):
-            raise InputError(f"the key {name} is outside the tables of apalache.toml: put it into a table")
     return tables
 
 
@@ -210,7 +196,7 @@ def record_verdict(result: SymbolicResult, path: Path) -> bool:
     keys = {"verdict": model.verdict, "apalache": version, "digest": result.digest}
     entry = {model.name: {"proof": model.proof} | keys if model.proof else keys}
     results = find_results(path.parent)
-    if results is None or "digest" in _written_tables(path).get(model.name, {}):
+    if results is None or "digest" in tables_in(path).get(model.name, {}):
         return bool(update_tables(path, entry))
     return bool(update_results(results, APALACHE, entry))
 

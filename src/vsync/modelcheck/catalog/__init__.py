@@ -10,7 +10,7 @@ People write `models.toml`, with a table for each model, and a few `.cfg` files.
    Meanwhile `basic_events` watches whether a model reaches a view change, a delivery and a crash at all.
 5. `verdicts` says what holds, and on what. `reports` presents the results, and `findings` the counterexamples.
 6. `pins` stores the state count and the depth, and `checked` a digest of the text that was checked. `results` has the
-   format of the file for both, and `toml_files` does the writing. `digests` decides which text counts.
+   format of the file for both, and `toml_files` reads and writes. `digests` decides which text counts.
 
 Instead of running a model, `export` writes it into a folder for plain TLC. After a run, `unread` finds the author's
 files that no model has read.

@@ -48,7 +48,6 @@ Spec: each `models.toml` below `spec/`, and the configurations beside it.
 
 import difflib
 import re
-import tomllib
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
@@ -61,6 +60,7 @@ from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, read_results
+from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
 from vsync.modelcheck.tla.sources import Sources
 from vsync.modelcheck.tla.tla_source import modules_used
@@ -366,15 +366,8 @@ def _lists_below(directory: Path) -> list[Path]:
 
 def _read_tables(path: Path) -> dict[str, dict[str, Any]]:
     """Returns the tables of one list of models. Raises InputError unless each has the keys of a model."""
-    try:
-        tables = tomllib.loads(path.read_text(encoding="utf-8"))
-    except OSError as error:
-        raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise InputError(f"{path} is not valid TOML: {error}") from error
+    tables = tables_in(path)
     for name, table in tables.items():
-        if not isinstance(table, dict):
-            raise InputError(f"the key {name} is outside the tables of models.toml: put it into a table")
         _check_keys(name, table)
     return tables
 
@@ -407,7 +400,9 @@ def _length(name: str, table: dict[str, Any]) -> str:
             raise InputError(f"{name}: unknown length {table['length']!r}: choose {_one_of(LENGTHS)}")
         return str(table["length"])
     if "seconds" in table:
-        return "brief" if table["seconds"] <= 15 else "medium" if table["seconds"] < 60 else "long"
+        if table["seconds"] <= 15:
+            return "brief"
+        return "medium" if table["seconds"] < 60 else "long"
     return "brief" if (table["tier"], table["verdict"]) == ("quick", "violated") else "medium"
 
 

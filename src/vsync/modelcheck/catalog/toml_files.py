@@ -1,13 +1,29 @@
-"""Changes TOML files. Each is replaced in one step, so a reader or a crash never leaves half of one."""
+"""Reads and changes TOML files. Each is replaced in one step, so neither a reader nor a crash finds half of one."""
 
 import os
 import tempfile
+import tomllib
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 import tomlkit
 
-from vsync.errors import EngineError
+from vsync.errors import EngineError, InputError
+
+
+def tables_in(path: Path) -> dict[str, dict[str, Any]]:
+    """Returns the tables of a list of models. Raises InputError if the file is unreadable or has anything else."""
+    try:
+        tables = tomllib.loads(path.read_text(encoding="utf-8"))
+    except OSError as error:
+        raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
+    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+        raise InputError(f"{path} is not valid TOML: {error}") from error
+    for name, table in tables.items():
+        if not isinstance(table, dict):
+            raise InputError(f"the key {name} is outside the tables of {path.name}: put it into a table")
+    return tables
 
 
 def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None]]) -> list[str]:
