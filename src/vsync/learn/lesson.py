@@ -21,37 +21,66 @@ from vsync.learn.run import KINDS, SENDS, Setting
 from vsync.traces.adapters.lines import lines_of
 
 LESSONS: Final = Path(__file__).parent / "lessons"
-KEYS: Final = (
-    "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
-    "right", "seed", "action", "exercise", "win", "lose", "show", "value", "goal", "controls", "rule", "line", "model",
-    "try", "predict", "look",
-)  # fmt: skip
+KEYS: Final[dict[str, tuple[str, ...]]] = {
+    # The whole lesson.
+    "minutes": (),  # how long it takes
+    "sites": (),  # how many sites there are
+    # The run.
+    "protocol": (),  # begins a new run, of the correct protocol or of a mutant
+    "do": (),  # the moves that are made before the step is shown
+    # A question.
+    "ask": ("fact", "choices", "why"),  # the question
+    "choices": (),  # the answers to choose from
+    "then": ("ask",),  # the moves that are made after the student has chosen
+    "fact": ("ask",),  # the fact about the run that decides the answer
+    "why": (),  # the reason for the answer, or for the result of a `try`
+    "predict": (),  # an experiment, and its hidden result
+    # A lab.
+    "lab": ("protocol", "right"),  # the guarantee to break
+    "goal": ("lab",),  # that goal in plain words
+    "send": ("lab",),  # the multicasts that the student may make
+    "allow": (),  # the faults that the student may inject
+    "controls": ("lab",),  # which of CONTROLS it offers
+    "hint": ("lab",),  # one hint
+    "right": (),  # why the correct protocol cannot be broken in this way
+    "seed": (),  # where the search for a winning run begins
+    # The pictures.
+    "show": (),  # which packets and stamps they show from here on
+    "look": (),  # the event from which on a long history is in sight
+    "value": (),  # a number that each member keeps, and what messages do to it
+    # The specification and the code.
+    "rule": (),  # a definition to show
+    "line": ("rule",),  # one of its lines in words
+    "model": ("rule",),  # the model that checks changes of it
+    "try": ("model",),  # a suggested change
+    "action": (),  # an action to show
+    "exercise": (),  # an exercise to set
+    # Only in `teacher.md`.
+    "win": (),  # moves that must win the lab
+    "lose": (),  # moves that must not
+}
+"""Each key of a lesson, with the keys that it needs in the same step."""
 CONTROLS: Final = ("undo", "hold", "step", "fork", "compare")
 """What a lab can offer beside its moves. Without the key `controls`, it has all."""
 ARROW: Final = " => "
 FENCE: Final = "```"
-NEEDS: Final = {
-    "ask": ("fact", "choices", "why"), "lab": ("protocol", "right"), "then": ("ask",), "fact": ("ask",),
-    "hint": ("lab",), "send": ("lab",), "goal": ("lab",), "controls": ("lab",),
-    "line": ("rule",), "model": ("rule",), "try": ("model",),
-}  # fmt: skip
 
 
 @attrs.define
 class Section:
     """A heading, its prose, and the values of its keys, each with its file and line."""
 
-    title: str
-    place: str
-    prose: str = ""
-    keys: dict[str, list[tuple[str, str]]] = attrs.field(factory=dict)
+    title: str  # the heading
+    place: str  # the file and line of the heading
+    prose: str = ""  # the lines that are not keys
+    keys: dict[str, list[tuple[str, str]]] = attrs.field(factory=dict)  # by key: (place, value) for each line
 
     def text(self, key: str) -> str:
-        """The value of a key; of several lines, all."""
+        """Return the value of a key. If the key has several lines, their values are joined by spaces."""
         return " ".join(value for _, value in self.keys.get(key, ()))
 
     def items(self, key: str) -> list[str]:
-        """The parts of it between commas."""
+        """Return the comma-separated items in the value of a key."""
         return [item for _, item in self.located(key)]
 
     def located(self, key: str) -> list[tuple[str, str]]:
@@ -73,11 +102,11 @@ class Section:
             yield place, left, right
 
     def at(self, key: str) -> contextlib.AbstractContextManager[None]:
-        """Lets an error name the line of this key."""
+        """Return a context in which an ``InputError`` gets the file and line of this key."""
         return errors_at(self.keys[key][0][0] if key in self.keys else self.place)
 
     def number(self, key: str, default: int, among: range) -> int:
-        """The value as a number."""
+        """Return the value of a key as a number, which must be in the range ``among``."""
         with self.at(key):
             if not (text := self.text(key) or str(default)).isdecimal() or int(text) not in among:
                 raise InputError(f"{text!r} is not a number from {among[0]} to {among[-1]}")
@@ -115,12 +144,12 @@ class Lesson:
 
     @property
     def setting(self) -> Setting:
-        """What the steps may do: anything. But if packets may overtake each other, nobody fails or joins."""
+        """What the steps may do: anything, except that nobody fails or joins if packets may overtake each other."""
         overtakes = any("overtake" in step.items("allow") for step in self.steps)
         return Setting(sites=self.head.number("sites", 3, range(2, 6)), allows=KINDS[:1] if overtakes else KINDS[1:])
 
     def setting_of(self, step: Section) -> Setting:
-        """That setting, with as many sites as the step has which begins the run of this one."""
+        """Return the setting for a step. Its number of sites is that of the step which began the present run."""
         starts = [self.head, *(each for each in self.steps[: self.steps.index(step) + 1] if "protocol" in each.keys)]
         return attrs.evolve(self.setting, sites=starts[-1].number("sites", self.setting.sites, range(2, 6)))
 
@@ -206,14 +235,14 @@ def sections_of(path: Path) -> list[Section]:
     for section in sections:
         for key in section.keys:
             with section.at(key):
-                if missing := [other for other in NEEDS.get(key, ()) if other not in section.keys]:
+                if missing := [other for other in KEYS[key] if other not in section.keys]:
                     raise InputError(f"`> {key}:` needs `> {missing[0]}:` in the same step")
     return sections
 
 
 @contextlib.contextmanager
 def errors_at(place: str) -> Iterator[None]:
-    """Lets an error name a file and a line."""
+    """Put this file and line before the message of any ``InputError`` that the block raises."""
     try:
         yield
     except InputError as error:
