@@ -27,6 +27,11 @@ PLANTED = [
     ("the layers of vsync_dev", "vsync_dev.fuzz.samples", "vsync_dev.commands.fuzz"),
     ("only commands import the course and the examples", "vsync.learn.run", "vsync.learn.course.stages"),
     (
+        "only commands, examples and the course's store import the runtime",
+        "vsync.learn.pictures",
+        "vsync.tools.data.maps",
+    ),
+    (
         "the trace format does not import the readers of other systems' logs",
         "vsync.traces.rows",
         "vsync.traces.adapters.notes",
