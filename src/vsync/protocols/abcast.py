@@ -104,7 +104,7 @@ class AbcastMachine(CbcastListsMachine):
         number = self.number(m.id) or self.proposed(m.id, self.who)
         # A message without a number blocks those behind its proposal. If it were skipped, it could get a smaller number
         # than one that was delivered here, and another destination would deliver the two the other way round. One
-        # without a proposal goes last, since it will get a number above all that are known here.
+        # without a proposal goes last, since this member will propose a number above all that it has delivered.
         return self.place(1, number, m) if number else self.place(2, 0, m)
 
     def final_place(self, m: Message) -> Place:
@@ -141,7 +141,11 @@ class AbcastMachine(CbcastListsMachine):
         """The ABCAST that may be delivered now, if there is one.  Spec: Abcast!ReadyInOrder."""
         if not self.frozen:
             return self.next_by_number()
-        return self.next_of_rest() if self.blocked and self.may_install() and not self.ready() else None
+        # The rest waits for a complete flush. Before that, another survivor may still bring a message or a number that
+        # belongs earlier in the order.
+        if self.blocked and self.may_install() and not self.ready():
+            return self.next_of_rest()
+        return None
 
     def unordered(self) -> list[Message]:
         """The ABCASTs of this member that have no number yet, the oldest first.  Spec: Abcast!MayBegin, MayOrder."""
@@ -149,7 +153,7 @@ class AbcastMachine(CbcastListsMachine):
         return in_order(m for m in mine if self.present(m) and not self.number(m.id))
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
-        """Whether these destinations also get each ABCAST of this member that has no number yet.
+        """Whether each ABCAST of this member that has no number yet goes to all of these destinations, too.
 
         For a CBCAST, ``super`` adds the other guard of Abcast!MulticastAtOnce, which is ``settled``.
 
@@ -178,8 +182,9 @@ class AbcastMachine(CbcastListsMachine):
         for q in m.to:
             if not self.proposed(m.id, q):
                 return False
-        # Oldest first: if a later ABCAST got the smaller number, it would wait for its cause, which waits behind it.
-        return self.unordered()[:1] == [m]  # it is the oldest of this member's ABCASTs without a number
+        # It must be the oldest of this member's ABCASTs without a number. If a later one got the smaller number, that
+        # would wait for its cause, which waits behind it.
+        return self.unordered()[:1] == [m]
 
     def may_note(self, m: Message) -> bool:
         """Whether this uniform ABCAST has its number, and all that it waits for is delivered.  Spec: Abcast!MayNote."""

@@ -110,7 +110,10 @@ class CbcastMachine:
         if timer != ACKNOWLEDGE or not self.timer_set:
             return []
         self.timer_set = False
-        return self.acknowledge() + self._take_due_actions() if self._may_acknowledge() else self._take_due_actions()
+        effects: list[ProcessEffect] = []
+        if self._may_acknowledge():
+            effects += self.acknowledge()
+        return effects + self._take_due_actions()
 
     # -- Decisions ------------------------------------------------------------------------------
 

@@ -352,7 +352,11 @@ class CbcastListsMachine(FlushMachine):
         Spec: CbcastLists!Lending.
         """
         others = m.to - {self.who}
-        return [(m.id, q) for q in others] + [(x.id, q) for x in carried for q in others - x.to - {x.id.sender}]
+        copies = [(m.id, q) for q in others]
+        for x in carried:
+            # The sender and the destinations of x learn anyway that it is stable.
+            copies += [(x.id, q) for q in others - x.to - {x.id.sender}]
+        return copies
 
     def recalled(self, q: Address) -> tuple[MessageId, ...]:
         """The messages that this member has lent to q, and has forgotten since.  Spec: CbcastLists!Recalled."""
@@ -565,7 +569,10 @@ class CbcastListsMachine(FlushMachine):
 
     def act_on_messages(self) -> list[ProcessEffect] | None:
         """Take one enabled action on the held messages, if there is one. The protocols above add theirs."""
-        return self.deliver(ready[0]) if (ready := self.ready()) else None
+        ready = self.ready()
+        if ready:
+            return self.deliver(ready[0])
+        return None
 
     def act_on_flush(self) -> list[ProcessEffect] | None:
         """Take a step of the flush, or else forget what is stable, if that is enabled."""
@@ -629,7 +636,9 @@ class CbcastListsMachine(FlushMachine):
     def _destinations(self, to: frozenset[Address] | None) -> frozenset[Address]:
         """Return those of these addresses that are members of the view, or all members for None."""
         members = self._members[self.current]
-        return members if to is None else to if to <= members else to & members
+        if to is None:
+            return members
+        return to if to <= members else to & members  # the test only saves building a new set
 
 
 def _as_json(x: Predecessor) -> dict[str, Any]:

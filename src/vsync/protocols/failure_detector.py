@@ -215,7 +215,10 @@ class FailureDetectorMachine:
             return []
         self._advance_clock(now_ms)
         due = self.due()
-        return [*(self._suspect(due) if due else ()), *self._update_blame(), *self._report_unheard(), *self._beat()]
+        effects = self._suspect(due) if due else []
+        effects += self._update_blame()
+        effects += self._report_unheard()
+        return effects + self._beat()
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -257,7 +260,10 @@ class FailureDetectorMachine:
         # the others could later receive and complete its proposal to exclude that healthy site.
         if late and self.hears_nobody() and len(late) + len(self.suspected) < len(self.records):
             return ()
-        return late and tuple(site for site in late if all(other in late for other in self.silent_with(site)))
+        if not late:
+            return ()
+        # Each waits for those that fell silent with it, so that no proposal excludes one of them and keeps another.
+        return tuple(site for site in late if all(other in late for other in self.silent_with(site)))
 
     def excused_by(self, site: Address) -> tuple[Address, ...]:
         """The sites that are excused when this one is heard.  Spec: FailureDetector!Excused."""

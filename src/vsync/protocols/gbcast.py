@@ -106,8 +106,14 @@ class GbcastMachine(AbcastMachine):
 
     def may_settle(self) -> bool:
         """Whether this member may announce that it has settled the epoch.  Spec: Gbcast!MaySettle."""
-        if not self.closing or (self.awaited if self.large else not self.closes >= self._marks):
+        if not self.closing:
             return False
+        if self.large:
+            if self.awaited:  # a destination may still lack one of this member's messages
+                return False
+        elif not self.closes >= self._marks:  # another member may hold a message that this one lacks
+            return False
+        # During a view change the flush completes the epoch anyway, so the announcement would be wasted.
         return self._own not in self.settles and not self.blocked
 
     def all_settled(self) -> bool:
@@ -271,12 +277,17 @@ class GbcastMachine(AbcastMachine):
         if (taken := super().act_on_messages()) is not None:
             return taken
         if self.to_close() and self.has_begun():
-            return self.hand_over(self.contacts()) if self.large else self.close()
+            if self.large:
+                return self.hand_over(self.contacts())
+            return self.close()
         if self.may_settle():
             return self.settle_epoch()
+        # Only now has each destination all messages and numbers of the epoch, so that all order the rest alike.
         if self.all_settled() and (m := self.next_of_rest()) is not None:
             return self.deliver_rest(m)
-        return self.end() if self.may_end() else None
+        if self.may_end():
+            return self.end()
+        return None
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
         """Whether this member's earlier multicasts allow one of this kind. A GBCAST waits for none of them."""

@@ -76,9 +76,11 @@ class Heartbeats:
         detector = self.detector
         if to not in detector.records:
             return "beat"
-        if is_doubted := to in self.doubted:
-            self.doubted.remove(to)
-        is_large, oldest, queued = len(detector.view) > FEW, detector.view[0], len(link.queue) if link else 0
+        is_doubted = to in self.doubted
+        self.doubted.discard(to)
+        is_large = len(detector.view) > FEW
+        oldest = detector.view[0]
+        queued = len(link.queue) if link else 0
         # Vouches go through the link. Without a bound they would pile up for a peer that does not answer.
         if is_large and detector.who == oldest and (to not in self.stalled or queued < VOUCHES_MAX):
             return "vouch"

@@ -34,7 +34,7 @@ _NOTHING: dict[Address, int] = {}  # the delivery counts of a member that has ac
 class MessageIndex:
     """Which of the held messages each scan has to look at.
 
-    The invariant: a collection may have too many entries, but lacks none. A scan therefore checks each candidate again.
+    The invariant: a collection may have too many entries, but lacks none.
     """
 
     def __init__(self) -> None:
@@ -43,7 +43,7 @@ class MessageIndex:
         self.numbered: set[MessageId] = set()  # those of them that are held with their numbers
         # A heap of those ABCASTs by their place in the order. An entry's place is never above the message's true place,
         # so an entry at the top that is still right is the first of the queue.
-        self.places: list[tuple[Place, MessageId]] = []  # a heap of these; a place may have grown since it was pushed
+        self.places: list[tuple[Place, MessageId]] = []
         self.unplaced: set[MessageId] = set()  # the ABCASTs that are not in the heap yet
         self.own: dict[MessageId, int] = {}  # this member's multicasts, with their sizes
         self.own_bytes = 0  # the sum of those sizes

@@ -293,18 +293,18 @@ class Layers:
 
     def lacks(self, sender: Address, number: int) -> bool:
         """Whether a local process has still to deliver one of the sender's multicasts up to this number."""
-        # A process that has failed will never deliver them. Until its groups have excluded it, the caller of `flush`
-        # would take it for a member that has them.
-        if self.groups.failed_here:
-            return True
-        # The site may have delivered them, while a process that waits for a state has not.
-        if self.deliveries.holds(sender, number):
-            return True
         undelivered = (
             m for m in self.multicasts.received.values() if self.who in m.to and not self.multicasts.has_delivered(m.id)
         )
         ids = (each.id for m in undelivered for each in multicasts_in(m.payload))
-        return any(id.sender == sender and id.number <= number for id in ids)
+        return (
+            # A process that has failed will never deliver them. Until its groups have excluded it, the caller of
+            # `flush` would take it for a member that has them.
+            bool(self.groups.failed_here)
+            # The site may have delivered them, while a process that waits for a state has not.
+            or self.deliveries.holds(sender, number)
+            or any(id.sender == sender and id.number <= number for id in ids)
+        )
 
     # -- Up: what processes are told ------------------------------------------------------------
 

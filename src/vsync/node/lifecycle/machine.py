@@ -340,9 +340,17 @@ class LifecycleMachine(LifecycleState):
                 f"has bootstrapped a second cluster, while {hello.address} is in the first. Keep its data directory, "
                 "and start it with an empty one and the setting join; or stop that node, if the first is retired"
             )
-        is_ahead = view is None or (hello.view > view.id if hello.system == system else is_superseded(system, [hello]))
+        # A site with a view believes only a node that is ahead of it: in a later view, or in a later system.
+        if view is None:
+            is_ahead = True
+        elif hello.system == system:
+            is_ahead = hello.view > view.id
+        else:
+            is_ahead = is_superseded(system, [hello])
         is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
-        return self.list_learned(hello.cluster, listed, runs=bool(hello.view)) if is_ahead and is_news else []
+        if is_ahead and is_news:
+            return self.list_learned(hello.cluster, listed, runs=bool(hello.view))
+        return []
 
     def _seek(self, heard: Heard) -> list[Effect]:
         """Take the best step of a seeking node: join a running system, accept an invitation, or propose a system."""

@@ -82,7 +82,8 @@ class LifecycleState:
         if not self.view or not self.is_bound:
             return 0
         # A view without a list of its own has the first list, in which all nodes vote.
-        return ((len(numbers_of(self.view.nodes, "voter")) if self.view.nodes else self.roster.founders) + 1) // 2
+        voters = len(numbers_of(self.view.nodes, "voter")) if self.view.nodes else self.roster.founders
+        return (voters + 1) // 2
 
     def has_quorum(self) -> bool:
         """Whether the voters that its site does not suspect are enough for a lease."""

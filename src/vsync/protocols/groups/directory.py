@@ -58,10 +58,12 @@ def name_already_taken(
     known: Directory, changes: Sequence[GroupChange], creation: CreateGroup, sites: Collection[Address]
 ) -> bool:
     """Whether the group's name is already taken, or an earlier change takes it.  Spec: Groups!NameAlreadyTaken."""
-    failing = gone(changes)
+    if any(group.name == creation.name for group in known.values()):
+        return True
     # Two sites may create groups of one name in the same epoch. The first wins, unless its creator has failed.
+    failing = gone(changes)
     earlier = changes[: changes.index(creation)]
-    return any(group.name == creation.name for group in known.values()) or any(
+    return any(
         isinstance(c, CreateGroup) and c.name == creation.name and may_come(c.process, failing, sites) for c in earlier
     )
 

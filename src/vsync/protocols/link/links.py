@@ -139,7 +139,9 @@ class Links:
         """Send a peer an acknowledgement as a heartbeat, unless that incarnation has ended."""
         if link := self.linked.get(to):
             return link.acknowledge(to) if link.owing else link.greet(to)
-        return [] if to.incarnation < self._oldest(to) else self.meet(to) + self.linked[to].greet(to)
+        if to.incarnation < self._oldest(to):
+            return []
+        return self.meet(to) + self.linked[to].greet(to)
 
     def forget(self, peer: Address) -> list[LinkEffect]:
         """Drop the link to a peer that has failed or was excluded, and ignore that incarnation from now on."""

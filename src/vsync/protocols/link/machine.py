@@ -234,7 +234,10 @@ class LinkMachine:
         """Repeat all that the previous connection may have lost: the fragments in flight, or an acknowledgement."""
         self._advance_clock(now_ms)
         effects = [each for n in range(self.acknowledged, self.sent) for each in self.retransmit(self.peer, n + 1)]
-        return (effects or (self.acknowledge if self.owing else self.greet)(self.peer)) + self._send_due()
+        # Each fragment carries an acknowledgement, so a separate one is needed only if there is no fragment.
+        if not effects:
+            effects = self.acknowledge(self.peer) if self.owing else self.greet(self.peer)
+        return effects + self._send_due()
 
     # -- Decisions ------------------------------------------------------------------------------
 

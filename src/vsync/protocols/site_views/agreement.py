@@ -139,7 +139,10 @@ class Agreement(ViewHistory):
         """The view that the site may propose now, if any.  Spec: SiteViews!Propose, Proposals."""
         if not self.leads() or self.proposing() or self.awaits():
             return None
-        if not (self.wanted if self.promised == FIRST_BALLOT else self.enough()):
+        # Under the first ballot nothing can have been accepted earlier, so a wanted change is enough. Under a later one
+        # the site needs a majority of responses: only that is sure to include a site that accepted a committed view.
+        is_due = bool(self.wanted) if self.promised == FIRST_BALLOT else self.enough()
+        if not is_due:
             return None
         # That proposal may have been committed. To propose another could give two different views the same number.
         if found := self.bound():

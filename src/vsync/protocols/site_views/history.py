@@ -88,10 +88,13 @@ class ViewHistory:
     def excluded_by(self, message: ViewsMessage) -> bool:
         """Whether the message shows that this site has been excluded.  Spec: SiteViews!Excludes."""
         last = message.views[-1]
-        # For a member, only a later view counts: it is also absent from the views before it joined. For a joiner, the
-        # message must show a view with it, since otherwise it simply has not been added yet.
-        was_in = last.id > self.current.id if self.known else any(self.who in view.sites for view in message.views)
-        return was_in and self.who not in last.sites
+        if self.who in last.sites:
+            return False
+        if self.known:
+            # Only a later view counts: a member is also absent from the views before it joined.
+            return last.id > self.current.id
+        # A joiner that is in none of the views has simply not been added yet.
+        return any(self.who in view.sites for view in message.views)
 
     def of_another_system(self, view: SiteView) -> bool:
         """Whether a view with a higher number shares no host with this site's view, or has an earlier incarnation.

@@ -106,7 +106,9 @@ class SiteViewsMachine(Agreement):
         effects = self._trust(withdrawn) if withdrawn else []
         if new := tuple(site for site in suspected if self.may_want(fail(site))):
             effects += self._suspect(new)
-        return effects + self._coordinate() if withdrawn or new else []
+        if not withdrawn and not new:
+            return []
+        return effects + self._coordinate()
 
     def ask(self, c: Change) -> list[SiteViewsEffect]:
         """Ask for a change of the view. A change that can no longer be made is ignored.
@@ -119,7 +121,9 @@ class SiteViewsMachine(Agreement):
         """
         if c.change == "fail":
             raise LocalProtocolError(f"ask() cannot report that {c.who} has failed; call suspect() instead")
-        return self._ask(c) + self._coordinate() if self.may_want(c) else []
+        if not self.may_want(c):
+            return []
+        return self._ask(c) + self._coordinate()
 
     def join(self, contacts: tuple[Address, ...]) -> list[SiteViewsEffect]:
         """Ask to be added to a running system, and repeat the request until that has happened.
@@ -167,7 +171,8 @@ class SiteViewsMachine(Agreement):
         postponed, self.postponed = self.postponed, []
         effects: list[SiteViewsEffect] = []
         for q, message in postponed:
-            effects += [] if self.ceased else self.message_received(q, message)
+            if not self.ceased:  # an earlier message of this loop may have excluded the site
+                effects += self.message_received(q, message)
         return effects + self._coordinate()
 
     def require_voters(self, voters_min: int) -> list[SiteViewsEffect]:

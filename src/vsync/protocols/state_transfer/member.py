@@ -191,7 +191,10 @@ class MemberMachine:
 
     def lost(self) -> int | None:
         """The first view whose state the process will not hand over any more, because it has crashed."""
-        return min((view for view, s in self.snapshots.items() if s is None), default=None) if self.stopped else None
+        if not self.stopped:
+            return None
+        missing = [view for view, s in self.snapshots.items() if s is None]
+        return min(missing, default=None)
 
     # -- Actions: events of the group -----------------------------------------------------------
 
