@@ -121,7 +121,8 @@ INTERNAL: Final = {
     "vsync.conform.RunResult": "made steps __init__.made __init__.steps",
     "vsync.conform.moves.Move": ALL,
     "vsync.conform.Settings": (
-        "guarantees possible_faults reaches refuse_absent_faults used_features used_primitives version"
+        "guarantees implied_guarantees possible_faults reaches refuse_absent_faults used_features used_primitives "
+        "version"
     ),
     "vsync.node.Admin": "__init__.network request",
     "vsync.node.Group": "__init__",

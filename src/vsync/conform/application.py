@@ -9,7 +9,7 @@ Spec: the service events of VSProperties. Paper: Chockler, Keidar and Vitenberg 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from itertools import pairwise
+from itertools import combinations, pairwise
 from typing import Any, Final
 
 import attrs
@@ -24,6 +24,7 @@ RULES: Final = {
     "SafeLiveness": "Once the faults have ended, the multicasts before a flush are reported as safe.",
     "MembershipAccuracy": "Views are as given, or exclude only nodes that were suspected or asked to leave.",
     "StatePreserved": "A joiner starts without the state only if all members that had it have failed.",
+    "OneOrder": "The running members of a view deliver its ABCASTs in one order, without a gap.",
 }
 """What the harness checks beyond the guarantees of a trace."""
 
@@ -276,6 +277,28 @@ class Application:
         sure = [m for m in running if m.name in settled and not (m.is_doubted or m.is_leaving)]
         has_losses = any(m.has_crashed or m.has_given_up or m.name == crashing for m in voters)
         return not has_losses or len(sure) > len(voters) - len(running)
+
+    def diverging_orders(self) -> tuple[int, Breach] | None:
+        """Return the first event at which two members that must stay have delivered different ABCASTs, if any.
+
+        Each then owes the other's, and can only deliver it in the wrong order. If it never does, the trace shows no
+        violation of WeakTotalOrder, and the group would seem to be merely slow.
+        """
+        group = [member for member in self.in_group() if not (member.is_doubted or member.is_leaving)]
+        orders: dict[str, list[tuple[int, str]]] = {name: [] for name in self.members}  # in the last view of each
+        for number, event in enumerate(self.events):
+            if event["event"] == "install":
+                orders[event["process"]] = []
+            elif event["event"] == "deliver" and self._primitives.get(event["message"]) in ("abcast", "uniform"):
+                orders[event["process"]].append((number, event["message"]))
+        found = []
+        for one, other in (pair for pair in combinations(group, 2) if pair[0].view == pair[1].view):
+            for place, (ours, theirs) in enumerate(zip(orders[one.name], orders[other.name], strict=False), 1):
+                if ours[1] != theirs[1]:
+                    sentence = f"ABCAST number {place} is {ours[1]} at {one.name}, but {theirs[1]} at {other.name}"
+                    found.append((max(ours[0], theirs[0]), Breach("OneOrder", sentence)))
+                    break
+        return min(found, key=lambda each: each[0], default=None)
 
     def is_in_debt(self) -> bool:
         """Return whether the group has still something to do. The latest messages are the quickest way to tell."""

@@ -5,11 +5,16 @@ from __future__ import annotations
 import contextlib
 import os
 import threading
+import warnings
 from collections.abc import Iterator
 from typing import Any, Final
 from unittest import mock
 
+import hypothesis
 from hypothesis import configuration
+
+_CONSTANTS_SINCE: Final = (6, 131, 1)
+"""The first version of Hypothesis that draws local constants."""
 
 
 @contextlib.contextmanager
@@ -17,16 +22,25 @@ def without_local_constants() -> Iterator[None]:
     """Keep Hypothesis from drawing the literals that it finds in the imported modules of the caller's project.
 
     With them, a seed would give other runs after each import, and in each worker. There is no setting for this, so
-    the function that collects them is replaced. Old versions of Hypothesis have none.
+    the function that collects them is replaced. Its name is private, so a warning says if it is gone.
     """
     with contextlib.ExitStack() as replaced:
-        with contextlib.suppress(ImportError, AttributeError):
+        try:
             from hypothesis.internal.cache import LRUCache
             from hypothesis.internal.conjecture import providers
             from hypothesis.internal.constants_ast import Constants
 
             empty: dict[str, Any] = {"_get_local_constants": Constants, "CONSTANTS_CACHE": LRUCache(1024)}
             replaced.enter_context(mock.patch.multiple(providers, **empty))
+        except (ImportError, AttributeError) as error:
+            if hypothesis.__version_info__ >= _CONSTANTS_SINCE:
+                warnings.warn(
+                    f"a seed may give other runs each time, because vsync does not know Hypothesis "
+                    f"{hypothesis.__version__} ({error}). Saved runs still replay. Upgrade vsync, or install an older "
+                    "Hypothesis",
+                    RuntimeWarning,
+                    stacklevel=1,
+                )
         yield
 
 

@@ -46,12 +46,13 @@ _WITHOUT_VIEWS: Final = {
     "causal": (*_FIFO, "Causal"),
     "total": (*_FIFO, "Causal", "WeakTotalOrder", "StrongTotalOrder"),
 }
-_WITH_CRASHES: Final = {
+_WITHOUT_GAPS: Final = {
     "fifo": ("ReliableFIFO",),
     "causal": ("ReliableFIFO", "ReliableCausal"),
     "total": ("ReliableFIFO", "ReliableCausal", "ReliableTotalOrder"),
 }
-"""What a fixed group must guarantee as well if its nodes crash."""
+"""What a fixed group must guarantee as well. Without crashes, these follow from the others and from progress. They are
+checked all the same, or a node that has skipped a message would be reported as merely slow."""
 _NEEDS: Final = {
     "WeakTotalOrder": "abcast",
     "ABCASTOrder": "abcast",
@@ -118,8 +119,8 @@ class Settings:
             self._refuse_what_logs_lack()
         else:
             selected(self.without, None)
-            if not self.used_primitives(()):
-                needed = "cbcast or abcast" if self.reaches("total") else "cbcast"
+            if not self.used_primitives(["uniform"]):
+                needed = "cbcast, abcast or uniform" if self.reaches("total") else "cbcast"
                 raise InputError(f"the primitives of the level {self.level} must include {needed}")
         if self.nodes is not None and not 2 <= self.nodes <= NODES_MAX:
             raise InputError(f"a run cannot begin with {self.nodes} nodes: give a number from 2 to {NODES_MAX}")
@@ -182,6 +183,10 @@ class Settings:
         of_level = ("cbcast", "abcast", *optional) if self.reaches("total") else ("cbcast",)
         return tuple(name for name in of_level if name in self.primitives)
 
+    def implied_guarantees(self, features: Iterable[str]) -> tuple[str, ...]:
+        """Return those that no run can break without also breaking another, so that a pass need not list them."""
+        return () if "crash" in self.possible_faults(features) else _WITHOUT_GAPS.get(self.level, ())
+
     def guarantees(self, features: Iterable[str]) -> tuple[str, ...]:
         """Return the safety guarantees that are checked for a program with these features."""
         if self.level == LOG:
@@ -190,9 +195,8 @@ class Settings:
         used |= {"uniform"} if self.profile != PRIMARY and "abcast" in used else set()  # as these profiles order it
         left_out = {*self.without, *_OF_SEVERAL_GROUPS, *([] if self.reaches("state") else ["StateAtJoin"])}
         promised = PROFILES[self.profile]
-        more = _WITH_CRASHES.get(self.level, ()) if "crash" in self.possible_faults(features) else ()
         return tuple(
             name
-            for name in (*_WITHOUT_VIEWS.get(self.level, promised), *more)
+            for name in (*_WITHOUT_VIEWS.get(self.level, promised), *_WITHOUT_GAPS.get(self.level, ()))
             if name in promised and name not in left_out and _NEEDS.get(name, "") in used
         )

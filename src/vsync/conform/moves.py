@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Annotated, Final, Literal, get_args
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from vsync.conform.levels import JOINS_MAX, LOG, NODES_MAX, Settings
 from vsync.conform.protocol import HARNESS
@@ -261,13 +261,15 @@ class Partition(_Move, frozen=True):
 class Crash(_Move, frozen=True):
     """A node crashes: now, or in its next step that sends, delivers, installs or stores something.
 
-    Of the packets of that step, only those to the nodes in `reaching` get out. The crash is detected after `ms`.
+    Of the packets of that step, only those to the nodes in `reaching` get out; and with `after_packets`, only as
+    far as they are among its first so many. The crash is detected after `ms`.
     """
 
     node: str
     when: Moment = "now"
     reaching: tuple[str, ...] = ()
     ms: Ms = 1
+    after_packets: Annotated[int, Meta(ge=1)] | UnsetType = UNSET
 
     def __str__(self) -> str:
         detected = f"; that is detected after {self.ms} ms" if self.ms > 1 else ""
@@ -286,15 +288,23 @@ class Restart(_Move, frozen=True):
     reaching: tuple[str, ...] = ()
     ms: Ms = 1
     lost: Annotated[int, Meta(ge=1)] = 1
+    after_packets: Annotated[int, Meta(ge=1)] | UnsetType = UNSET
 
     def __str__(self) -> str:
         return f"{_crash_sentence(self)}; it restarts after {self.ms} ms"
+
+
+def gets_out(crash: Crash | Restart, dest: str, earlier: int) -> bool:
+    """Return whether a packet leaves a crashing node, after so many earlier ones in the same step."""
+    return dest in crash.reaching and (crash.after_packets is UNSET or earlier < crash.after_packets)
 
 
 def _crash_sentence(crash: Crash | Restart) -> str:
     if crash.when == "now":
         return f"{crash.node} crashes"
     packets = f"reach only {', '.join(crash.reaching)}" if crash.reaching else "are not sent"
+    if crash.reaching and crash.after_packets is not UNSET:
+        packets += f", and only up to packet number {crash.after_packets}"
     if crash.when == "store":
         count = crash.lost if isinstance(crash, Restart) else 1
         stores = f"the last {count} stores of a step, or all that it has" if count > 1 else "it stores"
@@ -389,6 +399,8 @@ def idle_arguments(scenario: Scenario, settings: Settings) -> list[str]:
     for move in scenario.moves:
         if isinstance(move, Crash | Restart) and move.reaching and move.when == "now":
             found.append(f'`reaching` of {type(move).__name__} has no effect with when="now"')
+        if isinstance(move, Crash | Restart) and move.after_packets and not move.reaching:
+            found.append(f"`after_packets` of {type(move).__name__} has no effect without `reaching`")
         if isinstance(move, Restart) and move.lost > 1 and move.when != "store":
             found.append('`lost` of Restart has no effect without when="store"')
         can_notice = settings.level == LOG or "suspicion" in settings.possible_faults()

@@ -24,6 +24,7 @@ from vsync.conform.log.rules import first_violation
 from vsync.conform.log.run import LogRun, RealTimeLogRun
 from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
+from vsync.conform.protocol import LOG_VERSION
 from vsync.conform.run import BadNode, Engine, Made, RealTimeRun, Run, Step
 from vsync.traces.format import CONFORM, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -126,9 +127,14 @@ def play(
         failure = _log_violation(run) or bad or _log_stuck(run)
         exercised = [name for name in run.exercised() if name not in settings.without]
     else:
-        check_result = checked(settings, scenario, run.features, [] if bad else run.events)
-        failure = bad or _failure(run, check_result)
+        check_result = checked(settings, scenario, run.features, run.events)
+        # If a node has ended the run early, what is missing at the end is no violation.
+        if bad and not (check_result.violations and not check_result.violations[0].unless):
+            check_result = _nothing_checked(settings, run.features)
+        failure = _violation(run, check_result) or bad or _stuck(run)
         exercised = [*check_result.with_status(Status.HELD), *_exercised_rules(run)]
+    if failure and bad and bad.is_costly:
+        failure = attrs.evolve(failure, is_costly=True)
     if continue_run:
         scenario = Scenario(scenario.nodes, tuple(made.move for made in run.made))
     return RunResult(
@@ -192,7 +198,9 @@ def shown(line: bytes) -> str:
 def _trace(
     settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, str]
 ) -> bytes:
-    run = {"version": settings.version, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario)}
+    is_newer = any(getattr(move, "after_packets", None) for move in scenario.moves)  # version 1 lacks this field
+    version = LOG_VERSION if is_newer else settings.version
+    run = {"version": version, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario)}
     header = Header(
         source="vsync conform",
         configuration={CONFORM: run | more},
@@ -206,15 +214,29 @@ def _trace(
 _ENCODER: Final = msgspec.json.Encoder()
 
 
-def _failure(run: Run, check_result: CheckResult) -> Failure | None:
+def step_of(event: int, steps: list[Step]) -> int:
+    """Return the index of the step in which an event happened. A crash between two steps counts to the first."""
+    return max((number for number, step in enumerate(steps) if step.first_event <= event), default=-1)
+
+
+def _violation(run: Run, check_result: CheckResult) -> Failure | None:
     for violation in check_result.violations:
-        return Failure(kind="safety", rule=violation.guarantee, sentence=violation.sentence)
+        step = step_of(violation.line - FIRST_EVENT_LINE, run.steps)
+        return Failure(kind="safety", rule=violation.guarantee, sentence=violation.sentence, step=step)
     for breach in run.application.breaches:
         return Failure(kind="accuracy", rule=breach.rule, sentence=breach.sentence, step=run.steps_without_breach)
-    if run.stuck:
-        waited = f"{run.settings.patience_ms / 1000:g} s after the last fault, request and delivery"
-        return Failure(kind="progress", rule=run.stuck.rule, sentence=f"{run.stuck.sentence}, even {waited}")
+    is_ordered = run.settings.profile == PRIMARY and "WeakTotalOrder" in run.settings.guarantees(run.features)
+    if run.stuck and is_ordered and (found := run.application.diverging_orders()):
+        event, breach = found
+        return Failure(kind="safety", rule=breach.rule, sentence=breach.sentence, step=step_of(event, run.steps))
     return None
+
+
+def _stuck(run: Run) -> Failure | None:
+    if run.stuck is None:
+        return None
+    waited = f"{run.settings.patience_ms / 1000:g} s after the last fault, request and delivery"
+    return Failure(kind="progress", rule=run.stuck.rule, sentence=f"{run.stuck.sentence}, even {waited}")
 
 
 def _log_violation(run: LogRun) -> Failure | None:
@@ -223,7 +245,7 @@ def _log_violation(run: LogRun) -> Failure | None:
     if violation is None:
         return None
     last = violation.events[-1]
-    number = next(n for n, step in enumerate(run.steps) if last in step.events)
+    number = step_of(last, run.steps)
     step = run.steps[number]
     del run.steps[number + 1 :], run.events[step.events.stop :]
     run.made = [made for made in run.made if made.first_event <= last]

@@ -11,6 +11,7 @@ from functools import partial
 from itertools import combinations, permutations
 from typing import Final, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import asdict, replace
 
 from vsync.conform.levels import JOINS_MAX, LOG, NODES_MAX, Settings
@@ -184,6 +185,8 @@ def _plainer(move: Move, *, is_log: bool) -> Iterator[Move]:
         yield replace(move, primitive="cbcast")
     if isinstance(move, Crash | Restart) and move.when != "now":
         yield type(move)(move.node, ms=move.ms)
+    if isinstance(move, Crash | Restart) and move.after_packets:
+        yield replace(move, after_packets=UNSET)
     if isinstance(move, Drop) and move.skip:
         yield replace(move, skip=0)
     if isinstance(move, Restart) and move.lost > 1:

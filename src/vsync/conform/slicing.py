@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from vsync.check.results import CheckResult
 from vsync.conform.levels import LOG
 from vsync.conform.moves import Restart
-from vsync.conform.results import FIRST_EVENT_LINE, RunResult, checked
+from vsync.conform.results import FIRST_EVENT_LINE, RunResult, checked, step_of
 from vsync.conform.run import Step
 
 
@@ -36,6 +36,10 @@ def sliced(result: RunResult) -> RunResult:
         cut, _ = _cut(result, [failure.step], ())
         return cut if _checked(cut).accepted else result
     violations = result.check_result.violations
+    if not violations:  # OneOrder, which only the harness checks
+        steps = result.steps[: failure.step + 1]
+        left_out = len(result.steps) - len(steps)
+        return attrs.evolve(result, steps=steps, events=result.events[: steps[-1].events.stop], steps_left_out=left_out)
     events = [line - FIRST_EVENT_LINE for line in violations[0].lines]
     events += _first_deliveries(result, events)
     needed = [n for n, step in enumerate(result.steps) if any(event in step.events for event in events)]
@@ -46,8 +50,10 @@ def sliced(result: RunResult) -> RunResult:
         found = [(each.guarantee, lines[each.line]) for each in check_result.violations]
         has_others = not {name for name, _ in found} <= {each.guarantee for each in violations}
         if found[:1] == [(violations[0].guarantee, violations[0].line)] and not has_others:
-            sentence = check_result.violations[0].sentence  # it may name lines
-            return attrs.evolve(cut, check_result=check_result, failure=attrs.evolve(failure, sentence=sentence))
+            first = check_result.violations[0]  # its sentence may name lines
+            step = step_of(first.line - FIRST_EVENT_LINE, cut.steps)
+            in_cut = attrs.evolve(failure, sentence=first.sentence, step=step)
+            return attrs.evolve(cut, check_result=check_result, failure=in_cut)
     return result
 
 

@@ -69,8 +69,12 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
         size += f"; {result.steps_left_out} more do not lead to the failure"
     terminal.show(Text(), Text(f"The run ({size}):" if result.made else f"The run ({size}) has no moves."))
     terminal.show(*(Hanging(line[:10], Text(line[10:])) for line in told_moves(result)), Text())
-    if failure.kind == "safety":
-        terminal.show(render_explanation(explained(result)[0]))
+    if failure.kind in ("safety", "accuracy") and failure.step >= 0:
+        step = result.steps[failure.step]
+        number = sum(bool(each.line) for each in result.steps[: failure.step + 1])  # in real time, some have no input
+        terminal.show(Text(f"It breaks at step {number}, at {step.at_ms} ms, in {step.node}."))
+    if found := explained(result):
+        terminal.show(render_explanation(found[0]))
         terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
     elif failure.kind == "protocol":
         terminal.show(Text(f"The protocol is broken: {failure.sentence}.", style="bold red"))

@@ -11,6 +11,8 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
+from msgspec import UNSET
+
 from vsync.conform.levels import Settings
 from vsync.conform.log.run import LogRun
 from vsync.conform.moves import (
@@ -202,17 +204,26 @@ class LogActions(Choices):
 
     def _fail(self, node: str, ms: int = 0) -> None:
         """A node restarts, or now and then crashes for good; in the middle of its step, if the run has paused there."""
-        step, when, reaching, lost = self._run.paused, "now", [], 1
+        when: Any = "now"
+        step, reaching, lost, after_packets = self._run.paused, [], 1, 0
         if step and step.node == node and self._odds(0.7):
             when, dests = self._pick(sorted(step.moments)), sorted({*self._dests(step)})
             reaching = dests if when == "store" else self._some(dests, self._pick((0, 1, 1, 2)))
             if when == "store":
                 lost = self._chance.randint(1, sum(type(each) is Store for each in step.outputs))
-        fields: tuple[Any, ...] = node, when, tuple(sorted(reaching))
+            if reaching and len(self._dests(step)) > len(dests):  # it may have sent some of the pieces of a snapshot
+                after_packets = self._chance.randint(1, len(self._dests(step)))
+        reached, ms = tuple(sorted(reaching)), ms or self._pick((1, 1, self._any_ms()))
         if "restart" in self._features and self._odds(0.95):
-            self._run.make(Restart(*fields, ms or self._pick((1, 1, self._any_ms())), lost))  # type: ignore[call-arg]
+            self._run.make(Restart(node, when, reached, ms, lost, after_packets or UNSET))
         elif self._odds(0.5):
-            self._run.make(Crash(*fields))
+            self._run.make(Crash(node, when, reached, after_packets=after_packets or UNSET))
+
+    def _fail_amid_a_proposal(self, node: str) -> None:
+        """No run pauses at the step of a request, so a crash in it has to be due beforehand."""
+        reached = tuple(self._some(self._others(node), 1))
+        self._run.make((Restart if "restart" in self._features else Crash)(node, "send", reached))
+        self._run.make(Propose(node))
 
     def _disturb(self, step: Step, dest: str = "") -> None:
         """Hit the step at which the run has paused, or what it sends to `dest`, with any fault."""

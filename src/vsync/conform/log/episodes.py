@@ -255,4 +255,4 @@ class LogAdversary(LogActions):
                 side = tuple(sorted(self._minority_with(self._node())))
                 run.make(Partition(side, self._ms(self._election_ms * self._pick((0.5, 1.5, 2.5)))))
             elif self._odds(0.3):
-                self._fail(self._node())
+                self._pick((self._fail, self._fail_amid_a_proposal))(self._node())

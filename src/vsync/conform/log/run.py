@@ -152,7 +152,7 @@ class LogRun(Engine):
             case moves.Compact(node=node):
                 self._request(node, "compact")
             case moves.AddNode(node=node):
-                name = node_names(len(self.nodes) + 1)[-1]
+                name = self.next_joiner()
                 self.nodes |= self._copies.start([name])
                 self._record(name, "start", "starts as a new node", ahead=1)
                 self._start(name, (*self._configuration(), name))

@@ -211,6 +211,10 @@ class Engine(ABC):
             faults=frozenset(faults | {RESTART for move in effective if isinstance(move, moves.Restart)}),
         )
 
+    def next_joiner(self) -> str:
+        """Return the name that the next new node will have."""
+        return f"n{len(self.nodes) + 1}"
+
     def _is_within_limit(self, victim: str) -> bool:
         return self.settings.failures is None or len(self._victims | {victim}) <= self.settings.failures
 
@@ -353,7 +357,7 @@ class Engine(ABC):
             step.outputs = step.outputs[: min(stores[-getattr(crash, "lost", 1) :])]
         for output in step.outputs:
             if type(output) is Packet:  # this and the end of the step are most outputs, and `match` is slow
-                gets_out = crash is None or output.dest in crash.reaching
+                gets_out = crash is None or moves.gets_out(crash, output.dest, len(step.arrivals))
                 step.arrivals.append(self._send(name, output) if gets_out else ())
                 continue
             if type(output) is protocol.Done:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, Self
 
 import attrs
 
@@ -53,6 +53,13 @@ class Run(Engine):
         """Return the nodes that take requests."""
         return [member.name for member in self.application.in_group() if not member.is_leaving]
 
+    def play(self, continue_run: Callable[[Self], object] = lambda run: None) -> None:
+        """Make the moves, let `continue_run` make more, and let the group settle. Raises BadNode."""
+        try:
+            super().play(continue_run)
+        finally:  # the events before a node has broken the protocol are checked, too
+            self._leave_out(self.application.lost_in_restarts())
+
     def _begin(self) -> None:
         first = self.application.given[0]
         self.nodes |= self._copies.start(first.members)
@@ -70,7 +77,6 @@ class Run(Engine):
             self._settle()
         for name in self.application.outsiders():
             self.application.stop(name, is_crash=False)
-        self._leave_out(self.application.lost_in_restarts())
 
     def _leave_out(self, messages: set[str]) -> None:
         """Remove the multicasts of these messages from the events. The checker would take them for causes."""
@@ -102,6 +108,8 @@ class Run(Engine):
                 return node in self.active() and len(self.active()) > 2
             case moves.Join():
                 return len(self.nodes) < self.scenario.nodes + JOINS_MAX
+            case moves.Crash(node=node, when="send") if node == self.next_joiner():
+                return self.settings.reaches("state")  # it will crash in the step of its `init`
             case moves.Crash() | moves.Restart():
                 return self._may_crash(move)
             case moves.Suspect(node=node, by=by):
@@ -134,7 +142,7 @@ class Run(Engine):
                 self._members[node].is_leaving = True
                 self._request(node, "leave")
             case moves.Join():
-                self._join(node_names(len(self.nodes) + 1)[-1])
+                self._join(self.next_joiner())
             case moves.Suspect(node=node, ms=ms, by=by):
                 self._suspect_wrongly([node], self.application.running() if by == ANY else [by], ms)
             case moves.Partition(side=side, ms=ms):

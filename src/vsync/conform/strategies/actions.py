@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any, Final
 
+from msgspec import UNSET
+
 from vsync.conform.moves import (
     ANY,
     MS_MAX,
@@ -203,6 +205,26 @@ class Actions(Aiming):
         dests = self._dests(step)
         count = len(dests) if when == "store" else self._pick((0, 1, 1, 1, max(len(dests) - 1, 0)))
         return when, tuple(sorted(self._some(dests, count)))
+
+    def _crash_amid_a_request(self) -> None:
+        """A node crashes in the step of a multicast, or a joiner in its first. No run pauses at those steps."""
+        run = self._run
+        is_join = self._settings.reaches("state") and self._odds(0.2)
+        node = run.next_joiner() if is_join else self._pick(run.active() or [self._head()])
+        others = self._others(node)
+        if self._odds(0.25):  # several packets for one node may be torn apart, too
+            reaching, after_packets = others, self._chance.randint(1, 2 * len(others) or 1)
+        else:
+            reaching, after_packets = self._some(others, self._pick((1, 1, max(len(others) - 1, 1)))), 0
+        crash = Crash(node, "send", tuple(sorted(reaching)), after_packets=after_packets or UNSET)
+        if "restart" in self._features and self._odds(0.7):
+            run.make(Restart(node, "send", crash.reaching, after_packets=crash.after_packets))
+        elif self._has_spare("" if is_join else node):
+            run.make(crash)
+        if is_join:
+            run.make(Join())
+        else:
+            self._multicast(node)
 
     def _has_spare(self, node: str = "") -> bool:
         """Whether a majority would remain after another crash, or need not; and progress be due without `node`."""

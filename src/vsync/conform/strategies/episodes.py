@@ -43,6 +43,10 @@ EPISODES: Final = (3, 6)
 BURSTS: Final = (300, 70, 140, 40)
 CONTINUED_SHARE: Final = 0.12
 """How many runs begin with the moves that have led an earlier one to a rare step."""
+GROWN_SHARE: Final = 0.2
+"""How many runs begin with more than three nodes whatever their episode, or with joins if the level has those."""
+TORN_SHARE: Final = 0.12
+"""How many begin with a crash in the step of a request, if nodes may crash."""
 LAST_ROUND: Final = 9
 """Later than any decision."""
 
@@ -65,10 +69,29 @@ class Adversary(Sustained):
         self.beginning = Scenario(settings.nodes or self._pick(sizes), ())
         if not self.observed.expense and self._odds(CONTINUED_SHARE) and (way := knowledge.rare_way(self._chance)):
             self._first, (self.observed.origin, self.beginning) = self._sustain, way
+        self._joins = 0
+        if not (self.observed.expense or self.beginning.moves):
+            self._vary_the_beginning()
+
+    def _vary_the_beginning(self) -> None:
+        """Some bugs need a second node that misses a message, or a member that has not been there from the start."""
+        if "crash" in self._faults and self._odds(TORN_SHARE):
+            self._first, sizes = self._tear_a_request, (3, 4, 4, 5)
+            self.beginning = Scenario(self._settings.nodes or self._pick(sizes), ())
+        if self._first != self._replace_all and self._odds(GROWN_SHARE):
+            size = max(self.beginning.nodes, self._pick((4, 4, 5)))
+            self._joins = self._pick((1, 1, 2)) if self._settings.reaches("state") else 0
+            self.beginning = Scenario(self._settings.nodes or size - self._joins, ())
 
     def continue_run(self, run: Run) -> None:
         """Play the episodes, and end with a multicast of each member, which shows damage that is still hidden."""
         self._run = run
+        for _ in range(self._joins):
+            self._request()  # so that there is a state, and counters differ between old and new members
+            run.make(Settle())
+            run.make(Join())
+        if self._joins:
+            run.make(Settle())
         began, usual = len(run.steps), self._knowledge.usual_steps
         second = 2 if "restart" in self._features else 1  # what one episode has stored may spoil the next
         for number, seed in enumerate(self._seeds):
@@ -286,6 +309,16 @@ class Adversary(Sustained):
                 run.make(Join())
             self._watch(Settle(), eagerness=self._pick((0, 0, 0.2)))
         self._scatter_losses()
+
+    def _tear_a_request(self) -> None:
+        """A request reaches only some nodes. One of those may then multicast, or fail as well."""
+        if self._odds(0.4):
+            self._request()
+            self._wait(self._pick(SHORT_MS))
+        self._crash_amid_a_request()
+        self._wait(self._pick((1, 1, 2, 3)))
+        if self._odds(0.5):
+            self._pick((self._request, self._crash_amid_a_request))()
 
     def _scatter_losses(self) -> None:
         """Of several multicasts, each node misses others. Then some of those who have sent them fail."""

@@ -118,6 +118,7 @@ class Sustained(Actions):
             self._doubt: (3 if reaches("membership") else 0.3) * ("suspicion" in faults),
             self._hold_notices: 0.5 * ("delay" in faults and reaches("views")),
             self._crash: (2 if "restart" in self._features else 0.7) * ("crash" in faults),
+            self._crash_amid_a_request: 0.5 * ("crash" in faults),
             self._admit: 1 * reaches("state"),
             self._leave: 0.3 * ("leave" in self._features),
             self._flush: 0.5 * ("flush" in self._features),
