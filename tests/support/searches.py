@@ -2,18 +2,20 @@
 
 from vsync.conform import Scenario
 from vsync.conform.batches import each_draw
-from vsync.conform.moves import Multicast
+from vsync.conform.log.episodes import LogAdversary
+from vsync.conform.moves import Commit, Multicast
 from vsync.conform.novelty import Knowledge
 from vsync.conform.results import play
 from vsync.conform.strategies import Adversary
 
 
 def searched_runs(nodes, settings, count):
-    first = play(nodes, settings, Scenario(3, (Multicast("n1"),)))
+    kind, move = (LogAdversary, Commit()) if settings.level == "log" else (Adversary, Multicast("n1"))
+    first = play(nodes, settings, Scenario(3, (move,)))
     knowledge, runs = Knowledge(first.steps), []
 
     def make(draw):
-        adversary = Adversary(settings, first.features, knowledge, draw)
+        adversary = kind(settings, first.features, knowledge, draw)
         runs.append(play(nodes, settings, adversary.beginning, adversary.continue_run))
         knowledge.learn(runs[-1].steps, adversary.observed)
 

@@ -25,7 +25,7 @@ from vsync.conform.repeatability import output_line
 from vsync.conform.results import RunResult, trace_file
 from vsync.conform.run import Step
 from vsync.errors import InputError
-from vsync.traces.format import CONFORM, Header
+from vsync.traces.format import CONFORM, Header, open_trace
 from vsync.traces.writer import whole_file
 
 TRACE: Final = "run.jsonl"
@@ -56,11 +56,30 @@ def recorded_in(header: Header, name: str) -> Recorded:
         raise InputError(f"{name}: line 1: the header does not describe a run of vsync conform: {error}") from None
 
 
+def explained_log(header: Header, path: Path | str) -> tuple[Explanation, ...]:
+    """Return the violation in the saved run of a log; nothing if it has none, or the trace is of something else."""
+    match header.configuration.get(CONFORM):
+        case {"settings": {"level": level}} if level == LOG:
+            without = recorded_in(header, str(path)).settings.without
+        case _:
+            return ()
+    with open_trace(path) as reader:
+        events = [fields for _, fields in reader.objects()]
+    try:
+        return _explained_events(events, without)
+    except (LookupError, TypeError):
+        raise InputError(f"{path}: the events are not as vsync conform writes them: use vsync replay") from None
+
+
+def _explained_events(events: list[dict[str, Any]], without: tuple[str, ...]) -> tuple[Explanation, ...]:
+    violation = first_violation(events, without)
+    return (violation.explanation(events),) if violation else ()
+
+
 def explained(result: RunResult) -> tuple[Explanation, ...]:
     """Return the explanations of the guarantees that a run violates. Their lines are those of its trace."""
     if result.settings.level == LOG:
-        violation = first_violation(result.events, result.settings.without)
-        return (violation.explanation(result.events),) if violation else ()
+        return _explained_events(result.events, result.settings.without)
     if result.check_result.accepted:
         return ()
     with trace_file(result.trace()) as path:

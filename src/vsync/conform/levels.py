@@ -33,6 +33,7 @@ LOG_RULES: Final = {
     "Progress": "Once the faults have ended, a new proposal is acknowledged and reaches all, and a read is answered.",
 }
 """What the level `log` checks."""
+_OPTIONAL_RULES: Final = ("AtMostOnce", "FreshReads", "Progress")
 _RANK: Final = {level: rank for rank, level in enumerate(LEVELS)}
 
 NETWORK_FAULTS: Final = ("delay", "reorder", "duplicate", "loss", "partition")
@@ -134,10 +135,8 @@ class Settings:
     def _refuse_what_logs_lack(self) -> None:
         if {*self.primitives} != {*PRIMITIVES} or self.profile != PRIMARY or not self.concurrent:
             raise InputError("the level log has no multicasts: leave out the primitives, the profile and `concurrent`")
-        if unknown := [name for name in self.without if name not in LOG_RULES]:
-            raise InputError(f"the level log has no rule {unknown[0]!r}: choose from {', '.join(LOG_RULES)}")
-        if "Agreement" in self.without:
-            raise InputError("Agreement cannot be turned off, because the other rules of a log depend on it")
+        if others := [name for name in self.without if name not in _OPTIONAL_RULES]:
+            raise InputError(f"a log cannot be tested without {others[0]!r}: choose from {', '.join(_OPTIONAL_RULES)}")
 
     @property
     def version(self) -> int:

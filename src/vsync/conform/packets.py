@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable
@@ -265,33 +264,31 @@ class _LogReader(_Reader):
     """The events of a log say in which step they happen, and the requests are among them."""
 
     def mechanism(self) -> Mechanism:
-        inputs = 0
+        starts = [number for number, line in enumerate(self._lines) if line.now_ms is not None]
         lists = defaultdict[str, list[str]](list)
-        for line in self._lines:
-            if line.now_ms is not None:
-                self._end_move()
-                self._now_ms, inputs = line.now_ms, inputs + 1
-                self._request(line) if line.src == HARNESS else self._arrive(line)
-            elif line.dest not in (HARNESS, line.src) and line.dest in self._last_ms:
-                self._send(line)
-            while self._events and (fields := self._record.fields[self._events[0].line]).get("step", 0) <= inputs:
-                if fields.get("log") in ("crash", "stop") and not self._ends_step(line):
-                    break  # the packets of the step go first
-                self._take_log_event(fields, lists[self._events[0].process])
-        self._end_move()
-        if any(self._record.fields[event.line].get("step", 0) > inputs for event in self._events):
-            raise OtherRun(f"no step has the event at line {self._events[-1].line}")
+        for step, (start, end) in enumerate(pairwise([*starts, len(self._lines)]), 1):
+            line, *outputs = self._lines[start:end]
+            self._now_ms = line.now_ms or 0
+            self._request(line) if line.src == HARNESS else self._arrive(line)
+            self._take_log_events(step, lists, before=("crash", "stop"))  # the last packets leave before a crash
+            for output in outputs:
+                if output.dest not in (HARNESS, output.src) and output.dest in self._last_ms:
+                    self._send(output)
+            self._take_log_events(step, lists, before=())
+            self._end_move()
+        if self._events:
+            raise OtherRun(f"no step has the event at line {self._events[0].line}")
         self._end_packets()
         self._thin_out()
         return self._found
 
-    def _ends_step(self, line: _Line) -> bool:
-        return id(line) in self._last_lines
-
-    @functools.cached_property
-    def _last_lines(self) -> set[int]:
-        ends = [line for line, following in pairwise(self._lines) if following.now_ms is not None]
-        return {id(line) for line in (*ends, *self._lines[-1:])}
+    def _take_log_events(self, step: int, lists: dict[str, list[str]], before: tuple[str, ...]) -> None:
+        """Take the events up to the end of a step, or up to the first of some kinds."""
+        while self._events:
+            fields = self._record.fields[self._events[0].line]
+            if fields.get("step", 0) > step or fields.get("log") in before:
+                return
+            self._take_log_event(fields, lists[self._events[0].process])
 
     def _take_log_event(self, fields: dict[str, Any], entries: list[str]) -> None:
         match fields:

@@ -246,17 +246,22 @@ def _log_violation(run: LogRun) -> Failure | None:
         return None
     last = violation.events[-1]
     number = step_of(last, run.steps)
-    step = run.steps[number]
-    del run.steps[number + 1 :], run.events[step.events.stop :]
+    del run.events[run.steps[number].events.stop :], run.steps[number + 1 :]
     run.made = [made for made in run.made if made.first_event <= last]
-    inputs = [
-        (n, each) for n, each in enumerate((each for each in run.steps if each.line), 1) if each.node == step.node
-    ]
-    details = [f"The last inputs of {step.node}:"]
-    for n, each in inputs[-LAST_INPUTS:]:
-        source, body = each.source_and_body
-        details.append(f"  step {n}, at {each.at_ms} ms, from {source}: {shown(body)}")
+    # Of two nodes that disagree, either may be the one that is wrong.
+    suspects = violation.events[-2:] if violation.rule == "Agreement" else [last]
+    details = [line for event in suspects for line in _last_inputs(run.steps[: step_of(event, run.steps) + 1])]
     return Failure(kind="safety", rule=violation.rule, sentence=violation.sentence, details=tuple(details), step=number)
+
+
+def _last_inputs(steps: list[Step]) -> Iterator[str]:
+    """Yield the latest inputs of the node that takes the last of these steps."""
+    node = steps[-1].node
+    with_input = [step for step in steps if step.line]  # in real time, a node also acts by itself
+    yield f"The inputs of {node} up to step {len(with_input)}:"
+    for number, step in [each for each in enumerate(with_input, 1) if each[1].node == node][-LAST_INPUTS:]:
+        source, body = step.source_and_body
+        yield f"  step {number}, at {step.at_ms} ms, from {source}: {shown(body)}"
 
 
 def _log_stuck(run: LogRun) -> Failure | None:

@@ -223,7 +223,8 @@ _SIMPLER: Final[tuple[Variants, ...]] = (
 )
 FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
 FEW_STEPS: Final = Goal(_steps_first, (_rearranged, _with_one_link, *_SIMPLER, _with_shorter_times, _with_link_held))
-_FEW_MOVES_OF_A_LOG: Final = Goal(_moves_first, (_without_beginning, *_SIMPLER))
+# A log's clients keep trying after the last move, so fewer moves can make a run longer, and harder to follow.
+_FEW_MOVES_OF_A_LOG: Final = Goal(_steps_first, (_without_beginning, *_SIMPLER))
 _FEW_STEPS_OF_A_LOG: Final = Goal(_steps_first, (_with_shorter_times, *_SIMPLER))
 
 

@@ -62,6 +62,20 @@ def test_a_mistake_shows_only_with_a_crash(mistake, moves, rule):
     assert run(*(move for move in moves if not isinstance(move, Crash | Restart)), mistake=mistake).failure is None
 
 
+@pytest.mark.parametrize(("after_packets", "reached"), [(1, ["n2"]), (2, ["n2", "n3"])])
+def test_a_crash_can_come_between_two_packets_of_a_step(after_packets, reached):
+    result = run(
+        Crash("n1", "send", ("n2", "n3"), after_packets=after_packets), Multicast("n1"), mistake="relays nothing"
+    )
+    assert [node for node in ("n2", "n3") if delivered(result, node)] == reached
+    assert json.loads(result.trace().partition(b"\n")[0])["configuration"]["conform"]["version"] == 2
+
+
+def test_a_joiner_can_crash_in_its_first_step():
+    result = play(ReferenceNodes(), Settings(level="state"), Scenario(3, (Crash("n4", "send", ("n2",)), Join())))
+    assert (result.failure, result.skipped, sum(step.node == "n4" for step in result.steps)) == (None, (), 1)
+
+
 def test_a_restarted_node_gets_its_storage_and_catches_up():
     result = run(Multicast("n1"), Settle(), Restart("n2", ms=50), Multicast("n3"))
     ((init,),) = [restarts(result)]

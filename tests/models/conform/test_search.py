@@ -7,7 +7,7 @@ from support.searches import searched_runs
 from vsync.conform import Extent, Scenario, Settings, protocol
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Burst, Delay, Lose, Multicast, Partition, Restart, Until, Wait
+from vsync.conform.moves import FAULT_OF, Burst, Crash, Delay, Lose, Multicast, Partition, Restart, Until, Wait
 from vsync.conform.novelty import Knowledge, Observations
 from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play
@@ -76,6 +76,37 @@ def test_the_recorded_moves_repeat_a_run_without_the_search(node, level):
     assert any(isinstance(move, Until) for run in runs for move in run.scenario.moves)
     assert [run.failure for run in runs if run.failure] == []
     assert all(play(nodes, settings, run.scenario).steps == run.steps for run in runs)
+
+
+def test_a_sender_that_crashes_amid_a_multicast_is_found_without_losses():
+    moves = [
+        made.move
+        for made in search(gossip_node("relays nothing", ()), Settings(level="fifo", faults="crash")).failed.made
+    ]
+    assert [type(move) for move in moves] == [Crash, Multicast]
+    assert (moves[0].when, len(moves[0].reaching)) == ("send", 1)
+
+
+@pytest.mark.parametrize("level", ["total", "state"])
+def test_many_runs_have_more_than_three_members_before_their_first_fault(level):
+    """At the level state, some of those are joiners."""
+    settings, large, grown = Settings(level=level), 0, 0
+    for number in range(100):
+        adversary = Adversary(settings, (), Knowledge([]), (bytes([number]), bytes(8)))
+        large += adversary.beginning.nodes + adversary.joins > 3
+        grown += adversary.joins > 0
+    assert large >= 40
+    assert grown >= 10 if level == "state" else grown == 0
+
+
+def test_the_joins_of_a_run_are_complete_before_its_first_fault():
+    settings = Settings(level="state")
+    adversaries = (Adversary(settings, (), Knowledge([]), (bytes([number]), bytes(8))) for number in range(100))
+    adversary = next(each for each in adversaries if each.joins)
+    run = play(ReferenceNodes(), settings, adversary.beginning, adversary.continue_run)
+    fault = next(made for made in run.made if type(made.move) in FAULT_OF)
+    views = [event["view"] for event in run.events[: fault.first_event] if event["event"] == "install"]
+    assert len(views[-1]["members"]) == run.scenario.nodes + adversary.joins
 
 
 def test_a_run_ends_with_a_multicast_of_each_member():

@@ -132,6 +132,9 @@ def _predicate(event: Event, names: Names, members: bool, within: str) -> tuple[
 def _mark_predicate(mark: Event, names: Names, group: str) -> tuple[str, str]:
     """Return the words for a mark. Those that vsync itself writes have a sentence; others are quoted."""
     match mark:
+        case {"label": {"does": str(does)}}:
+            verb, _, rest = does.partition(" ")
+            return verb, rest
         case {"label": "starts"}:
             return "starts", ""
         case {"label": "would join", "name": name}:

@@ -48,7 +48,7 @@ def label_of(mark: Mark, model: Model) -> str:
             return "crash"
         case JoinAsked():
             return f"asks to join {mark.group}".strip()
-        case Marked(label=[heading, *_]) | Marked(label=heading):
+        case Marked(label=[heading, *_]) | Marked(label={"does": heading}) | Marked(label=heading):
             return str(heading)
         case Exclusion():
             return f"excluded by view {mark.view}"

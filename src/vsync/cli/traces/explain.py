@@ -85,6 +85,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with rereadable(arguments.file) as path:
         loaded = FileCheck(path, options)
         record, check_result = loaded.record(), loaded.check_result
+        of_a_log = explanations_of_a_log(loaded.header, path)
+    if of_a_log and not (requested or arguments.minimise):
+        _show_explanations(of_a_log, terminal, complete=True)
+        told = [attrs.asdict(each) for each in of_a_log]
+        return Outcome(
+            exit=Exit.VIOLATED, fields={"file": str(arguments.file), "explanations": told, "minimised": None}
+        )
     header = attrs.evolve(loaded.header, profile=options.profile or loaded.header.profile)
     header = loaded.normalized.header_for_part(header)
     with terminal.progress("checking", None) as meter:
@@ -120,6 +127,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": smaller}
     outcome = Outcome(exit=Exit.NOT_CHECKED if unseen else Exit(verdict_of(check_result).code), fields=fields)
     return outcome if found else concluded(outcome, check_result.unused, arguments.allow, terminal)
+
+
+def explanations_of_a_log(header: Header, path: Path | str) -> tuple[Explanation, ...]:
+    """Return the violation in a run of `vsync conform --level log`, whose rules the checker of traces lacks."""
+    if CONFORM not in header.configuration:
+        return ()
+    from vsync.conform.evidence import explained_log
+
+    return explained_log(header, path)
 
 
 def _failure_outside_the_events(header: Header) -> str | None:

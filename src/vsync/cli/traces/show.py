@@ -46,6 +46,7 @@ from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_check_options, check_options, output_file, positive, repeat_options
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.explain import explanations_of_a_log
 from vsync.cli.traces.unused import show_unused
 from vsync.errors import InputError
 from vsync.traces.files import rereadable, whole_text
@@ -100,6 +101,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         record, check_result = loaded.record(whole=True), loaded.check_result
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         groups = _groups(record, arguments.group, found)
+        found = found or [*explanations_of_a_log(loaded.header, path)]
         names = Names() if found else names_in(loaded.header, record)  # an explanation speaks of addresses
         flushes = _flushes(path, names)
         mechanisms = [
@@ -276,9 +278,10 @@ def _broken_rule(header: Header) -> str:
     if not isinstance(run := header.configuration.get(CONFORM), dict):
         return ""
     from vsync.conform.application import RULES
+    from vsync.conform.levels import LOG_RULES
     from vsync.conform.results import PROTOCOL_RULE
 
-    rules = RULES | {PROTOCOL_RULE: "A node must not exit, hang, or write an invalid line."}
+    rules = RULES | LOG_RULES | {PROTOCOL_RULE: "A node must not exit, hang, or write an invalid line."}
     return f"{name} is broken. {rules[name]}" if (name := str(run.get("failure"))) in rules else ""
 
 

@@ -22,6 +22,8 @@ from vsync.conform.strategies import Draw
 SIZES: Final = (3, 3, 3, 3, 3, 4, 5, 5)
 EPISODE_COUNTS: Final = (1, 1, 2, 2, 3)
 """Short runs are cheap, and shrink well."""
+BACKLOG: Final = 30
+"""So many entries at once take most libraries several messages."""
 STEPS_ENOUGH: Final = 1_500
 """A run with so many steps gets no further episode."""
 
@@ -102,6 +104,7 @@ class LogAdversary(LogActions):
             self._fail(node, self._ms(12 * self._tick_ms))
         else:
             self._cut([node])
+        self._propose(self._run.leader, BACKLOG if self._odds(0.1) else 0)
         self._commit(others := self._others(node), self._pick((1, 2, 3, 6)))
         self._run.make(Read(node))
         self._move_on(others)

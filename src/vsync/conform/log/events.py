@@ -1,7 +1,7 @@
 """What the clients and the operator of a log see, as lines of a trace.
 
-Each is a `mark`, so every tool for traces can read and draw it. Its `label` is a predicate for people, and `log` says
-what kind of event it is:
+Each is a `mark`, so every tool for traces can read and draw it. Its `label` tells people what the node `does`, and
+`log` says what kind of event it is:
 
 - `propose`, `read`, `add_node`, `remove_node`: a node gets the request `id`.
 - `ok`, `refused`: it answers. A read returns `entries`, and a proposal perhaps its `index`.
@@ -22,9 +22,15 @@ Event = dict[str, Any]
 LISTED_MAX: Final = 8
 
 
-def event(node: str, kind: str, label: str, step: int, at_ms: int, **fields: object) -> Event:
+def event(node: str, kind: str, does: str, step: int, at_ms: int, **fields: object) -> Event:
     """Return an event."""
-    return {"event": "mark", "process": node, "label": label, "log": kind, **fields, "step": step, "at_ms": at_ms}
+    when = {"step": step, "at_ms": at_ms}
+    return {"event": "mark", "process": node, "label": {"does": does}, "log": kind, **fields, **when}
+
+
+def predicate(each: Event) -> str:
+    """Return what the node of an event does, such as "applies e1 at index 1"."""
+    return str(each["label"]["does"])
 
 
 def listed(entries: Sequence[str]) -> str:

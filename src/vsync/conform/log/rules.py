@@ -17,7 +17,7 @@ import attrs
 
 from vsync.check.explanations.explain import ExplainedEvent, Explanation
 from vsync.conform.levels import LOG_RULES
-from vsync.conform.log.events import Event
+from vsync.conform.log.events import Event, predicate
 from vsync.errors import EngineError
 from vsync.testing.histories import History, Model, Operation, check_linearizable
 
@@ -40,7 +40,7 @@ class Violation:
         shown = []
         for number in sorted({*self.events}):
             each = events[number]
-            sentence = f"{each['process']} {each['label']} (step {each['step']}, at {each['at_ms']} ms)"
+            sentence = f"{each['process']} {predicate(each)} (step {each['step']}, at {each['at_ms']} ms)"
             shown.append(ExplainedEvent(line=number + FIRST_LINE, process=each["process"], sentence=sentence))
         rule = LOG_RULES[self.rule]
         return Explanation(
@@ -173,30 +173,24 @@ class _Calls:
         self._log = _log_of(events, without).entries
         self._begun = {each["id"]: n for n, each in enumerate(events) if each["log"] in ("propose", "read")}
         self._ended = {each["id"]: n for n, each in enumerate(events) if each["log"] == "ok"}
-        # A proposal takes effect where it is first in the log. Copies, and entries that nobody proposed, are the
-        # business of other rules.
-        self._order = [entry for entry in dict.fromkeys(self._log) if entry in self._begun]
+        self._order = [*dict.fromkeys(self._log)]  # a proposal that the network has copied takes effect once
 
     def are_linearizable(self) -> bool:
         history, calls, in_log = History(), dict[str, Operation](), {*self._order}
         for each in self._events:
             kind, name = each["log"], each.get("id", "")
-            if kind == "propose" and (name in in_log or self._must_survive(name)):
+            if kind == "propose" and (name in in_log or name in self._ended):  # the others never took effect
                 calls[name] = history.invoke(name, "append", name)
             elif kind == "read" and name in self._ended and "FreshReads" not in self._without:
                 calls[name] = history.invoke(name, "read")
             elif kind == "ok" and name in calls and "entries" in each:
-                calls[name].ok(len(in_log.intersection(each["entries"])))
-            elif kind == "ok" and name in calls and self._must_survive(name):
+                calls[name].ok(len({*each["entries"]}))
+            elif kind == "ok" and name in calls:
                 calls[name].ok(True)
         verdict = check_linearizable(history, Model(0, self._step))
         if verdict.status == "undecided":
             raise EngineError(f"a run cannot be checked, because {verdict.reason}")
         return bool(verdict)
-
-    def _must_survive(self, entry: str) -> bool:
-        """Whether a proposal is acknowledged, and a rule holds the log to that."""
-        return entry in self._ended and (entry in self._order or "Durability" not in self._without)
 
     def _step(self, length: int, action: str, entry: Any) -> tuple[int, object]:
         """The model of a list whose order is known, so that its length is all its state."""

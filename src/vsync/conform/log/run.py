@@ -45,7 +45,7 @@ class LogRun(Engine):
         log: The list that the nodes agree on so far.
         lists: The list of each node's state machine.
         requests: All requests, by their names.
-        leader: The node that was first to apply the latest entry. The harness takes it for the leader.
+        leader: The node that was first to report the latest entry. The harness takes it for the leader.
     """
 
     def __init__(self, nodes: Nodes, settings: Settings, scenario: Scenario) -> None:
@@ -110,12 +110,16 @@ class LogRun(Engine):
     def _message_count(self) -> int:
         return self._names["e"]
 
-    def _record(self, node: str, kind: str, label: str, *, ahead: int = 0, **fields: object) -> None:
-        self.events.append(event(node, kind, label, self._inputs + ahead, self.now_ms, **fields))
+    def _record(self, node: str, kind: str, does: str, *, ahead: int = 0, **fields: object) -> None:
+        """Add an event. One that precedes the input of its step is one step `ahead`."""
+        self.events.append(event(node, kind, does, self._inputs + ahead, self.now_ms, **fields))
         if len(self.events) > protocol.RUN_EVENTS_MAX and kind in ("apply", "snapshot"):
             limit = f"a run may have {protocol.RUN_EVENTS_MAX:,} events"
             raise Misbehaviour(f"floods its state machine: {limit}", is_costly=True)
+        length = len(self.log.entries)
         self.log.take(len(self.events) - 1)
+        if len(self.log.entries) > length:
+            self.leader = node
         self.has_failed |= self.log.violation is not None
 
     # -- Moves ----------------------------------------------------------------------------------
@@ -156,7 +160,8 @@ class LogRun(Engine):
                 self.nodes |= self._copies.start([name])
                 self._record(name, "start", "starts as a new node", ahead=1)
                 self._start(name, (*self._configuration(), name))
-                self._ask(node, "add_node", name)
+                if not self.has_failed:
+                    self._ask(node, "add_node", name)
             case moves.RemoveNode(node=node, member=member):
                 self._ask(node, "remove_node", member)
             case moves.Heal():
@@ -339,10 +344,6 @@ class LogRun(Engine):
     def _tell_of_peer(self, name: str, kind: str, peer: str) -> None:
         self._request(name, kind, node=peer)
 
-    def _request(self, name: str, kind: str, **fields: object) -> None:
-        if not self.has_failed:
-            super()._request(name, kind, **fields)
-
     def _transmit(self, source: str, dest: str, arrive: Callable[[], None]) -> tuple[int, ...]:
         if "connections" in self.features and source != dest:
             return self._connections.transmit(source, dest, arrive)
@@ -374,8 +375,6 @@ class LogRun(Engine):
                 "after init; write snapshot whenever it is restored or replaced"
             )
         entries.append(entry)
-        if index > len(self.log.entries):
-            self.leader = name
         self._record(name, "apply", f"applies {entry} at index {index}", entry=entry, index=index)
 
     def _answer(self, node: str, answer: protocol.Ok | protocol.Refused) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from vsync.conform import moves
-from vsync.conform.log.events import Event, listed
+from vsync.conform.log.events import Event, listed, predicate
 from vsync.conform.run import Made
 
 _REQUESTS = ("propose", "read", "add_node", "remove_node")
@@ -62,7 +62,7 @@ def _lines(events: Sequence[Event]) -> Iterator[str]:
             entries = listed([each["entry"] for each in same])
             told.append((same[0]["at_ms"], node, f"applies {entries} at {same[0]['index']} to {same[-1]['index']}"))
         else:
-            told += [(each["at_ms"], node, each["label"]) for each in same]
+            told += [(each["at_ms"], node, predicate(each)) for each in same]
     for (at_ms, label), alike in groupby(told, lambda each: (each[0], each[2])):
         first, *others = (node for _, node, _ in alike)
         likewise = f", and so {'do' if others[1:] else 'does'} {', '.join(others)}" if others else ""

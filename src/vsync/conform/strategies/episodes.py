@@ -58,6 +58,7 @@ class Adversary(Sustained):
 
     Attributes:
         beginning: The scenario to play first. Then call `continue_run`.
+        joins: How many nodes will join before the first episode.
     """
 
     def __init__(self, settings: Settings, features: Sequence[str], knowledge: Knowledge, draw: Draw) -> None:
@@ -69,7 +70,7 @@ class Adversary(Sustained):
         self.beginning = Scenario(settings.nodes or self._pick(sizes), ())
         if not self.observed.expense and self._odds(CONTINUED_SHARE) and (way := knowledge.rare_way(self._chance)):
             self._first, (self.observed.origin, self.beginning) = self._sustain, way
-        self._joins = 0
+        self.joins = 0
         if not (self.observed.expense or self.beginning.moves):
             self._vary_the_beginning()
 
@@ -80,17 +81,17 @@ class Adversary(Sustained):
             self.beginning = Scenario(self._settings.nodes or self._pick(sizes), ())
         if self._first != self._replace_all and self._odds(GROWN_SHARE):
             size = max(self.beginning.nodes, self._pick((4, 4, 5)))
-            self._joins = self._pick((1, 1, 2)) if self._settings.reaches("state") else 0
-            self.beginning = Scenario(self._settings.nodes or size - self._joins, ())
+            self.joins = self._pick((1, 1, 2)) if self._settings.reaches("state") else 0
+            self.beginning = Scenario(self._settings.nodes or size - self.joins, ())
 
     def continue_run(self, run: Run) -> None:
         """Play the episodes, and end with a multicast of each member, which shows damage that is still hidden."""
         self._run = run
-        for _ in range(self._joins):
+        for _ in range(self.joins):
             self._request()  # so that there is a state, and counters differ between old and new members
             run.make(Settle())
             run.make(Join())
-        if self._joins:
+        if self.joins:
             run.make(Settle())
         began, usual = len(run.steps), self._knowledge.usual_steps
         second = 2 if "restart" in self._features else 1  # what one episode has stored may spoil the next

@@ -1,0 +1,28 @@
+"""Runs that were saved before the protocol had a version 2 still replay. That release wrote those in `released/`."""
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from support import gossip_node
+from vsync.conform import Scenario, Settings, run_scenario
+
+pytestmark = pytest.mark.slow
+
+RELEASED = Path(__file__).with_name("released")
+
+
+@pytest.mark.parametrize(("name", "rule"), [("causal", "Causal"), ("crash", "MulticastLiveness"), ("restart", None)])
+def test_a_run_of_version_1_replays_as_recorded(vsync, program, name, rule):
+    command = program() if rule else [sys.executable, gossip_node.__file__, "reset", "restart"]
+    assert vsync("replay", str(RELEASED / f"{name}.jsonl"), "--json", "--", *command) == (1 if rule else 0)
+    assert vsync.json["as_recorded"]
+    assert (vsync.json["failure"] or {}).get("rule") == rule
+
+
+def test_programs_and_saved_runs_of_the_older_levels_still_name_version_1(program):
+    result = run_scenario(program(), Settings(level="fifo"), Scenario(2, ()))
+    assert json.loads(result.steps[0].line)["body"]["version"] == 1
+    assert json.loads(result.trace().partition(b"\n")[0])["configuration"]["conform"]["version"] == 1
