@@ -165,7 +165,7 @@ def test_only_a_minority_crashes_for_good_and_two_members_remain():
 
 
 def at_the_receiver(*moves):
-    """The first proposal makes n1 send three numbered packets to n2. Return what n2 gets of them and of its connection."""
+    """The first proposal makes n1 send three numbered packets to n2. Return those and the notices that n2 gets."""
     numbers = iter(range(1, 100))
 
     def step(node, source, body):
