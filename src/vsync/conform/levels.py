@@ -54,6 +54,7 @@ _WITHOUT_GAPS: Final = {
 }
 """What a fixed group must guarantee as well. Without crashes, these follow from the others and from progress. They are
 checked all the same, or a node that has skipped a message would be reported as merely slow."""
+_IMPLIED_BY: Final = {"ReliableFIFO": "FIFO", "ReliableCausal": "Causal", "ReliableTotalOrder": "StrongTotalOrder"}
 _NEEDS: Final = {
     "WeakTotalOrder": "abcast",
     "ABCASTOrder": "abcast",
@@ -193,6 +194,7 @@ class Settings:
         used = {"", *self.used_features(features), *self.used_primitives(features)}
         used |= {"uniform"} if self.profile != PRIMARY and "abcast" in used else set()  # as these profiles order it
         left_out = {*self.without, *_OF_SEVERAL_GROUPS, *([] if self.reaches("state") else ["StateAtJoin"])}
+        left_out |= {name for name in self.implied_guarantees(features) if _IMPLIED_BY[name] in self.without}
         promised = PROFILES[self.profile]
         return tuple(
             name

@@ -76,3 +76,8 @@ def test_a_node_that_only_lags_lacks_progress():
 
 def test_a_program_can_be_asked_for_uniform_multicasts_alone():
     assert Settings(level="total", primitives="uniform").used_primitives(["uniform"]) == ("uniform",)
+
+
+def test_a_guarantee_that_is_turned_off_does_not_come_back_as_a_rule_against_gaps():
+    assert "ReliableCausal" in Settings(level="causal").guarantees(())
+    assert "ReliableCausal" not in Settings(level="causal", without="Causal").guarantees(())
