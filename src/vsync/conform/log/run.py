@@ -8,6 +8,7 @@ from typing import Final
 
 import attrs
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from vsync.conform import moves, protocol
 from vsync.conform.application import Breach
@@ -123,6 +124,12 @@ class LogRun(Engine):
         self.has_failed |= self.log.violation is not None
 
     # -- Moves ----------------------------------------------------------------------------------
+
+    def make(self, move: Move) -> None:
+        """Make a move. After shrinking it may list a node that never starts, which would only confuse a reader."""
+        if isinstance(move, moves.Commit) and (known := tuple(name for name in move.nodes if name in self.nodes)):
+            move = replace(move, nodes=known)
+        super().make(move)
 
     def _applies(self, move: Move) -> bool:
         if not self.allows(move):
