@@ -39,11 +39,20 @@ def test_a_scripted_run_shows_the_bug(executable, name):
     program = executable(bug.program)
     assert run_scenario([program], bug.settings, bug.scenario).failure is None
     # Only a lack of progress takes the whole patience to show, and a broken program may be busy all that time.
-    settings = bug.settings if bug.breaks in RULES else attrs.evolve(bug.settings, patience_ms=2_000)
+    # The clients of a log time their tries by the patience, so there it is part of the run.
+    is_needed = bug.breaks in RULES or bug.settings.level == "log"
+    settings = bug.settings if is_needed else attrs.evolve(bug.settings, patience_ms=2_000)
     failure = run_scenario([program, bug.name], settings, bug.scenario).failure
     assert failure, f"the run passes, although the program {bug.mistake}"
     assert failure.rule == bug.breaks
 
 
 def test_etcd_passes(executable):
-    assert check_program([executable("raft")], Settings(level="log"), runs=4).passed
+    assert check_program([executable("raft")], Settings(level="log"), runs=5).passed
+
+
+@pytest.mark.parametrize("name", ["raft.reads_at_the_leader", "raft.snapshot_lacks_last_entry"])
+def test_the_search_finds_a_stale_read_and_a_wrong_snapshot_in_etcd(executable, monkeypatch, name):
+    monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
+    bug = BUGS[name]
+    assert check_program([executable("raft"), bug.name], bug.settings).failed.failure.rule == bug.breaks
