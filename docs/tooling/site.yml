@@ -128,6 +128,7 @@ nav:
   - Lessons: learn/index.html
   - Concepts:
       - concepts/model.md
+      - concepts/how-it-works.md
       - concepts/guarantees.md
       - concepts/consistency.md
       - concepts/specification.md

@@ -13,5 +13,5 @@ are in several modules, each imported on demand, because the small installation 
 - `course`, `paper` and `contents`: the mistakes of students, the costs beside the paper's, and the list of pages.
 - `markdown`: tables and escaping, for all of these.
 
-The module `figure` draws the figure of the README.
+The module `figure` draws the figure of the README, and those of `chapter_figures` and `restart_figure`.
 """

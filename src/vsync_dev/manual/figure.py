@@ -1,4 +1,4 @@
-"""Draws the figure of the README from a run of the real protocols: ``python -m vsync_dev.manual.figure``."""
+"""Draws the figures of the README and the manual from real runs: ``python -m vsync_dev.manual.figure``."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from typing import Final
 
 import attrs
 
-from vsync.check.show.mechanism import Note, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.steps import Sending
 from vsync.check.show.svg import as_file
@@ -16,6 +15,8 @@ from vsync.learn.pictures import mechanism_of
 from vsync.learn.run import Setting
 from vsync.learn.schedules import played
 from vsync_dev.checkout import checkout_tests
+from vsync_dev.manual import restart_figure
+from vsync_dev.manual.chapter_figures import FIGURES, is_about_agreement, picture_of
 
 PATH: Final = "docs/images/virtual-synchrony.svg"
 TITLE: Final = "A crashes, and its update has reached only B. B hands it to C before the next view."
@@ -23,11 +24,11 @@ MOVES: Final = ("A multicasts update", "arrive A>B", "crash A", "lose A>C", "B s
 
 
 def figure() -> str:
-    """Return the picture. Its stage shows the moment in which B's `Flush` is on its way to C."""
+    """Return the picture of the README. Its stage shows the moment in which B's `Flush` is on its way to C."""
     run = played(Setting(shows=("flushes",)), right, MOVES, recording=True)
     mechanism = mechanism_of(run)
     # How the survivors come to agree on the view is another story.
-    entries = [None if _is_about_agreement(entry) else entry for entry in mechanism.entries]
+    entries = [None if is_about_agreement(entry) else entry for entry in mechanism.entries]
     record = record_of(run)
     model = Model(record, record.events, mechanism=attrs.evolve(mechanism, entries=entries))
     flushing = [
@@ -39,11 +40,12 @@ def figure() -> str:
     return as_file(model, TITLE, step=flushing[0], history_first=True)
 
 
-def _is_about_agreement(entry: object) -> bool:
-    if isinstance(entry, Note):
-        return entry.text.startswith("suspects")
-    return isinstance(entry, Packet) and entry.label == "Commit"
+def figures() -> dict[str, str]:
+    """Return all pictures, by their paths in the checkout."""
+    chapter = {name: picture_of(each) for name, each in FIGURES.items()} | {"stale-restart": restart_figure.picture()}
+    return {PATH: figure()} | {f"docs/images/how/{name}.svg": text for name, text in chapter.items()}
 
 
 if __name__ == "__main__":
-    (checkout_tests().resolve().parent / PATH).write_text(figure(), encoding="utf-8")
+    for path, text in figures().items():
+        (checkout_tests().resolve().parent / path).write_text(text, encoding="utf-8")

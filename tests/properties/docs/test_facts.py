@@ -13,6 +13,7 @@ import pytest
 
 from support.pages import DOCS, page
 from support.paths import ROOT
+from vsync.learn.mistakes import right
 from vsync.locate import spec_file
 from vsync.node.host.metrics import Histogram, open_metrics
 from vsync.node.values import calls
@@ -21,7 +22,8 @@ from vsync.symbol_table import SYSTEM_FIELDS
 from vsync.testing import simulate
 from vsync.testing.campaign.premises import VIEW_SECONDS
 from vsync.wire.codec import decode, encode
-from vsync_dev.manual.figure import figure
+from vsync_dev.manual import restart_figure
+from vsync_dev.manual.figure import figure, figures
 
 
 def test_the_daemon_protocol_has_each_call_and_notice() -> None:
@@ -99,7 +101,17 @@ def test_troubleshooting_quotes_real_messages() -> None:
     assert not missing, missing
 
 
-def test_the_figure_is_that_of_a_run_of_the_protocols() -> None:
-    """If not, draw it again with `python -m vsync_dev.manual.figure`."""
-    assert figure() == (DOCS / "images" / "virtual-synchrony.svg").read_text(encoding="utf-8")
+@pytest.mark.slow
+def test_the_figures_are_those_of_runs_of_the_protocols() -> None:
+    """If not, draw them again with `python -m vsync_dev.manual.figure`."""
+    stored = {path.relative_to(DOCS.parent).as_posix() for path in (DOCS / "images" / "how").iterdir()}
+    drawn = figures()
+    assert stored <= drawn.keys()
+    assert [path for path, text in drawn.items() if (DOCS.parent / path).read_text(encoding="utf-8") != text] == []
     assert "Flush for view 2: update" in figure()
+
+
+@pytest.mark.slow
+def test_the_run_that_loses_a_sale_keeps_it_with_the_watermark() -> None:
+    assert "restarts with 5 books" in (DOCS / "images" / "how" / "stale-restart.svg").read_text(encoding="utf-8")
+    assert restart_figure.run_with(right, seconds=12)[-1]["label"] == "restarts with 4 books"

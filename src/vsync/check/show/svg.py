@@ -31,6 +31,7 @@ def as_file(
     shown: Collection[int] | None = None,
     step: int | None = None,
     history_first: bool = False,
+    with_stage: bool = True,
 ) -> str:
     """Returns the picture of a run.
 
@@ -41,6 +42,7 @@ def as_file(
         shown: The steps that the history has; by default all.
         step: The step that the stage shows; by default the one at which a page opens.
         history_first: Whether the history stands above the stage.
+        with_stage: If false, the picture has only the history.
     """
     steps = range(len(model.steps)) if shown is None else shown
     step = opening_step(model, steps) if step is None else step
@@ -48,7 +50,9 @@ def as_file(
     sheet = _Sheet(max(stage.seating.width, min(WIDTH_MAX, history.margin + history.width)) + 2 * MARGIN)
     sheet.write(title, "large bold", 17)
     caption, now = caption_of(model.steps[step], model), history.times[step] if step < max(steps) else None
-    if history_first:
+    if not with_stage:
+        sheet.add_history(history, model, None)
+    elif history_first:
         sheet.add_history(history, model, now)
         sheet.write(f"Now: {caption}", "", 14)
         sheet.add_stage(stage)
