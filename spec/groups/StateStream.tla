@@ -229,6 +229,18 @@ SlowHolderInv == owed # {} => Holders # {}
 (* Every joiner gets a state eventually, unless it fails.                   *)
 LoadsProp == \A p \in Process : phase[p] = "marker" ~> phase[p] \in {"loaded", "ended"}
 
+(* Nobody Waits. Suppose that slow members never resume, and that no other  *)
+(* step is left but a fault or an update. Then all have the state and have  *)
+(* applied all updates, or have ended. The only exception is a slow member  *)
+(* that is spared, since somebody waits and no other has the state.         *)
+Proceeds(p) ==
+    \/ Join(p) \/ Apply(p) \/ Save(p) \/ ReceiveMarker(p) \/ Load(p) \/ BeginEmpty(p)
+    \/ GiveUp(p) \/ Rejoin(p) \/ Exclude({p})
+NobodyWaitsInv ==
+    \/ slow = {} /\ \A p \in Process : phase[p] \in {"loaded", "ended"} /\ Pending(p) = <<>>
+    \/ slow # {} /\ slow = Holders /\ Waiting # {}
+    \/ ENABLED <<\E p \in Process : Proceeds(p)>>_vars
+
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)

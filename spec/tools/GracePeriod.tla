@@ -127,6 +127,21 @@ ReclaimingInv == \A p \in Worker : trust[p] > 0 /\ phase # "down" => ENABLED Cla
 (* Reopening. A service that stays up grants locks again.                   *)
 ReopeningProp == phase = "grace" ~> phase \in {"open", "down"}
 
+(* Granting. Suppose that every worker wants the lock, and that no step is  *)
+(* left except a release, a crash or the passing of time. Then the service  *)
+(* runs, and knows whoever relies on the lock. Once the grace period is     *)
+(* over, some worker has the lock and relies on it.                         *)
+Serves == Start \/ Lower \/ Open \/ \E p \in Worker : Cover(p) \/ Claim(p) \/ Trust(p)
+GrantingInv ==
+    ~ ENABLED <<Serves>>_vars =>
+        /\ phase # "down"
+        /\ \A p \in Worker : trust[p] > 0 => holder = p
+        /\ wait = 0 => \E p \in Worker : trust[p] > 0
+
+(* Freeing. A worker that always releases the lock in the end does not keep *)
+(* it from the others for ever.                                             *)
+FreeingProp == \A p \in Worker : WF_vars(Release(p)) => []<>(holder # p)
+
 (****************************************************************************)
 (* The specification                                                        *)
 (****************************************************************************)

@@ -178,6 +178,30 @@ OneWorkerInv == Cardinality({p \in Worker : work[p] # 0}) <= 1
 (* Fencing. The service never gives the number of a begun attempt again.    *)
 FencingInv == \A n \in begun : n <= applied.attempt
 
+(* Working Holder. Whoever works holds the job, under the latest attempt,   *)
+(* and that attempt counts as begun.                                        *)
+WorkingHolderInv ==
+    \A p \in Worker : work[p] # 0 => applied.holder = p /\ work[p] = applied.attempt /\ work[p] \in begun
+
+(* New Attempt. Whenever work begins, it has a greater number than all work *)
+(* before it.                                                               *)
+NewAttemptProp == [][\A p \in Worker : work'[p] \notin {0, work[p]} => \A n \in begun : n < work'[p]]_vars
+
+(* Done. A job is done only by an attempt that was begun, and is not handed *)
+(* out afterwards.                                                          *)
+DoneInv == applied.isDone => applied.attempt \in begun /\ applied.holder = Nobody
+
+(* Stays Done. Once the logs say that a job is done, they always do.        *)
+StaysDoneProp == [][logged.isDone => logged'.isDone]_vars
+
+(* Riding Out. A worker that keeps the job is interrupted only when it has  *)
+(* been without a lease for its whole timeout. Earlier times without a      *)
+(* lease do not count.                                                      *)
+RidingOutProp ==
+    [][\A p \in Worker :
+        IF status'[p] = "leased" THEN doubt'[p] = 0 /\ (work'[p] < work[p] => applied'.holder # p)
+        ELSE work'[p] < work[p] => applied'.holder # p \/ doubt'[p] = Timeout(p)]_vars
+
 (* Patience. A session is reaped only after its holder has been away for    *)
 (* the whole timeout while the service could have accepted a renewal.       *)
 PatienceInv == \A p \in reaps : status[p] # "leased" /\ missed[p] = Timeout(p)
@@ -197,5 +221,7 @@ OwnershipNext ==
 
 OwnershipSpec == OwnershipInit /\ [][OwnershipNext]_vars
 
-THEOREM OwnershipSpec => [](OneWorkerInv /\ FencingInv /\ PatienceInv)
+THEOREM OwnershipSpec =>
+            /\ [](OneWorkerInv /\ FencingInv /\ WorkingHolderInv /\ DoneInv /\ PatienceInv)
+            /\ NewAttemptProp /\ StaysDoneProp /\ RidingOutProp
 =============================================================================

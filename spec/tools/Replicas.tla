@@ -161,6 +161,12 @@ CauseInv ==
     \A p \in In : \A d \in doubts[p] : d.refuted =>
         \E q \in d.answered : q \in In => d.update \in applied[q] \ raised[q]
 
+(* State at Join. A joiner has no doubts, and agrees with some member on    *)
+(* which updates it has seen, and on which of them have raised.             *)
+StateAtJoinProp ==
+    [][\A p \in In' \ In :
+        doubts'[p] = {} /\ \E q \in In : applied'[p] = applied[q] /\ raised'[p] = raised[q]]_vars
+
 (* One Stays. The members do not all leave.                                 *)
 OneStaysInv == \E p \in Member : status[p] \in {"in", "crashed"}
 
@@ -170,6 +176,16 @@ NoDeadlockInv ==
     (\A p \in In : applied[p] = Update) /\ (\E p \in In : doubts[p] # {}) =>
         \E p \in In : \E d \in doubts[p] :
             d.refuted \/ AllAnswered(p, d) \/ \E q \in Member : MayAnswer(q, p, d)
+
+(* Doubts End. When no step is left but a crash, each member has applied    *)
+(* all updates and has no doubt, and whoever wanted to join has joined.     *)
+Proceeds(p) ==
+    \/ \E u \in Update, raises \in BOOLEAN : Apply(p, u, raises)
+    \/ \E d \in doubts[p] : Settle(p, d) \/ Leave(p, d) \/ \E q \in Member : Answer(q, p, d)
+    \/ \E q \in Member : Join(p, q)
+DoubtsEndInv ==
+    ~ ENABLED <<\E p \in Member : Proceeds(p)>>_vars =>
+        \A p \in In : applied[p] = Update /\ doubts[p] = {} /\ \A q \in Member : status[q] # "out"
 
 (****************************************************************************)
 (* The specification                                                        *)
@@ -183,5 +199,5 @@ ReplicasNext ==
 ReplicasSpec ==
     (\E founders \in SUBSET Member \ {{}} : ReplicasInit(founders)) /\ [][ReplicasNext]_vars
 
-THEOREM ReplicasSpec => [](AgreementInv /\ CauseInv /\ OneStaysInv)
+THEOREM ReplicasSpec => [](AgreementInv /\ CauseInv /\ OneStaysInv) /\ StateAtJoinProp
 =============================================================================

@@ -165,12 +165,19 @@ ContinuityInv == \A a \in answers : a.number \in Waiting /\ a.result = Refused =
 (* New Era. After data was given up, no write of the session takes effect.  *)
 NewEraProp == [][forced => Len(applied'.writes) <= Len(applied.writes)]_vars
 
+(* No False Success. After data was given up, no write of the session       *)
+(* returns a result any more.                                               *)
+NoFalseSuccessProp == [][forced => \A n \in Waiting : outcomes'[n] \in {Pending, Unknown}]_vars
+
 (* Bounded. The members remember at most Window results.                    *)
 BoundedMemoryInv == Cardinality(applied.results) <= Window
 
 (* Completion. Each write returns, unless it is cancelled or the session    *)
 (* ends. That needs a time without failures.                                *)
 CompletionProp == []<>(Waiting = {})
+
+(* No write keeps waiting when its session is over.                         *)
+NoWaitAfterEndInv == isOver => Waiting = {}
 
 (* Forgetting. In the end, nothing is remembered of a session that is over. *)
 ForgettingProp == isOver ~> (~ logged.isOpen /\ logged.results = {})
@@ -187,5 +194,7 @@ SessionWritesNext == Call(Len(outcomes) + 1) \/ Serves \/ Fails
 
 SessionWritesSpec == SessionWritesInit /\ [][SessionWritesNext]_vars
 
-THEOREM SessionWritesSpec => [](AtMostOnceInv /\ FirstResultInv /\ ContinuityInv /\ BoundedMemoryInv) /\ NewEraProp
+THEOREM SessionWritesSpec =>
+            /\ [](AtMostOnceInv /\ FirstResultInv /\ ContinuityInv /\ BoundedMemoryInv)
+            /\ NewEraProp /\ NoFalseSuccessProp
 =============================================================================

@@ -25,6 +25,47 @@ FairSpec ==
 (* A service that restarts for ever never times a whole absence.            *)
 LiveSpec == FairSpec /\ <>[][~ Restart \/ absence' = absence]_vars
 
+(* The steps by which a worker gets its session back, and those that get    *)
+(* the job done. A worker gives the job back only if it was interrupted.    *)
+Recovers(p) == RegainLease(p) \/ Rejoin(p) \/ Renew(p)
+Proceeds ==
+    \/ Write \/ Tick(TRUE)
+    \/ \E p \in Worker :
+        \/ Take(p) \/ Begin(p) \/ (applied.attempt \in begun /\ Settle(p, work[p] # 0))
+        \/ Notice(p) \/ Expire(p) \/ Reap(p) \/ Recovers(p)
+
+(* The Job Gets Done. When none of these steps is left, the logs say that   *)
+(* the job is done, unless no worker has a session.                         *)
+JobGetsDoneInv == ~ logged.isDone /\ (\E p \in Worker : status[p] = "leased") => ENABLED <<Proceeds>>_vars
+
+(* A Session Resumes. A worker stays without its session only if that has   *)
+(* no timeout, or if the timeout is over and the job is no longer the       *)
+(* worker's or is being reaped.                                             *)
+SessionResumesInv ==
+    \A p \in Worker : status[p] # "leased" /\ ~ ENABLED <<Recovers(p)>>_vars =>
+        \/ p \notin Patient /\ IsGone(p)
+        \/ p \in Patient /\ doubt[p] = Ticks /\ (applied.holder # p \/ p \in reaps)
+
+(* Without faults, and with workers that never give up, the job is done in  *)
+(* the end.                                                                 *)
+CalmNext ==
+    \/ Write
+    \/ \E p \in Worker : (applied.attempt < AttemptsMax /\ Take(p)) \/ Begin(p) \/ Settle(p, TRUE)
+CalmSpec       == OwnershipInit /\ [][CalmNext]_vars /\ WF_vars(CalmNext)
+CompletionProp == <>logged.isDone
+
+(* A worker fails and never returns, while the service runs without faults. *)
+GoneNext(p) ==
+    \/ Write \/ Tick(TRUE) \/ (applied.attempt < AttemptsMax /\ Take(p))
+    \/ LoseLease(p) \/ Fail(p) \/ Notice(p) \/ Expire(p) \/ Reap(p)
+GoneSpec ==
+    /\ OwnershipInit /\ [][\E p \in Worker : GoneNext(p)]_vars /\ WF_vars(Write) /\ WF_vars(Tick(TRUE))
+    /\ \A p \in Worker : WF_vars(Notice(p)) /\ WF_vars(Expire(p)) /\ WF_vars(Reap(p))
+
+SometimesDoneInv == ~ logged.isDone
+
+SometimesReapedInv == reaps = {}
+
 SometimesHandedOnInv == ~ \E p, q \in Worker : IsGone(p) /\ work[q] > 1 /\ 1 \in begun
 
 SometimesSurvivesInv == ~ \E p \in Worker : status[p] = "rejoined" /\ work[p] # 0 /\ absence[p] = 0

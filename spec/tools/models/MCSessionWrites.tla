@@ -15,6 +15,17 @@ FairSpec ==
     /\ Spec /\ SF_vars(Write) /\ SF_vars(Forget) /\ SF_vars(\E a \in answers : Return(a) \/ Lose(a))
     /\ \A n \in 1..WritesMax : SF_vars(Send(n)) /\ SF_vars(\E m \in attempts : m.number = n /\ Deliver(m))
 
+(* Nothing fails, nothing is cancelled, and the holder sends only when      *)
+(* nothing is in flight.                                                    *)
+CalmNext ==
+    \/ Len(outcomes) < WritesMax /\ Call(Len(outcomes) + 1)
+    \/ attempts = {} /\ answers = {} /\ \E n \in Waiting : Send(n)
+    \/ Write \/ (\E m \in attempts : Deliver(m)) \/ \E a \in answers : Return(a)
+CalmSpec == SessionWritesInit /\ [][CalmNext]_vars /\ WF_vars(CalmNext)
+
+(* Then all writes are made, and each returns a result.                     *)
+AllReturnProp == <>(Len(outcomes) = WritesMax /\ \A n \in DOMAIN outcomes : outcomes[n] > 0)
+
 SometimesRepeatedInv == ~ \E m \in attempts : m.number \in Waiting /\ IsRemembered(m.number) /\ IsDurable
 
 SometimesForgetsResultInv == ~ (applied.isOpen /\ Len(applied.writes) > Cardinality(applied.results))

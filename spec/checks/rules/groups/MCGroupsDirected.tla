@@ -8,7 +8,8 @@ EXTENDS MCGroupsRandom
 ACandA == With(<<a, c>>, <<a>>)
 AandAB == With(<<a>>, <<a, b>>)
 
-Welcomes == \E m \in Sends : m.kind = "welcome"
+(* This step sends a welcome: only its sender has it yet.                   *)
+Welcomes == \E m \in inflight' \ inflight : m.kind = "welcome" /\ m.had = {m.from}
 
 (* Newcomers wait for their welcome, while messages come for them and their *)
 (* groups change.                                                           *)

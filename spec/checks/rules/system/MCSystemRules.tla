@@ -1,9 +1,8 @@
 ---------------------------- MODULE MCSystemRules -----------------------------
 (****************************************************************************)
-(* System in short random runs, with the rules by which its layers hand     *)
-(* each other their effects. Unlike the other models, it offers each step   *)
-(* also while effects are pending, so that the guards have to refuse it.    *)
-(* `vsync dev mutants --by-rule` relies on that.                            *)
+(* System in short random runs, with a lemma on what its layers have handed *)
+(* each other. Unlike the other models, it offers each step also while      *)
+(* effects are pending, so that the guards have to refuse it.               *)
 (****************************************************************************)
 EXTENDS MCSystem
 
@@ -35,35 +34,6 @@ RulesSpec == MCInit /\ [][RulesNext]_mcVars
 
 Seen(s, event) == {x.message : x \in {y \in Range(siteHistory[s]) : y.event = event}}
 
-(* The process of this change still waits to join a group that exists.      *)
-Wanted(s, x) ==
-    /\ directory[s][x.group].members # <<>> /\ x.process \notin Members(directory[s][x.group]) \cup failedProcesses
-    /\ SiteOf[x.process] \in Members(siteView[s]) /\ x \notin Range(agreedAt[s][applied[s]].changes)
-
-(* A pending effect is carried out before anything else, by its own site.   *)
-(* Only an effect applies an element, and a proposal of a process is made   *)
-(* only while its site can multicast. Announced changes leave in order.     *)
-EffectsProp ==
-    [][IF effects = <<>>
-       THEN \A s \in Site :
-            /\ applied'[s] = applied[s]
-            /\ Len(proposed'[s]) > Len(proposed[s]) /\ failedProcesses' = failedProcesses => current[s] = known[s] /\ ~ closing[s]
-            /\ Len(contents'[s]) > Len(contents[s]) => \E changes \in {contents'[s][Len(contents'[s])].changes} :
-                /\ Range(changes) \cap Range(proposed'[s]) = {}
-                /\ changes # <<>> => \A x \in Range(proposed'[s]) : x.change = "fail"
-       ELSE \E s \in {effects[1].site} :
-            /\ UNCHANGED <<done, crashed, transferVars, agreedAt>>
-            /\ CASE effects[1].effect = "multicast" ->
-                        /\ Len(contents'[s]) > Len(contents[s]) /\ contents'[s][Len(contents'[s])].packets = inflight
-                        /\ closing'[s] <=> effects[1].kind = "gbcast"
-                        /\ IF handed'[s] # handed[s] /\ \E m \in inflight : s \in m.awaited
-                           THEN Len(effects') = 1 /\ effects'[1].effect = "deliver" ELSE effects' = <<>>
-                 [] effects[1].effect = "deliver"   -> effects' = Tail(effects) /\ inflight' # inflight /\ UNCHANGED siteVars
-                 [] effects[1].effect = "apply"     -> applied'[s] > applied[s] /\ UNCHANGED siteVars
-                 [] effects[1].effect = "withdraw"  -> /\ effects' = <<>> /\ proposed'[s] # proposed[s]
-                                                       /\ \A x \in Range(proposed[s]) \ Range(proposed'[s]) :
-                                                            x.change \in {"add", "enrol", "refuse"} /\ ~ Wanted(s, x)]_mcVars
-
 (* The groups get exactly what the multicast layer delivers and installs,   *)
 (* and have taken it all when no effect is pending. A site is told only of  *)
 (* its own views, and its processes stop with it.                           *)
@@ -81,31 +51,15 @@ LayersInv ==
                 /\ \A i \in DOMAIN knownViews[s] : knownViews[s][i].id = 0 => i < current[s] - 1
         /\ \A p \in failedProcesses : SiteOf[p] = s /\ log[p] # <<>> => log[p][Len(log[p])].entry.event = "crash"
 
-(* A process is told that its message is stable only when each destination  *)
-(* that is left has delivered it.                                           *)
-StableProp ==
-    [][\A p \in Process : \A i \in DOMAIN log'[p] \ DOMAIN log[p] : log'[p][i].entry.event = "safe" =>
-        \A s \in {SiteOf[p]} : \A n \in DOMAIN contents[s] : \A m \in contents[s][n].packets :
-            log'[p][i].entry.message \in Range(m.ids) =>
-                \A t \in (m.awaited \cap Members(siteView[s])) \ crashed : <<s, n>> \in Seen(t, "deliver")]_mcVars
-
-(* A flush that returns says so, unless its process waits for a welcome.    *)
-FlushProp ==
-    [][\A x \in done' \ done : x.what = "flush" /\ waiting[x.process] = <<>> => log'[x.process] # log[x.process]]_mcVars
-
-(* A membership hears the views and updates of its group that its process   *)
-(* gets. When that has left or failed, it hears the views of its site.      *)
-Over(p, x) == \E y \in Range(log[p]) : y.entry.event = "crash" \/ <<y.entry.event, y.group>> = <<"leave", x>>
-EventsProp ==
-    [][\A m \in Membership : \E p \in {m[1]}, x \in {m[2]}, new \in {SubSeq(events'[m], Len(events[m]) + 1, Len(events'[m]))} :
-        IF Over(p, x)'
-        THEN IF events[m] # <<>> /\ directory'[SiteOf[p]][x].id > directory[SiteOf[p]][x].id
-             THEN Len(new) = 1 /\ new[1].view.id = directory'[SiteOf[p]][x].id /\ m \notin Members(new[1].view)
-             ELSE new = <<>>
-        ELSE \E added \in {Range(SubSeq(log'[p], Len(log[p]) + 1, Len(log'[p])))} :
-            /\ {y.view.id : y \in Range(new)} \ {0} = {y.entry.view.id : y \in {z \in added : z.entry.event = "install" /\ z.group = x}}
-            /\ Cardinality({y.update : y \in Range(new)} \ {0}) =
-                    Cardinality({y \in added : y.entry.event = "deliver" /\ x \in y.to /\ y.views[x] # NoView})]_mcVars
+(* Stable. A process is told that its message is stable only when each      *)
+(* running process that it still sees in the group, and that was a member   *)
+(* when it multicast, has delivered the message.                            *)
+StableInv ==
+    \A p \in Process : \A x, y \in Range(log[p]) :
+        x.entry.event = "multicast" /\ y.entry.event = "safe" /\ x.entry.message = y.entry.message =>
+            \A k \in x.to \cap Groups!Group : \A q \in Members(x.views[k]) \cap Members(y.views[k]) :
+                \/ q \in failedProcesses \/ SiteOf[q] \in crashed
+                \/ \E z \in Range(log[q]) : z.entry.event = "deliver" /\ z.entry.message = x.entry.message
 
 SometimesAppliesInv == \A s \in Site : applied[s] < 2
 

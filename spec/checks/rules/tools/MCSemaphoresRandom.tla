@@ -1,9 +1,7 @@
 -------------------------- MODULE MCSemaphoresRandom --------------------------
 (****************************************************************************)
-(* Semaphores in random runs, where any owner may fail. Besides the         *)
-(* guarantees, it checks the rules on which they rest, and that each step   *)
-(* can be taken when it is due. `vsync dev mutants --by-rule` relies on     *)
-(* that.                                                                    *)
+(* Semaphores in random runs, where any owner may fail, and the guarantees  *)
+(* that speak of calls: they need a variable for the last one.              *)
 (****************************************************************************)
 EXTENDS MCSemaphores
 
@@ -18,46 +16,48 @@ RandomNext ==
 RandomSpec == SemaphoresInit /\ call = <<"", 0, 0>> /\ [][RandomNext]_<<vars, call>>
 
 Claims(L, s) == {L[s][i].owner : i \in DOMAIN L[s]}
-Has(L, s)    == {L[s][i].owner : i \in DOMAIN L[s] \cap (1..Permits[s])}
 
-IsBlocked(q) ==
-    \E s \in Name : \E i \in DOMAIN lines[s] : i > Permits[s] /\ q \in {lines[s][i].owner} \cup lines[s][i].blocks
-
-(* An owner has one claim in a line, and waits in one line at most. One     *)
-(* that has failed only keeps what was to stay taken.                       *)
+(* A lemma: an owner has one claim in a line, and waits in one line at      *)
+(* most.                                                                    *)
 ClaimsInv ==
     \A s \in Name :
         /\ Cardinality(Claims(lines, s)) = Len(lines[s])
-        /\ \A t \in Name \ {s} : (Claims(lines, s) \ Has(lines, s)) \cap (Claims(lines, t) \ Has(lines, t)) = {}
-        /\ \A i \in DOMAIN lines[s] : lines[s][i].owner \in failed => i <= Permits[s] /\ ~ lines[s][i].frees
+        /\ \A t \in Name \ {s} : Waiters(lines, s) \cap Waiters(lines, t) = {}
 
-(* A claim begins by P, and ends by V or a failure. Otherwise only a waiter *)
-(* is sent away: behind a failed holder, or told of a deadlock, in which    *)
-(* each holder that it waits for waits as well.                             *)
-CallsProp ==
-    [][/\ call'[1] = "Fail" => call'[2] \in failed'
-       /\ call'[1] = "P" => call'[2] \notin failed
-       /\ call'[1] = "Await" => \E s \in Name : call'[2] \in Claims(lines, s) \ Has(lines, s) /\
-                \A i \in DOMAIN lines'[s] : lines'[s][i].owner = call'[2] => lines'[s][i].blocks = {1}
-       /\ \A s \in Name : \A i \in DOMAIN lines'[s] : lines'[s][i].blocks # {} /\ lines'[s][i].owner # call'[2] =>
-                \E j \in DOMAIN lines[s] : lines[s][j] = lines'[s][i]
-       /\ \A s \in Name, o \in Owner :
-            IF call' = <<"V", o, s>> THEN o \notin Claims(lines', s)
-            ELSE (o \in Claims(lines, s) \/ call' = <<"P", o, s>>) /\ o \notin Claims(lines', s) /\ o \notin failed' =>
-                /\ o \notin Has(lines, s)
-                /\ \/ Has(lines', s) \cap failed' # {}
-                   \/ o \in told' /\ \A q \in Has(lines', s) : <<call'[1], q>> \in {<<"P", call'[2]>>, <<"Await", 1>>} \/ IsBlocked(q)]_<<vars, call>>
+(* The owner o has given s back, or has failed.                             *)
+GivesUp(o, s) == call' = <<"V", o, s>> \/ (call'[1] = "Fail" /\ call'[2] = o)
 
-(* Only the owner of a claim that holds another up is told of a deadlock:   *)
-(* it, or a task that awaits it, has a semaphore.                           *)
-BystandersProp ==
-    [][\A o \in told' : (IsBlocked(o) \/ (call'[1] = "P" /\ o \notin Claims(lines', call'[3]))) /\ \E s \in Name :
-        \/ o \in Has(lines, s) \cup Has(lines', s)
-        \/ 1 \in Has(lines, s) \cup Has(lines', s) /\ (call' = <<"Await", o, 0>> \/ IsBlocked(1))]_<<vars, call>>
+(* Tenure. Nobody takes a semaphore away from its holder.                   *)
+TenureProp ==
+    [][\A s \in Name : \A o \in Holders(lines, s) : o \in Holders(lines', s) \/ GivesUp(o, s)]_<<vars, call>>
 
-(* A task that is not blocked can ask for another semaphore.                *)
-AbleInv ==
-    \A o \in Owner \ failed, s \in Name : ~ IsBlocked(o) /\ o \notin Has(lines, s) => ENABLED P(o, s, TRUE)
+(* The task q is blocked, or this call would block it.                      *)
+IsBlocked(q) ==
+    \/ Awaited(lines, q) # {}
+    \/ call'[1] = "P" /\ call'[2] = q
+    \/ call'[1] = "Await" /\ q = 1
+
+(* No Needless Refusal. A task that has asked for a semaphore keeps its     *)
+(* claim, unless a holder has failed, or it is told of a deadlock and all   *)
+(* holders are blocked as well.                                             *)
+NoNeedlessRefusalProp ==
+    [][\A s \in Name, o \in Owner :
+        (o \in Waiters(lines, s) \/ call' = <<"P", o, s>>) /\ o \notin Claims(lines', s) =>
+            \/ GivesUp(o, s)
+            \/ Holders(lines', s) \cap failed' # {}
+            \/ o \in told' /\ \A q \in Holders(lines', s) : IsBlocked(q)]_<<vars, call>>
+
+(* Released. No task is held up by a claim that was given back, or by an    *)
+(* owner that has failed. That one keeps only what was to stay taken.       *)
+ReleasedInv ==
+    \A s \in Name : \A i \in DOMAIN lines[s] :
+        /\ call # <<"V", lines[s][i].owner, s>>
+        /\ call = <<"Fail", lines[s][i].owner, 0>> => ~ lines[s][i].frees /\ Waiters(lines, s) = {}
+
+(* A task does not keep waiting for a semaphore whose only holder awaits    *)
+(* it.                                                                      *)
+AwaitedHolderInv ==
+    call[1] = "Await" => \A s \in Name : call[2] \in Waiters(lines, s) => Holders(lines, s) # {1}
 
 SometimesToldInv == told = {}
 =============================================================================

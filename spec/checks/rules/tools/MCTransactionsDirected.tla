@@ -1,8 +1,8 @@
 ----------------------- MODULE MCTransactionsDirected ------------------------
 (****************************************************************************)
-(* The rules of MCTransactionsRandom where keys are prefixes of each other, *)
-(* and scans cover only some of them. Three transactions ask for any lock,  *)
-(* one after the other; then the first asks to write.                       *)
+(* The guarantees of MCTransactionsRandom where keys are prefixes of each   *)
+(* other, and scans cover only some of them. Three transactions ask for any *)
+(* lock, one after the other; then the first asks to write.                 *)
 (****************************************************************************)
 EXTENDS MCTransactionsRandom
 

@@ -1,9 +1,7 @@
 ------------------------- MODULE MCTransactionsRandom -------------------------
 (****************************************************************************)
-(* Transactions in random runs, with three levels of nesting. Besides the   *)
-(* guarantees, it checks the rules on which they rest, and that each step   *)
-(* can be taken when it is due. `vsync dev mutants --by-rule` relies on     *)
-(* that.                                                                    *)
+(* Transactions in random runs, with three levels of nesting, and the       *)
+(* guarantees that speak of calls: they need a variable for the last one.   *)
 (****************************************************************************)
 EXTENDS MCTransactions
 
@@ -30,57 +28,67 @@ Ends(t) ==
 (* A request is withdrawn.                                                  *)
 Withdraws == \E i \in DOMAIN waiting : Withdraw(i) /\ Called("withdraw", waiting[i].of, waiting[i])
 
+(* Settling a request is expensive, so each request is a disjunct of its    *)
+(* own, and TLC computes only the one it takes.                             *)
 RandomNext ==
-    \/ \E m \in Modes : TRUE /\ \E t \in Nested : Asks(t, m)
-    \/ TRUE /\ \E t \in Nested \cup {<<1>>} : Ends(t)
+    \/ \E m \in Modes, t \in Nested : Asks(t, m)
+    \/ \E t \in Nested \cup {<<1>>} : Ends(t)
     \/ Withdraws
 
 RandomSpec ==
     TransactionsInit /\ committed = <<>> /\ call = <<"", <<>>, NoLock>> /\ [][RandomNext]_<<vars, committed, call>>
 
-(* The same steps, for many runs. Settling a request is expensive, so each  *)
-(* request is a disjunct of its own, and TLC computes only the one it       *)
-(* takes.                                                                   *)
-ManyRunsNext ==
-    \/ \E m \in Modes, t \in Nested : Asks(t, m)
-    \/ \E t \in Nested \cup {<<1>>} : Ends(t)
-    \/ Withdraws
-
-ManyRunsSpec ==
-    TransactionsInit /\ committed = <<>> /\ call = <<"", <<>>, NoLock>> /\ [][ManyRunsNext]_<<vars, committed, call>>
-
 Requests == {waiting[i] : i \in DOMAIN waiting}
 Reaches(x, y) == IF x.scans /\ ~ y.scans THEN Under(y.key, x.key) ELSE <<x.key, x.scans>> = <<y.key, y.scans>>
 Clash(x, y) == (Reaches(x, y) \/ Reaches(y, x)) /\ (x.writes \/ y.writes) /\ ~ Under(x.of, y.of)
-Younger(x, y) == y.age > 0 /\ (x.age = 0 \/ x.age > y.age)
+
 
 (* x has to let the earlier request y go first: they clash, and the family  *)
 (* of x has no lock that includes y, or that a scan y is waiting for.       *)
 Behind(x, y) ==
     Clash(x, y) /\ \A z \in held : z.of[1] = x.of[1] => ~ Reaches(z, y) /\ ~ (z.writes /\ Reaches(y, z))
 
-(* A request waits only for a lock, or behind an earlier request.           *)
-WaitsInv ==
+(* No Needless Wait. A request waits only for a lock that clashes with it,  *)
+(* or behind an earlier request.                                            *)
+NoNeedlessWaitInv ==
     \A i \in DOMAIN waiting :
         \/ \E y \in held : Clash(waiting[i], y)
         \/ \E j \in 1..(i - 1) : Behind(waiting[i], waiting[j])
 
-(* An end removes the locks and requests of just that transaction and its   *)
-(* descendants, and a commit hands its own locks to its parent. A           *)
-(* withdrawal removes its request alone. A new request does not overtake.   *)
-(* Only a request that something waits for is refused, the youngest first.  *)
-CallsProp ==
-    [][\E name \in {call'[1]}, t \in {call'[2]}, new \in {call'[3]} :
-        LET ends(x) == IF name = "withdraw" THEN x = new /\ x \notin held ELSE name # "ask" /\ Under(x.of, t)
-            asked   == {x \in Requests \cup {new} : x # NoLock /\ ~ ends(x)}
-            kept    == {x \in held : ~ ends(x)} \cup
-                       {[x EXCEPT !.of = SubSeq(t, 1, Len(t) - 1)] : x \in {y \in held : name = "commit" /\ y.of = t /\ Len(t) > 1}}
-        IN  /\ kept \subseteq held' /\ held' \subseteq kept \cup asked /\ Requests' \subseteq asked
-            /\ name = "ask" /\ new \in held' => \A x \in Requests \cap Requests' : ~ Behind(new, x)
-            /\ \A x \in asked \ (held' \cup Requests') :
-                /\ IF x = new THEN (\E y \in held : Clash(x, y)) \/ \E y \in Requests : Behind(x, y)
-                              ELSE \E y \in kept \cup asked : Clash(x, y)
-                /\ \E z \in asked \ {x}, y \in kept \cup asked : y.of[1] = x.of[1] /\ Clash(z, y)
-            /\ name = "ask" => /\ \A x \in Requests \ (Requests' \cup held') : Younger(x, new)
-                               /\ new \notin Requests' \cup held' => \E x \in Requests : ~ Younger(x, new)]_<<vars, committed, call>>
+(* No Overtaking. A new request is not granted while an earlier one that    *)
+(* goes first still waits. Otherwise readers could starve a writer.         *)
+NoOvertakingProp ==
+    [][call'[1] = "ask" /\ call'[3] \in held' \ held =>
+        \A y \in Requests \cap Requests' : ~ Behind(call'[3], y)]_<<vars, call>>
+
+(* The call c has ended the transaction of x.                               *)
+HasEnded(c, x) == c[1] \in {"commit", "abort"} /\ Under(x.of, c[2])
+
+(* Strictness. A transaction keeps each of its locks until it ends.         *)
+StrictProp == [][\A x \in held : x \in held' \/ HasEnded(call', x)]_<<vars, call>>
+
+(* Released. A transaction that has ended has no lock and no request, and   *)
+(* each lock belongs to some transaction.                                   *)
+ReleasedInv == \A x \in held \cup Requests : x.of # <<>> /\ ~ HasEnded(call, x)
+
+(* The requests that are still wanted in this step, and those of them that  *)
+(* it refuses.                                                              *)
+Wanted ==
+    CASE call'[1] = "ask"      -> Requests \cup {call'[3]}
+      [] call'[1] = "withdraw" -> Requests \ {call'[3]}
+      [] OTHER                 -> {x \in Requests : ~ HasEnded(call', x)}
+Refused == Wanted \ (held' \cup Requests')
+
+(* No Needless Refusal. A request is refused only if it has to wait, and    *)
+(* another request waits for its family.                                    *)
+NoNeedlessRefusalProp ==
+    [][\A x \in Refused :
+        /\ \/ \E y \in held \cup held' : Clash(x, y)
+           \/ \E y \in Wanted : Behind(x, y)
+        /\ \E z \in Wanted \ {x}, y \in held \cup Wanted : y.of[1] = x.of[1] /\ Clash(z, y)]_<<vars, call>>
+
+(* No Starvation. The request of a retried transaction is refused only if   *)
+(* another is at least as old.                                              *)
+OldestStaysProp ==
+    [][\A x \in Refused : x.age > 0 => \E y \in Wanted \ {x} : y.age \in 1..x.age]_<<vars, call>>
 =============================================================================
