@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import cycle, islice
+from itertools import cycle, islice, zip_longest
 from pathlib import Path
 from random import Random
 from typing import Final
@@ -114,7 +114,8 @@ class Graph:
     """A part of a model's state graph, without mutants. States are known by their fingerprints.
 
     It grows by dives: from a state that is not expanded yet, along new states, as far as there are any. Unlike a
-    breadth-first search, this reaches the ends of behaviours early.
+    breadth-first search, this reaches the ends of behaviours early. The first dives are from the initial states, so
+    that no script of a scripted model is left out.
     """
 
     def __init__(self, evaluator: Evaluator, states_max: int) -> None:
@@ -128,7 +129,8 @@ class Graph:
         chance, waiting = Random(0), list(self.states)
         with evaluator.watching() as reached:
             while waiting and len(self.successors) < states_max:
-                state, speeds = waiting.pop(int(len(waiting) * chance.random() ** 3)), _speeds(evaluator, chance)
+                place = int(len(waiting) * chance.random() ** 3)
+                state, speeds = waiting.pop(place if waiting[0] in self.parents else 0), _speeds(evaluator, chance)
                 while new := self._expand(state, reached):
                     by = self.successors[state]
                     choices = ([each for each in by.get(action, ()) if each in new] for action in _race(speeds, chance))
@@ -222,11 +224,20 @@ class _Search:
 
     def _differences(self, compared_max: int) -> Iterator[list[int]]:
         """Paths that the mutant can take, to states in which its successors differ from the original ones."""
-        for state in self.chance.sample(list(self.affected), min(compared_max, len(self.affected))):
+        for state in islice(self._affected_in_turn(compared_max), compared_max):
             if self.errors > ERRORS_MAX:
                 return
             if self._in_graph(state).keys() - {state} != self.graph.after(state) - {state}:
                 yield self._as_far_as_possible(self.graph.path_to(state))
+
+    def _affected_in_turn(self, count: int) -> Iterator[int]:
+        """Random states that the mutant affects, from each initial state in turn: it may matter in one script only."""
+        by_origin: dict[int, list[int]] = defaultdict(list)
+        for state in self.affected:
+            by_origin[self.graph.path_to(state)[0]].append(state)
+        samples = [self.chance.sample(states, min(count, len(states))) for states in by_origin.values()]
+        for turn in zip_longest(*samples):
+            yield from (state for state in turn if state is not None)
 
     def _as_far_as_possible(self, path: list[int]) -> list[int]:
         """The path, up to the first step that the mutant cannot take."""
