@@ -349,14 +349,18 @@ SequenceInv ==
                 /\ x[1] > receiver[q][p].taken
                 /\ x[1] <= sender[p][q].sent
 
-(* What an end keeps is bounded: at most a window of fragments is in        *)
-(* flight, or early, and the queue exceeds its bound by one message at      *)
-(* most.                                                                    *)
+(* At most a window of fragments is in flight, or early.                    *)
 BoundedInv ==
     \A p, q \in Address :
         /\ sender[p][q].sent - sender[p][q].acknowledged <= Window
         /\ sender[p][q].sent - sender[p][q].acknowledged <= Len(sender[p][q].queue)
         /\ Cardinality(receiver[p][q].early) <= Window
+
+(* Bounded Memory. However slow the receiver is, the queue of a sender      *)
+(* exceeds its bound by one message at most.                                *)
+BoundedMemoryInv ==
+    \A p, q \in Address : \E sent \in {accepted[p][q]} :
+        sent # <<>> => Len(sender[p][q].queue) < QueueMax + Len(sent[Len(sent)])
 
 (* Nothing is invented, duplicated, skipped, mixed or reordered.            *)
 PrefixInv ==

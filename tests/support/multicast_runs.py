@@ -3,7 +3,7 @@
 A wrong step breaks a rule at once, but a guarantee only in rare runs. The checks use the effects and packets alone,
 except for the last one, which asks what the members still keep.
 
-Spec: MCGbcastRandom, whose rules these are.
+Spec: Gbcast.
 """
 
 from __future__ import annotations

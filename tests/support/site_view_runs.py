@@ -2,7 +2,7 @@
 
 A wrong step breaks a rule at once, but agreement only in rare runs.
 
-Spec: MCSiteViews_Random, whose rules these are.
+Spec: SiteViews.
 """
 
 from __future__ import annotations

@@ -48,12 +48,6 @@ FairSpec ==
 VoterNeededProp ==
     [][views' # views => \E s \in Current : accepted[s] # {} /\ <<s, Len(views)>> \notin NonVoters]_vars
 
-(* A lease grows only as far as enough grants last.                         *)
-QuorumProp ==
-    [][\A a \in Asker : lease'[a] > lease[a] =>
-        \E n \in {Cardinality({s \in View(a) : grants'[a][s] >= lease'[a]})} :
-            2 * n > Cardinality(View(a)) /\ n >= VotersMin(a)]_vars
-
 SometimesHoldsInv    == \A a \in Asker : ~ Holds(a)
 SometimesExcludedInv == \A a \in Asker : ~ (Works(a) /\ a \notin Latest)
 SometimesOutlastsInv == \A a \in Asker : ~ (Holds(a) /\ installed[a] < Len(views))

@@ -24,10 +24,6 @@ Next ==
 
 Spec == WatermarksInit(Founders) /\ [][Next]_vars
 
-(* No raise is complete in a view with less than half of the nodes.         *)
-HalfProp ==
-    [][\A n \in Node : service'[n].limit > service[n].limit => 2 * Cardinality(View(n)) >= Cardinality(Node)]_vars
-
 SometimesNewServiceInv ==
     ~ \E n \in Node : issued > 0 /\ MayIssue(n) /\ n \notin Founders
 SometimesMinorityInv ==

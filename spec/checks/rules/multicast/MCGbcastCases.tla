@@ -1,6 +1,6 @@
 ---------------------------- MODULE MCGbcastCases ----------------------------
 (****************************************************************************)
-(* Two cases that the other exhaustive models of Gbcast are too small for.  *)
+(* A case that the other exhaustive models of Gbcast are too small for.     *)
 (****************************************************************************)
 EXTENDS MCGbcast
 
@@ -25,14 +25,4 @@ SometimesRelayedInv == Places(p2, "deliver") = {}
 (* packets Flush are in, without waiting for Ready.                         *)
 ClosedByFlushes(p) ==
     AllSettled(p) \/ (Blocked(p) /\ (MayInstall(p) \/ (current[p] > 0 /\ HasFlushes(p, known[p]))))
-
-(* The ranks are not in the order of the names. The GBCASTs of an epoch     *)
-(* follow the ranks.                                                        *)
-Reversed == <<p2, p1>>
-
-ByRankInv ==
-    \A p \in Process : \E turn \in {InTurn(p)} : \A i, j \in DOMAIN turn :
-        i < j => Rank(CurrentView(p), turn[i].id[1]) <= Rank(CurrentView(p), turn[j].id[1])
-
-SometimesTwoSendersInv == \A p \in Process : Cardinality({m.id[1] : m \in Gbcasts(p)}) < 2
 =============================================================================

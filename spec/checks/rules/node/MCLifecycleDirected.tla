@@ -1,6 +1,6 @@
 ------------------------- MODULE MCLifecycleDirected -------------------------
 (****************************************************************************)
-(* Plans that steer the rules of MCLifecycleRandom into rare cases.         *)
+(* Plans that steer Lifecycle into rare cases.                              *)
 (****************************************************************************)
 EXTENDS MCLifecycleRandom
 

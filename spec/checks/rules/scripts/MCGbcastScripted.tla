@@ -5,7 +5,8 @@
 (****************************************************************************)
 EXTENDS MCGbcast, Scripted
 
-LargeInSome(p) == script \in {"LeavesOutContact", "SettlesEarly", "TakesFromExcluded"}
+LargeInSome(p) == script \in {"LeavesOutContact", "SettlesEarly", "TakesFromExcluded", "SettlesUnasked",
+                               "SettlesUntaken", "AnnouncesInFlush"}
 
 Cast(p, to, kind) ==
     CASE kind = "gbcast" -> MulticastAlone(p, NextCount(p), to)
@@ -19,6 +20,7 @@ Hear(p, q) ==
     \/ InFlush(Receive(p, q) \/ ReceiveFlush(p, q) \/ ReceiveReady(p, q))
     \/ /\ ReceiveProposal(p, q) \/ ReceiveOrder(p, q) \/ ReceiveNoted(p, q) \/ ReceiveRelease(p, q)
        /\ UNCHANGED closure
+    \/ ReceiveAcknowledgement(p, q) /\ UNCHANGED <<numbering, closure>>
     \/ ReceiveClose(p, q) \/ ReceiveSettle(p, q)
     \/ ReceiveHandover(p, q) \/ ReceiveTaken(p, q) \/ ReceiveAllSettled(p, q)
 
@@ -33,6 +35,9 @@ Do(x) ==
       [] x[1] = "HandOver" -> HandOver(x[2], x[3])
       [] x[1] = "Cast" -> Cast(x[2], x[3], x[4])
       [] x[1] = "Agree" -> InFlush(Agree(View(2, x[2])))
+      [] x[1] = "Crash" -> InFlush(Crash(x[2]))
+      [] x[1] = "Acknowledge" -> Acknowledge(x[2]) /\ UNCHANGED <<numbering, closure>>
+      [] x[1] = "Forget" -> ForgetNumbers(x[2]) /\ UNCHANGED closure
       [] x[1] = "Forward" -> InFlush(Forward(x[2]))
       [] x[1] = "Confirm" -> InFlush(Confirm(x[2], 2))
       [] x[1] = "Propose" -> \E m \in received[x[2]] : m.id = x[3] /\ Propose(x[2], m) /\ UNCHANGED closure
@@ -135,6 +140,53 @@ TakesFromExcluded ==
     <<<<"Cast", 3, Process, "gbcast">>>> \o Flushes(1, 2) \o <<<<"Hear", 1, 3>>, <<"End", 1>>>>
     \o Installs(1, 2)
 
+(* 2 settles before 3 has taken its CBCAST. `takings` has the replies that  *)
+(* reach 1.                                                                 *)
+SettlesAfter(takings) ==
+    <<<<"Cast", 2, {2, 3}, "cbcast">>>> \o FirstCloses \o takings
+    \o <<<<"HandOver", 3, {}>>, <<"HandOver", 2, {3}>>, <<"Settle", 1>>, <<"Settle", 2>>, <<"Settle", 3>>,
+    <<"Hear", 1, 2>>, <<"Hear", 1, 3>>, <<"End", 1>>, <<"Hear", 2, 1>>, <<"Hear", 3, 1>>,
+    <<"End", 2>>, <<"End", 3>>>>
+
+(* The gatherer ends the epoch by a flush, and tells the excluded member    *)
+(* that all have settled.                                                   *)
+AnnouncesInFlush ==
+    <<<<"Cast", 2, {2, 3}, "cbcast">>>> \o FirstCloses \o <<<<"Hear", 1, 2>>>> \o Flushes(1, 2)
+    \o <<<<"End", 1>>, <<"End", 2>>, <<"Hear", 3, 1>>, <<"End", 3>>>>
+
+(* 2 delivers a CBCAST whose cause is for 3 alone, and has reached nobody.  *)
+CauseLeftBehind ==
+    <<<<"Cast", 1, {3}, "cbcast">>, <<"Cast", 1, {2, 3}, "cbcast">>, <<"Hear", 2, 1>>, <<"Deliver", 2>>>>
+    \o Flushes(2, 3) \o Installs(2, 3)
+
+(* 1 numbers its ABCAST before 3 has proposed, and 3 delivers a later one.  *)
+OrdersEarly ==
+    <<<<"Cast", 1, {2, 3}, "abcast">>>> \o Bids(2, <<1, 1>>) \o <<<<"Order", 1>>, <<"Cast", 3, {2, 3}, "abcast">>>>
+    \o Bids(2, <<3, 1>>) \o <<<<"Order", 3>>, <<"Deliver", 3>>, <<"Hear", 3, 1>>, <<"Hear", 3, 1>>, <<"Deliver", 3>>,
+    <<"Hear", 2, 1>>, <<"Hear", 2, 3>>>> \o Double("Deliver", 2) \o Flushes(2, 3) \o Installs(2, 3)
+
+(* A numbered ABCAST overtakes one for which 2 has proposed a smaller       *)
+(* number.                                                                  *)
+OvertakesProposed ==
+    <<<<"Cast", 1, {2, 3}, "abcast">>>> \o Bids(2, <<1, 1>>) \o Bids(3, <<1, 1>>)
+    \o <<<<"Order", 1>>, <<"Cast", 3, {2, 3}, "abcast">>>> \o Bids(2, <<3, 1>>)
+    \o <<<<"Order", 3>>, <<"Hear", 2, 3>>, <<"Deliver", 2>>, <<"Hear", 2, 1>>, <<"Deliver", 2>>, <<"Hear", 3, 1>>>>
+    \o Double("Deliver", 3) \o Flushes(2, 3) \o Installs(2, 3)
+
+(* 3 delivers its ABCAST before the flush has brought it an earlier one.    *)
+DeliversDuringFlush ==
+    <<<<"Cast", 2, {2, 3}, "abcast">>, <<"Cast", 3, {2, 3}, "abcast">>, <<"Agree", <<2, 3>>>>, <<"Forward", 2>>,
+    <<"Forward", 3>>, <<"Deliver", 3>>>> \o Exchange(2, 3) \o Exchange(2, 3) \o <<<<"Confirm", 2>>, <<"Confirm", 3>>>>
+    \o Exchange(2, 3) \o Double("Deliver", 2) \o <<<<"Deliver", 3>>>> \o Installs(2, 3)
+
+(* After a flush, an ABCAST that waits at 2 for a ready CBCAST is overtaken *)
+(* there.                                                                   *)
+FlushedBeforeCbcast ==
+    <<<<"Cast", 3, {2}, "cbcast">>, <<"Cast", 3, {2, 3}, "abcast">>,
+    <<"Cast", 1, {2, 3}, "abcast">>, <<"Cast", 1, {2, 3}, "abcast">>, <<"Hear", 2, 3>>,
+    <<"Hear", 2, 3>>, <<"Hear", 2, 1>>, <<"Hear", 2, 1>>>> \o Flushes(2, 3) \o Double("Deliver", 3)
+    \o <<<<"Deliver", 3>>>> \o Double("Deliver", 2) \o Double("Deliver", 2) \o Installs(2, 3)
+
 (* A correct run, for comparison.                                           *)
 Completes ==
     <<<<"Cast", 1, {1, 2}, "abcast">>, <<"Cast", 2, {1, 2}, "gbcast">>>> \o Exchange(1, 2)
@@ -153,11 +205,39 @@ Scripts ==
      LeavesOutContact |-> LeavesOutContact,
      SettlesEarly |-> SettlesEarly,
      TakesFromExcluded |-> TakesFromExcluded,
+     SettlesUnasked |-> SettlesAfter(<<>>),
+     SettlesUntaken |-> SettlesAfter(<<<<"Hear", 1, 2>>, <<"Hear", 1, 3>>>>),
+     AnnouncesInFlush |-> AnnouncesInFlush,
+     CauseLeftBehind |-> CauseLeftBehind,
+     OrdersEarly |-> OrdersEarly,
+     OvertakesProposed |-> OvertakesProposed,
+     DeliversDuringFlush |-> DeliversDuringFlush,
+     FlushedBeforeCbcast |-> FlushedBeforeCbcast,
      Completes |-> Completes]
+
+(* One script needs six members. A CBCAST of 5 names the number of the      *)
+(* ABCAST of 6, and is piggybacked by way of 4 and 3. It reaches 1 after    *)
+(* the Flush of 1, and 3 forgets it before its own. So of the survivors,    *)
+(* only 1 knows the number.                                                 *)
+Six         == <<1, 2, 3, 4, 5, 6>>
+AllExchange == Exchange(1, 2) \o Exchange(1, 3) \o Exchange(2, 3)
+
+ForgetsNumber ==
+    <<<<"Cast", 1, {1, 2}, "abcast">>, <<"Hear", 2, 1>>, <<"Cast", 6, {1, 2, 4, 5}, "abcast">>>>
+    \o Bids(1, <<6, 1>>) \o Bids(2, <<6, 1>>) \o Bids(4, <<6, 1>>) \o Bids(5, <<6, 1>>)
+    \o <<<<"Order", 6>>, <<"Hear", 5, 6>>, <<"Deliver", 5>>, <<"Cast", 5, {4}, "cbcast">>, <<"Hear", 4, 5>>,
+    <<"Cast", 4, {3}, "cbcast">>, <<"Hear", 3, 4>>, <<"Deliver", 3>>, <<"Cast", 3, {1}, "cbcast">>,
+    <<"Hear", 4, 6>>, <<"Deliver", 4>>, <<"Deliver", 4>>, <<"Acknowledge", 4>>, <<"Hear", 3, 4>>, <<"Forget", 3>>,
+    <<"Agree", <<1, 2, 3>>>>, <<"Forward", 1>>, <<"Hear", 1, 3>>, <<"Deliver", 1>>, <<"Forward", 2>>, <<"Forward", 3>>>>
+    \o AllExchange \o <<<<"Confirm", 1>>, <<"Confirm", 2>>, <<"Confirm", 3>>>> \o AllExchange
+    \o Double("Deliver", 1) \o Double("Deliver", 2) \o Installs(1, 2)
+
+ScriptsOfSix == [ForgetsNumber |-> ForgetsNumber]
 
 ScriptedSpec ==
     /\ Init /\ ChooseScript(Scripts)
     /\ [][FollowScript(Scripts, Do) /\ lists' = WithHeld(lists, received')]_<<all, script, played>>
 
 SometimesAllSettledInv == \A p \in Process : ~ AllSettled(p)
+SometimesSecondViewInv == \A p \in Process : current[p] < 2
 =============================================================================

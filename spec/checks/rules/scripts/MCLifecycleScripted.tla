@@ -14,6 +14,11 @@ Do(x) ==
     CASE x[1] = "Found" -> Found(x[2])
       [] x[1] = "Restart" -> Restart(x[2])
       [] x[1] = "LoseDisk" -> LoseDisk(x[2])
+      [] x[1] = "Cease" -> Cease(x[2])
+      [] x[1] = "Acquire" -> Acquire(x[2])
+      [] x[1] = "Expire" -> \E lease \in leases : Expire(lease)
+      [] x[1] = "Guard" -> Guard(x[2])
+      [] x[1] = "Confirm" -> Confirm(x[2], disk[x[3]])
       [] x[1] = "Bind" -> Bind(x[2])
       [] x[1] = "Raise" -> Raise(disk[x[2]].view)
       [] x[1] = "Force" -> Force(x[2], x[3])
@@ -129,6 +134,105 @@ AllVotersForget ==
     \o Decides(1, Node, WithFourth) \o <<<<"Install", 4, 3>>, <<"Restart", 4>>, <<"LoseDisk", 1>>, <<"LoseDisk", 2>>,
          <<"LoseDisk", 3>>, <<"Learn", 1, 4>>, <<"Learn", 2, 4>>, <<"Learn", 3, 4>>>> \o AllStart
 
+AllBind  == [n \in 1..3 |-> <<"Bind", n>>]
+AllGuard == AllBind \o [n \in 1..3 |-> <<"Guard", n>>]
+
+Restarts(n, m) ==
+    <<<<"Restart", n>>, <<"Restart", m>>, <<"Invite", n, {n, m}>>, <<"Pledge", m>>>> \o Starts(n) \o Starts(m)
+
+OnlyVoter(n)   == List(0, 1, {n}, FirstVoters \ {n}, {})
+Moved(version) == List(0, version, FirstVoters, {}, {})
+
+(* 1 is alone in the last view, and the others restart the cluster, after   *)
+(* these steps of 2.                                                        *)
+RestartsBesideOne(steps) ==
+    AllStart \o Decides(1, {1}, FirstList) \o steps \o RestartWithoutFirst
+
+(* 2 has proposed a list in which only 1 votes, and restarts the cluster by *)
+(* the old list.                                                            *)
+ForgetsProposedList(guarding) ==
+    AllStart \o guarding \o <<<<"Propose", 2, FirstVoters, OnlyVoter(1)>>, <<"Accept", 1>>, <<"Commit", 1>>>>
+    \o RestartWithoutFirst
+
+(* 1 is bound and alone, and makes itself the only voter.                   *)
+RelistsAlone ==
+    AllStart \o AllGuard \o Decides(1, {1}, FirstList) \o Alone({1}, OnlyVoter(1)) \o RestartWithoutFirst
+
+(* 2 has pledged itself to a new system, and still votes in the old one.    *)
+VotesAfterPledge ==
+    AllStart \o <<<<"Restart", 2>>, <<"Restart", 3>>, <<"Invite", 2, {2, 3}>>, <<"Pledge", 3>>>>
+    \o Decides(1, {1}, FirstList) \o Starts(2) \o Starts(3)
+
+(* 2 has promised a later generation, and revives the old system all the    *)
+(* same.                                                                    *)
+JoinsAfterPledge ==
+    AllStart \o AllGuard \o Decides(1, {1}, FirstList)
+    \o <<<<"Restart", 2>>, <<"Restart", 3>>, <<"Invite", 2, {2, 3}>>, <<"Pledge", 3>>, <<"Restart", 2>>>> \o Starts(3)
+    \o Admits(2) \o Alone({1, 2}, FirstList) \o <<<<"Install", 2, 3>>>>
+
+(* 2 drops its vote for a later system in which 3 is alone, and still       *)
+(* counts.                                                                  *)
+CountsAfterGoingBack ==
+    AllStart \o Decides(1, {1, 2}, FirstList) \o <<<<"Install", 2, 2>>>> \o RestartWithoutFirst
+    \o Decides(3, {3}, FirstList) \o <<<<"Restart", 2>>>> \o Admits(2) \o Restarts(1, 2)
+
+(* Only 2 and 3 have the watermark.                                         *)
+RaisedWithoutFirst ==
+    AllStart \o AllGuard \o Agrees(2, 3, {2, 3}, FirstList) \o <<<<"Install", 3, 2>>, <<"Raise", 2>>>>
+
+(* 3 loses it with its disk, and counts as soon as it begins to join.       *)
+CountsBeforeView ==
+    RaisedWithoutFirst \o <<<<"Acquire", 2>>, <<"LoseDisk", 3>>, <<"Grant", 2, 3>>, <<"Join", 3>>, <<"Restart", 2>>>>
+    \o Restarts(1, 3)
+
+(* 2 and 3 restart the cluster, raise the watermark, and lose their disks.  *)
+(* 1 has only its own view, and after these steps a list of its own.        *)
+WatermarkIsLost(steps) ==
+    AllStart \o AllGuard \o Decides(1, {1}, FirstList) \o steps \o RestartWithoutFirst
+    \o Agrees(2, 3, {2, 3}, FirstList) \o <<<<"Install", 3, 2>>, <<"Raise", 2>>, <<"LoseDisk", 2>>, <<"LoseDisk", 3>>,
+    <<"Restart", 1>>>> \o AllStart
+
+(* Of two voters, the one that has raised the watermark alone loses its     *)
+(* disk.                                                                    *)
+TwoVoters == List(0, 1, {1, 2}, {}, {})
+HalfHasForgotten ==
+    AllStart \o Decides(1, {1, 2}, TwoVoters) \o <<<<"Install", 2, 2>>>> \o Decides(1, {1}, TwoVoters)
+    \o <<<<"Bind", 1>>, <<"Raise", 1>>, <<"LoseDisk", 1>>, <<"Learn", 1, 2>>>> \o Restarts(1, 2)
+
+(* 3 restarts the cluster alone, while 1 holds a lease of the old list.     *)
+IgnoresLease ==
+    AllStart \o AllGuard \o <<<<"Restart", 3>>, <<"Acquire", 1>>>> \o Decides(1, FirstVoters, List(0, 1, {3}, {}, {1, 2}))
+    \o <<<<"Learn", 3, 1>>, <<"Invite", 3, {3}>>>> \o Starts(3)
+
+(* The same, where 3 has joined since the lease began, and has the list     *)
+(* from its view.                                                           *)
+JoinerIgnoresLease ==
+    AllStart \o AllGuard \o Decides(1, {1, 2}, FirstList) \o <<<<"Install", 2, 2>>, <<"Restart", 3>>, <<"Acquire", 1>>>>
+    \o Admits(3) \o Decides(1, FirstVoters, List(0, 1, {3}, {}, {1, 2}))
+    \o <<<<"Install", 3, 3>>, <<"Restart", 3>>, <<"Invite", 3, {3}>>>> \o Starts(3)
+
+(* 2 pledges itself to a renumbered list, which 3 installs. It then         *)
+(* restarts the cluster with the first list.                                *)
+ForgetsPledgedList ==
+    AllStart \o <<<<"Propose", 3, FirstVoters, Moved(1)>>, <<"Restart", 2>>, <<"Restart", 3>>, <<"Invite", 3, {2, 3}>>,
+    <<"Pledge", 2>>>> \o Starts(3) \o Restarts(1, 2)
+
+(* As AdmittedWithOldVotes, where the earlier era has a list of the same    *)
+(* version as the forced one.                                               *)
+AdmittedByVersion ==
+    AllStart \o Agrees(2, 3, FirstVoters, Moved(1)) \o <<<<"Install", 3, 2>>>>
+    \o SubSeq(AdmittedWithOldVotes, Len(AllStart) + 1, Len(AdmittedWithOldVotes))
+
+(* Only 1 is guarded, and 3 has a later view. The restart is refused, but   *)
+(* would be safe here, where sites stay bound.                              *)
+GuardIsOutdated ==
+    AllStart \o AllBind \o <<<<"Guard", 1>>>> \o Repeats(2) \o Agrees(2, 3, {2}, FirstList) \o Restarts(1, 3)
+
+(* 2 keeps counting in the era of 1, with the generation that it has        *)
+(* reached in the earlier one.                                              *)
+OverruledCounts ==
+    AllStart \o RestartWithoutFirst \o <<<<"Force", 1, {1}>>, <<"Restart", 2>>, <<"Forget", 2, 1>>>>
+
 Scripts ==
     [FoundsTwice |-> FoundsTwice,
      VotesForLostSite |-> VotesForLostSite,
@@ -141,7 +245,29 @@ Scripts ==
      InvitesEarlierEra |-> InvitesEarlierEra,
      LearnsWithoutSite |-> LearnsWithoutSite,
      NewInLaterList |-> NewInLaterList,
-     AllVotersForget |-> AllVotersForget]
+     AllVotersForget |-> AllVotersForget,
+     RestartsBesideOne |-> RestartsBesideOne(<<>>),
+     CountsCeasedSite |-> RestartsBesideOne(<<<<"Cease", 2>>>>),
+     CountsLostDisk |-> RestartsBesideOne(<<<<"LoseDisk", 2>>>>),
+     PledgesTwice |-> RestartsBesideOne(<<<<"Restart", 2>>, <<"Pledge", 2>>>> \o Starts(2)),
+     ForgetsProposedView |-> ForgetsProposedList(<<>>),
+     ForgetsProposedList |-> ForgetsProposedList(AllGuard),
+     RelistsAlone |-> RelistsAlone,
+     VotesAfterPledge |-> VotesAfterPledge,
+     JoinsAfterPledge |-> JoinsAfterPledge,
+     CountsAfterGoingBack |-> CountsAfterGoingBack,
+     FoundsWithOneRecord |-> RaisedWithoutFirst \o Restarts(1, 2),
+     CountsBeforeView |-> CountsBeforeView,
+     WatermarkIsLost |-> WatermarkIsLost(<<>>),
+     HalfOfOneList |-> WatermarkIsLost(<<<<"Propose", 1, {1}, OnlyVoter(1)>>>>),
+     HalfHasForgotten |-> HalfHasForgotten,
+     IgnoresLease |-> IgnoresLease,
+     JoinerIgnoresLease |-> JoinerIgnoresLease,
+     LeaseWithoutGrants |-> AllStart \o RestartWithoutFirst \o <<<<"Acquire", 1>>>>,
+     ForgetsPledgedList |-> ForgetsPledgedList,
+     AdmittedByVersion |-> AdmittedByVersion,
+     GuardIsOutdated |-> GuardIsOutdated,
+     OverruledCounts |-> OverruledCounts]
 
 ScriptedSpec ==
     /\ Init /\ ChooseScript(Scripts)

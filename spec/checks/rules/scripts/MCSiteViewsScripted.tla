@@ -35,6 +35,8 @@ Do(x) ==
       [] x[1] = "ReceiveReport" -> ReceiveReport(x[2], x[3])
       [] x[1] = "Install" -> Install(x[2], x[3])
       [] x[1] = "Cease" -> Cease(x[2], x[3])
+      [] x[1] = "Lose" -> Lose(x[2], x[3])
+      [] x[1] = "Dismiss" -> Dismiss(x[2], x[3])
       [] x[1] = "Summon" -> Summon(x[2], x[3])
       [] x[1] = "Testify" -> Testify(x[2], x[3])
       [] x[1] = "Propose" -> \E view \in Proposals(x[2]) : Propose(x[2], view)
@@ -141,6 +143,39 @@ VoidsRepeated ==
     <<<<"Join", 1, 4>>>> \o Decides(1, 3) \o Usurps(2, {1}) \o Polls(2, 3) \o <<<<"Propose", 2>>>>
     \o ThirdDecidesWith(2)
 
+(* A correct run, in which 3 may install two views from one Commit.         *)
+TwoViewsBehind ==
+    <<<<"Start", 1, 8>>>> \o SecondView \o <<<<"Join", 1, 4>>>> \o Decides(1, 2) \o <<<<"Install", 3, 1>>, <<"Install", 3, 1>>>>
+
+(* s asks the witness 3 for a promise, or for a vote.                       *)
+PollsWitness(s) ==
+    <<<<"Summon", s, 3>>, <<"Testify", 3, s>>, <<"ReceiveResponse", s, 3>>>>
+
+GetsWitnessVote(s) ==
+    <<<<"Summon", s, 3>>, <<"Testify", 3, s>>, <<"ReceiveAcknowledgement", s, 3>>>>
+
+SecondDecidesWithWitness ==
+    Usurps(2, {1}) \o PollsWitness(2) \o <<<<"Propose", 2>>>> \o GetsWitnessVote(2) \o <<<<"Commit", 2>>>>
+
+FirstProposes == <<<<"Crash", 3>>, <<"Join", 1, 4>>, <<"Propose", 1>>>>
+
+(* The witness does not tell 2 what it has accepted from 1.                 *)
+WitnessForgetsVote ==
+    FirstProposes \o GetsWitnessVote(1) \o <<<<"Commit", 1>>>> \o SecondDecidesWithWitness
+
+(* It accepts from 1 after its promise to 2, at the first or the second     *)
+(* request.                                                                 *)
+WitnessBreaksPromise ==
+    FirstProposes \o SecondDecidesWithWitness \o <<<<"Summon", 1, 3>>, <<"Testify", 3, 1>>>>
+    \o GetsWitnessVote(1) \o <<<<"Commit", 1>>>>
+
+(* It takes a late proposal of view 2 for one of view 3.                    *)
+WitnessAcceptsOld ==
+    FirstProposes \o <<<<"Summon", 1, 3>>>> \o GetsVote(1, 2) \o <<<<"Commit", 1>>, <<"Install", 1, 1>>,
+    <<"Install", 2, 1>>, <<"Install", 4, 1>>, <<"Join", 1, 5>>, <<"Propose", 1>>, <<"Summon", 1, 3>>,
+    <<"Testify", 3, 1>>, <<"Testify", 3, 1>>>> \o Usurps(2, {1}) \o Polls(2, 4) \o PollsWitness(2)
+    \o <<<<"Propose", 2>>>> \o GetsVote(2, 4) \o GetsWitnessVote(2) \o <<<<"Commit", 2>>, <<"Install", 2, 2>>>>
+
 Scripts ==
     [AnswersAfterCommit |-> AnswersAfterCommit,
      CeasesAfterCommit |-> CeasesAfterCommit,
@@ -157,7 +192,11 @@ Scripts ==
      ResponseAsVote |-> ResponseAsVote,
      OldResponse |-> OldResponse,
      OldAcknowledgement |-> OldAcknowledgement,
-     VoidsRepeated |-> VoidsRepeated]
+     VoidsRepeated |-> VoidsRepeated,
+     TwoViewsBehind |-> TwoViewsBehind,
+     WitnessForgetsVote |-> WitnessForgetsVote,
+     WitnessBreaksPromise |-> WitnessBreaksPromise,
+     WitnessAcceptsOld |-> WitnessAcceptsOld]
 
 ScriptedSpec ==
     /\ SiteViewsInit /\ ChooseScript(Scripts)
