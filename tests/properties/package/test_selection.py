@@ -77,7 +77,7 @@ def test_the_lists_name_tests_that_exist(entry: str) -> None:
 @pytest.mark.parametrize(("in_ci", "outcome"), [("", "1 skipped"), ("1", "1 error")])
 def test_without_go_a_test_is_skipped_but_fails_in_ci(in_ci: str, outcome: str, tmp_path: Path) -> None:
     """CI must not pass because a program is missing."""
-    test = "tests/models/conform/test_designs.py::test_the_search_finds_raft_that_forgets_its_vote"
+    test = "tests/models/conform/test_designs.py::test_etcd_passes"
     command = [sys.executable, "-m", "pytest", "-n0", "-q", "-p", "no:cacheprovider", test]
     environment = os.environ | {"PATH": str(tmp_path), "VSYNC_IN_CI": in_ci}
     assert outcome in subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True).stdout
