@@ -12,7 +12,8 @@
 
 import contextlib
 import re
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
@@ -28,8 +29,13 @@ _COMPRESSED: Final = ("", ".gz", ".zst", ".bz2", ".xz")
 _ONLY_IN_RUNS: Final = ("results.edn", "jepsen.log", "test.jepsen", "test.fressian")
 _INDEPENDENT: Final = "independent"
 _SNIFFED_BYTES: Final = 1 << 16
-_OF_JEPSEN: Final = re.compile(rb':type[\s,]+:invoke|"type"\s*:\s*":?invoke"|\d\s+:invoke\s|\bjepsen\.(?:core|cli)\b')
+_OF_JEPSEN: Final = re.compile(
+    rb':type[\s,]+:invoke|"type"\s*:\s*":?invoke"|\d\s+:invoke\s|\bjepsen\.(?:core|cli)\b'
+    rb'|:process[\s,]+:nemesis|"process"\s*:\s*":?nemesis"|:nemesis\s+:info\s'
+)
 _RESULT_KEY: Final = re.compile(rb":[a-z][a-z-]*+")
+_STATISTICS: Final = re.compile(rb":stats\s+\{[^{}]*?:count (\d{1,18})\b")
+_STATISTICS_LINES_MAX: Final = 8
 _OUTERMOST_VERDICT: Final = re.compile(rb"^[{ ]:valid\? (true|false)|^\{.*:valid\? (true|false)\}\s*$")
 
 
@@ -42,12 +48,16 @@ class Run:
         has_keys: Whether the test has independent keys.
         result_keys: The keywords in `results.edn`, which show what checkers Jepsen has run.
         is_valid: The verdict of all those checkers together, if they have one.
+        completions: How many operations of clients have ended, according to the statistics in `results.edn`.
+        copies: The other files that have the same history.
     """
 
     test: str = ""
     has_keys: bool = False
     result_keys: frozenset[str] = frozenset()
     is_valid: bool | None = None
+    completions: int = 0
+    copies: tuple[Path, ...] = ()
 
 
 def run_of(history: Path) -> Run:
@@ -56,18 +66,25 @@ def run_of(history: Path) -> Run:
     if not history.name.startswith(HISTORY_NAMES) or not _is_run(folder):
         return Run()
     keys: set[bytes] = set()
-    is_valid = None
+    is_valid, completions = None, 0
+    recent = deque[bytes](maxlen=_STATISTICS_LINES_MAX)  # the statistics are printed with one field on each line
+    results = next(_files_named(folder, ["results.edn"]), folder / "results.edn")
     # The results only help to choose the checker, so a run whose analysis was interrupted can do without.
-    with contextlib.suppress(InputError, *unreadable()), opened(folder / "results.edn") as file:
+    with contextlib.suppress(InputError, *unreadable()), opened(results) as file:
         for line in limited_lines(file, "results.edn"):
             keys.update(_RESULT_KEY.findall(line))
             if verdict := _OUTERMOST_VERDICT.match(line):
                 is_valid = b"true" in verdict.groups()
+            recent.append(line)
+            if b":count " in line and (statistics := _STATISTICS.search(b"".join(recent))):
+                completions = max(completions, int(statistics[1]))
     return Run(
         test=folder.parent.name,
         has_keys=(folder / _INDEPENDENT).is_dir(),
         result_keys=frozenset(key.decode() for key in keys),
         is_valid=is_valid,
+        completions=completions,
+        copies=tuple(each for each in _files_named(folder, HISTORY_NAMES) if each.name != history.name),
     )
 
 
@@ -90,7 +107,7 @@ def histories_in(folder: Path) -> list[Path]:
                     (links if entry.is_symlink() else folders).append(entry)
                 elif is_file_or_broken_link(entry):
                     others.append(entry)
-        elif history := _best_history(current):
+        elif history := next(_files_named(current, HISTORY_NAMES), None):
             of_runs.append(history)
         elif (current / _INDEPENDENT).is_dir():
             folders.append(current / _INDEPENDENT)
@@ -105,19 +122,21 @@ def is_of_jepsen(path: Path) -> bool:
     """Says whether a file begins like Jepsen's output, or a folder has such output and no trace of ours."""
     if not path.is_dir():
         start = _start_of(path)
-        return bool(_OF_JEPSEN.search(start)) and b'"vsync-' not in start.lstrip().partition(b"\n")[0]
+        # An empty history shows what it is only by its name.
+        is_named_so = path.name.startswith("history.edn") and path.is_file()
+        return (is_named_so or bool(_OF_JEPSEN.search(start))) and b'"vsync-' not in start.lstrip().partition(b"\n")[0]
     if any(is_trace(each) and b'"vsync-trace"' in _start_of(each) for each in path.rglob("*")):
         return False
     return any(each.is_dir() or _is_run(each.parent) or is_of_jepsen(each) for each in histories_in(path))
 
 
 def _is_run(folder: Path) -> bool:
-    return any((folder / name).is_file() for name in _ONLY_IN_RUNS)
+    return any(_files_named(folder, _ONLY_IN_RUNS))
 
 
-def _best_history(run: Path) -> Path | None:
-    paths = (run / f"{name}{suffix}" for name in HISTORY_NAMES for suffix in _COMPRESSED)
-    return next(filter(Path.is_file, paths), None)
+def _files_named(folder: Path, names: Iterable[str]) -> Iterator[Path]:
+    """Yields the files that a folder has with these names, compressed or not."""
+    return filter(Path.is_file, (folder / f"{name}{suffix}" for name in names for suffix in _COMPRESSED))
 
 
 def _visible(folder: Path) -> Iterator[Path]:

@@ -1,5 +1,6 @@
 """`vsync check` takes the folders of Jepsen and Maelstrom as they are, and says what it has checked."""
 
+import gzip
 import os
 import shutil
 from pathlib import Path
@@ -55,7 +56,93 @@ def test_independent_keys(vsync: CommandLine, tmp_path: Path) -> None:
     assert checked(vsync, tmp_path) == [("history.edn", "holds")]
     assert checked(vsync, tmp_path / "independent") == [("1/history.edn", "holds"), ("2/history.edn", "holds")]
     shutil.rmtree(tmp_path / "independent")
-    assert checked(vsync, tmp_path) == [("history.edn", "violated")]
+    assert checked(vsync, tmp_path) == [("history.edn", "holds")]
+    assert "The values are taken as [key value]" in vsync.json["files"][0]["notes"][-1]
+
+
+@pytest.mark.parametrize(
+    ("test", "entries", "options", "code"),
+    [
+        ("lin-kv", "0 write [0,1]; 1 cas [0,[1,2]]", "", 0),
+        ("a", "0 write [0,1]; 1 cas [0,[1,2]]", "--model lin-kv", 0),
+        ("a", "0 write [0,1]; 1 cas [0,[1,2]]", "--model register", 0),
+        ("a", "0 write [0,1]; 1 cas [0,[3,2]]", "", 1),
+        ("a", "0 write [0,1]; 1 cas [[0,1],[2,3]]", "", 0),
+        ("lin-kv", "0 write [0,1]; 1 cas [[0,1],[2,3]]", "", 1),
+        ("a", "0 write [0,1]; 1 cas [[0,1],[2,3]]", "--model lin-kv", 1),
+        ("a", "0 cas [null,1]; 1 cas [1,2]", "--model lin-kv", 0),
+    ],
+)
+def test_pairs_without_a_read(
+    vsync: CommandLine, tmp_path: Path, test: str, entries: str, options: str, code: int
+) -> None:
+    """They have keys in lin-kv. Elsewhere, a violation must be one with keys and without."""
+    assert vsync("check", run_folder(tmp_path / test / "1", entries), *options.split()) == code
+    assert ("PROCESS: KEY.function" in " ".join(vsync.out.split())) == (code == 1)
+
+
+def test_a_compressed_store_has_the_same_verdicts(vsync: CommandLine, tmp_path: Path) -> None:
+    """Only results.edn says that this counter may have a stale read."""
+    run_folder(tmp_path / "a" / "1", "0 add 5; 1 read 0; 1 read 5", "{:final-reads (5)}")
+    for path in [*filter(Path.is_file, tmp_path.rglob("*"))]:
+        path.with_name(f"{path.name}.gz").write_bytes(gzip.compress(path.read_bytes()))
+        path.unlink()
+    assert checked(vsync, tmp_path) == [("a/1/history.edn.gz", "holds")]
+
+
+@pytest.mark.parametrize("witness", ["history.txt", "jepsen.log", "history.json", "results.edn"])
+def test_another_file_of_the_run_shows_that_a_history_is_cut(vsync: CommandLine, tmp_path: Path, witness: str) -> None:
+    """The whole history is violated, and results.edn says so."""
+    results = "{:stats\n {:valid? true,\n  :count 3,\n  :by-f {}},\n :other {:count 9},\n :valid? false}"
+    run_folder(tmp_path, STALE, results)
+    written(tmp_path / "history.json", history_text(STALE, "json"))
+    assert "missing" not in check_jepsen(tmp_path).reason
+    for name in {"history.txt", "jepsen.log", "history.json", "results.edn"} - {witness}:
+        (tmp_path / name).unlink()
+    written(tmp_path / "test.jepsen", "")
+    written(tmp_path / "history.edn", history_text("0 write 1; 0 write 2; 1 invoke read"))
+    assert checked(vsync, tmp_path) == [("history.edn", "not judged")]
+    assert f"in {witness}; --allow cut-off" in vsync.json["files"][0]["reason"]
+    assert (allowed := check_jepsen(tmp_path, allow=["cut-off"]))
+    assert "something else" not in allowed.reason
+
+
+def test_a_final_read_that_is_cut_off_loses_no_element(tmp_path: Path) -> None:
+    """The read before it may be stale."""
+    run_folder(tmp_path, "0 broadcast 1; 1 read []; 1 read [1]")
+    written(tmp_path / "history.edn", history_text("0 broadcast 1; 1 read []"))
+    verdict = check_jepsen(tmp_path, allow=["cut-off"])
+    assert verdict.status == "undecided"
+    assert "4 of the 6 entries in history.txt" in verdict.reason
+
+
+@pytest.mark.parametrize(
+    ("form", "last", "ends_early", "status"),
+    [
+        ("log", 1, False, "undecided"),
+        ("log", 2, False, "violated"),
+        ("edn", 1, False, "violated"),
+        ("edn", 1, True, "undecided"),
+    ],
+)
+def test_a_guessed_counter_is_not_violated(tmp_path: Path, form: str, last: int, ends_early: bool, status: str) -> None:
+    """Maelstrom's counter allows the stale read. A whole history in EDN would have its marks."""
+    path = written(tmp_path / "history", history_text(f"0 add 1; 1 read 0; 1 read {last}", form))
+    assert check_jepsen(path, ends_early=ends_early).status == status
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("h.edn", "{:type :info, :process :nemesis, :f :kill, :value nil}\n"),
+        ("h.json", '{"type": "info", "process": "nemesis", "f": "kill"}\n'),
+        ("history.edn", ""),
+    ],
+)
+def test_a_history_without_clients_is_no_broken_trace(vsync: CommandLine, tmp_path: Path, name: str, text: str) -> None:
+    """The report says what it lacks."""
+    assert vsync("check", "--json", written(tmp_path / name, text)) == 2
+    assert vsync.json["files"][0]["reason"] == "the history has no operation that succeeded"
 
 
 @pytest.mark.parametrize(

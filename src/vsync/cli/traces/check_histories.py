@@ -24,7 +24,7 @@ from vsync.errors import InputError
 from vsync.testing.histories import History, Verdict
 from vsync.testing.histories.history import FORMAT
 from vsync.testing.histories.jepsen.checking import UNCHECKED, Request, report_jepsen
-from vsync.testing.histories.jepsen.workloads import workload_named
+from vsync.testing.histories.jepsen.workloads import WITH_KEYS, workload_named
 from vsync.testing.histories.linearizability import BUDGET, NAME
 from vsync.testing.histories.models import MODELS
 from vsync.testing.histories.report import Report, model_named, report_linearizability
@@ -85,6 +85,7 @@ def _request(arguments: argparse.Namespace) -> Request:
         raise InputError(f"--initial {arguments.initial} is not JSON: put text in double quotes") from None
     return Request(
         model=model,
+        expects_keys=arguments.model == WITH_KEYS,
         initial=initial,
         budget=arguments.budget or BUDGET,
         allow=arguments.allow or (),

@@ -15,7 +15,15 @@ from vsync.testing.histories.history import Operation
 from vsync.testing.histories.jepsen.operations import JepsenHistory, read_jepsen
 from vsync.testing.histories.jepsen.queues import as_dequeues
 from vsync.testing.histories.jepsen.setting import UNFINISHED, Setting
-from vsync.testing.histories.jepsen.workloads import Workload, named_functions, no_workload, recognize, workload_named
+from vsync.testing.histories.jepsen.workloads import (
+    WITH_KEYS,
+    Workload,
+    alternative_to,
+    named_functions,
+    no_workload,
+    recognize,
+    workload_named,
+)
 from vsync.testing.histories.linearizability import BUDGET, check_linearizable
 from vsync.testing.histories.report import MISFITS, Report, model_named, report_linearizability
 from vsync.testing.histories.verdict import Verdict
@@ -28,9 +36,13 @@ UNCHECKED: Final = "consistency"
 
 @attrs.frozen(kw_only=True)
 class Request:
-    """What the user has asked for. The attributes are the arguments of ``check_jepsen``."""
+    """What the user has asked for. The attributes are the arguments of ``check_jepsen``.
+
+    ``expects_keys`` says that the name which the user gave the model implies independent keys.
+    """
 
     model: str | None = None
+    expects_keys: bool = False
     initial: Any = None
     budget: int = BUDGET
     allow: Collection[str] = ()
@@ -70,7 +82,14 @@ def check_jepsen(
     if not files or not path.exists():
         raise InputError(f"there is no history at {path}")
     allowed = (allow,) if isinstance(allow, str) else tuple(allow)
-    request = Request(model=model, initial=initial, budget=budget, allow=allowed, ends_early=ends_early)
+    request = Request(
+        model=model,
+        expects_keys=model == WITH_KEYS,
+        initial=initial,
+        budget=budget,
+        allow=allowed,
+        ends_early=ends_early,
+    )
     problems: tuple[type[Exception], ...] = (InputError, *unreadable())
     verdicts = []
     for file in files:
@@ -90,7 +109,21 @@ def report_jepsen(path: Path, request: Request) -> Report:
     if path.is_dir():
         raise InputError(f"this run has none of {', '.join(HISTORY_NAMES)}, and vsync does not read binary histories")
     run = run_of(path)
-    history = read_jepsen(path, has_keys=run.has_keys)
+    expects_keys = request.expects_keys or run.test == WITH_KEYS
+    history = read_jepsen(path, run, expects_keys=expects_keys)
+    report = _report_with_notes(history, request, run)
+    if report.verdict.status == "violated" and history.may_have_keys:
+        # No read shows whether `write [0 1]` writes a pair, or 1 to the key 0. A violation must be one either way.
+        history = read_jepsen(path, run, expects_keys=True)
+        report = _report_with_notes(history, request, run)
+        note = "The values are taken as [key value]. No read shows that, but as plain values they are violated."
+        report = attrs.evolve(report, notes=[*report.notes, note])
+    if report.verdict and history.cut_off and CUT_OFF not in request.allow:
+        raise InputError(undecided_because({CUT_OFF: history.cut_off}))
+    return report
+
+
+def _report_with_notes(history: JepsenHistory, request: Request, run: Run) -> Report:
     history.is_finished &= not request.ends_early
     if not any(each.outcome == "ok" for each in history.lines):
         cause = "" if history.is_finished else f": {history.cut_off or UNFINISHED}"
@@ -103,17 +136,33 @@ def report_jepsen(path: Path, request: Request) -> Report:
         if from_zero.verdict:
             report = from_zero
             notes.append("The registers start at 0, not nil, since only that fits the verdict in results.edn.")
-    if report.verdict and history.cut_off and CUT_OFF not in request.allow:
-        raise InputError(undecided_because({CUT_OFF: history.cut_off}))
+    if report.verdict.status == "violated" and not request.model:
+        _require_known_workload(history, workload, request, run)
+    if any(each.key is not None for each in report.verdict.operations):
+        notes.insert(0, "Each operation is shown as PROCESS: KEY.function(argument) -> result.")
+    if workload.name == "pn-counter" and history.is_finished and not history.final:
+        notes.append("No read is marked :final?, so the last reads of the processes stand for the final ones.")
     if left_out := _unknown_functions(history, workload):
         notes.append(f"The operations with {named_functions(left_out)} were left out.")
-    if not history.is_finished and UNFINISHED not in report.verdict.reason:
+    if history.cut_off or (not history.is_finished and UNFINISHED not in report.verdict.reason):
         notes.append(f"Later operations may be missing, because {history.cut_off or UNFINISHED}.")
     if report.verdict.status == "violated":
         notes += _what_jepsen_accepts(history, workload, request, run)
-    elif report.verdict and run.is_valid is False:
+    elif report.verdict and run.is_valid is False and history.is_finished:
         notes.append("results.edn calls the run invalid: one of the test's checkers asks for something else.")
+    elif report.verdict and run.is_valid is False:
+        notes.append("results.edn calls the run invalid, perhaps because of the operations that are missing here.")
     return attrs.evolve(report, notes=notes, ends_early=not history.is_finished)
+
+
+def _require_known_workload(history: JepsenHistory, violated: Workload, request: Request, run: Run) -> None:
+    """A history that violates a guessed workload may be a correct run of another."""
+    other = alternative_to(violated, history, run)
+    if other and _report(history, other, request).verdict.status != "violated":
+        raise InputError(
+            f"the history violates the workload {violated.name}, but not {other.name}, and nothing says which of them "
+            "was run: choose one with --model"
+        )
 
 
 def _report(history: JepsenHistory, workload: Workload, request: Request) -> Report:

@@ -43,12 +43,12 @@ def check_final_sum(operations: Sequence[Operation], setting: Setting) -> Verdic
     """Check that each final read returns the acknowledged additions, plus any of those with an unknown outcome."""
     adds, reads = _adds(operations), _reads(operations)
     if setting.final:
-        reads = [each for each in reads if each in setting.final]
+        perhaps_final = surely_final = setting.final
     elif setting.is_finished:
-        unmarked = _unmarked_final(operations)
-        reads = [each for each in reads if each in unmarked]
+        perhaps_final, surely_final = _unmarked_final(operations)
     else:
         return setting.undecided(f"{UNFINISHED}, so it has no final reads")
+    reads = [each for each in reads if each in perhaps_final]
     if not reads:
         return setting.undecided("no final read succeeded")
     certain = _initial(setting) + sum(each.argument for each in adds if each.outcome == "ok")
@@ -63,8 +63,12 @@ def check_final_sum(operations: Sequence[Operation], setting: Setting) -> Verdic
     wrong = [each for each in reads if not any(low <= each.result <= high for low, high in possible)]
     if not wrong:
         return setting.holds()
-    reason = f"a final read returns {wrong[0].result}, but the additions allow only {_ranges(possible)}"
-    return setting.violated(reason + one_of(len(wrong), "such reads"), wrong[:1])
+    allowed = f"but the additions allow only {_ranges(possible)}"
+    if proofs := [each for each in wrong if each in surely_final]:
+        reason = f"a final read returns {proofs[0].result}, {allowed}"
+        return setting.violated(reason + one_of(len(proofs), "such reads"), proofs[:1])
+    reason = f"the last read of process {wrong[0].process} returns {wrong[0].result}, {allowed}"
+    return setting.undecided(f"{reason}; however, it need not be a final read: check a file that has the marks :final?")
 
 
 def check_unique(operations: Sequence[Operation], setting: Setting) -> Verdict:
@@ -103,11 +107,18 @@ def _require_integer(value: object, where: object) -> None:
         raise ValueError(f"a counter needs an integer in {where}")
 
 
-def _unmarked_final(operations: Sequence[Operation]) -> set[Operation]:
-    """Return the last operation of each process, if no addition starts later. A log does not print ``:final?``."""
-    last_add = max((each.invoked for each in operations if each.action == "add"), default=-1)
+def _unmarked_final(operations: Sequence[Operation]) -> tuple[set[Operation], set[Operation]]:
+    """Return the reads of a whole run that may be final, and those that must be. A log does not print ``:final?``.
+
+    A run waits for all other operations to end, and then does its final reads. So the operation that starts last is
+    one of them, and so is any that is still running then. The last read of another process may be one as well, or that
+    process made no final read, and this is an ordinary one that may be stale.
+    """
+    adds = [each for each in operations if each.action == "add"]
+    adds_end = max((each.invoked if each.outcome == "unknown" else each.completed for each in adds), default=-1)
     last_of_process = {each.process: each for each in operations}
-    return {each for each in last_of_process.values() if each.invoked > last_add}
+    possible = {each for each in last_of_process.values() if each.invoked > adds_end}
+    return possible, {each for each in possible if not each.precedes(operations[-1])}
 
 
 def _sum_before(amounts: Iterable[tuple[float, int]]) -> Callable[[float], int]:

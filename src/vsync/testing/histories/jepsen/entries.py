@@ -17,9 +17,10 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TextIO
 
+from vsync.errors import InputError
 from vsync.testing.histories.jepsen.edn import CutOff, Parser, keyword
 from vsync.testing.histories.values import shorten
-from vsync.traces.decoding import is_cut
+from vsync.traces.decoding import is_cut, unreadable
 from vsync.traces.files import LINE_BYTES_MAX, opened
 
 MISSING: Final = object()
@@ -35,6 +36,7 @@ _BETWEEN_OBJECTS: Final = re.compile(r"[\s,]*+")
 _OPERATION: Final = r"\d++\s++:(?:invoke|ok|fail|info)(?:\s|$)"
 _LOGGER: Final = r"jepsen\.(?:util|print)[ :-]+"
 _LOGGED_OPERATION: Final = re.compile(_LOGGER + _OPERATION)
+_BARE_OPERATION: Final = re.compile(rf"^ *+{_OPERATION}")
 _AFTER_LOGGER: Final = re.compile(rf"{_LOGGER}(?=\d)")
 _AFTER_ANY_PREFIX: Final = re.compile(rf"{_LOGGER}(?=\d)|(?<![\w.:])(?={_OPERATION})")
 _RUN_MARK: Final = re.compile(r"jepsen\.core[ :-]+(Running test|Run complete)")
@@ -42,7 +44,10 @@ _COLOR: Final = re.compile(r"\x1b\[[\d;]*m")
 
 
 class Entry(NamedTuple):
-    """The start or the end of an operation. The names have no colon, and an absent value is ``MISSING``."""
+    """The start or the end of an operation. The names have no colon, and an absent value is ``MISSING``.
+
+    ``is_final`` is None in a log, which does not print that mark.
+    """
 
     line: int
     process: str
@@ -51,7 +56,7 @@ class Entry(NamedTuple):
     value: Any
     key: Any = None
     time: Any = None
-    is_final: bool = False
+    is_final: bool | None = None
 
 
 class Unfinished(Exception):
@@ -77,6 +82,22 @@ def entries_in(path: Path) -> Iterator[Entry]:
             yield from _from_maps(_json_objects(blocks), _JSON_FIELDS)
         if is_cut(file.buffer):
             raise CutOff("the compressed data is cut off")
+
+
+def count_entries(path: Path) -> int:
+    """Return how many entries of clients a file of a run has, as far as it can be read."""
+    count = 0
+    problems: tuple[type[Exception], ...] = (CutOff, Unfinished, ValueError, InputError, *unreadable())
+    with contextlib.suppress(*problems):
+        if path.name.startswith(("history.txt", "jepsen.log")):
+            # Parsing the values of each copy would triple the time that reading a run takes.
+            operation = _LOGGED_OPERATION if path.name.startswith("jepsen.log") else _BARE_OPERATION
+            with _text_of(path) as file:
+                count = sum(1 for _, line in _lines(file) if operation.search(line))
+        if not count:
+            for _ in entries_in(path):
+                count += 1
+    return count
 
 
 def _as_latin_1(error: UnicodeError) -> tuple[str, int]:

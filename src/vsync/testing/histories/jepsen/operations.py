@@ -11,8 +11,9 @@ import attrs
 from vsync.errors import InputError
 from vsync.testing.histories.history import History, Operation
 from vsync.testing.histories.jepsen.edn import CutOff
-from vsync.testing.histories.jepsen.entries import MISSING, Entry, Unfinished, entries_in
+from vsync.testing.histories.jepsen.entries import MISSING, Entry, Unfinished, count_entries, entries_in
 from vsync.testing.histories.values import hashable, shorten
+from vsync.traces.jepsen_store import Run
 
 _WITH_RESULT: Final = frozenset({"read", "get", "dequeue", "drain", "generate"})
 _WITH_ARGUMENT: Final = frozenset({"write", "cas", "put", "append", "enqueue", "add", "broadcast"})
@@ -27,31 +28,59 @@ class JepsenHistory:
     Attributes:
         lines: The line at which each operation starts, in the order of the starts.
         final: The operations that are marked with ``:final?``.
-        cut_off: A phrase that names the last line, if that is cut off.
+        shows_final: Whether the format of the file would show that mark.
+        may_have_keys: Whether the values were taken as they are, although each of them could be ``[key value]``.
+        entries: How many entries of clients the file has.
+        cut_off: A phrase that says how the history is known to have lost its end, if it is.
         is_finished: False if the history is cut off, or is the log of a run that was aborted or is still going on.
     """
 
     lines: dict[Operation, int] = attrs.field(factory=dict)
     final: set[Operation] = attrs.field(factory=set)
+    shows_final: bool = False
+    may_have_keys: bool = False
+    entries: int = 0
     cut_off: str = ""
     is_finished: bool = True
 
 
-def read_jepsen(path: Path, *, has_keys: bool = False) -> JepsenHistory:
-    """Read a history in any of Jepsen's formats. ``has_keys`` says that the test is known to have independent keys.
+def read_jepsen(path: Path, run: Run | None = None, *, expects_keys: bool = False) -> JepsenHistory:
+    """Read a history in any of Jepsen's formats.
+
+    Args:
+        path: The file.
+        run: What the files beside it say.
+        expects_keys: Whether to take the values as ``[key value]`` if all of them have that form.
 
     Raises:
         InputError: The file is no such history.
     """
+    run = run or Run()
     try:
         history = _paired(path)
-        if has_keys or any(map(_shows_a_key, history.lines)):
+        fits_keys = all(map(_could_have_a_key, history.lines))
+        if run.has_keys or any(map(_shows_a_key, history.lines)) or (expects_keys and fits_keys):
             _split_keys(history)
+        else:
+            history.may_have_keys = fits_keys
     except ValueError as error:
         raise InputError(f"{path}: cannot read this as a history of Jepsen: {error}") from None
     for operation in history.lines:
         _keep_what_counts(operation)
+    if not history.cut_off and (loss := _loss_shown_by(run, history)):
+        history.cut_off, history.is_finished = loss, False
     return history
+
+
+def _loss_shown_by(run: Run, history: JepsenHistory) -> str:
+    """A file that is cut at the end of a line looks whole. Return a phrase if another file of its run has more."""
+    for copy in run.copies:
+        if (entries := count_entries(copy)) > history.entries:
+            return f"the history is cut off: it has {history.entries:,} of the {entries:,} entries in {copy.name}"
+    completions = history.entries - len(history.lines)
+    if run.completions > completions:
+        return f"the history is cut off: it ends {completions:,} of the {run.completions:,} operations in results.edn"
+    return ""
 
 
 def _paired(path: Path) -> JepsenHistory:
@@ -62,6 +91,7 @@ def _paired(path: Path) -> JepsenHistory:
         for position, entry in enumerate(entries_in(path)):
             if entry.type not in ("invoke", "ok", "fail", "info"):
                 raise ValueError(f"line {entry.line}: the type {shorten(entry.type)} is none of invoke, ok, fail, info")
+            history.entries, history.shows_final = position + 1, entry.is_final is not None
             operation = running.pop(entry.process, None)
             if entry.type == "invoke" and not operation:
                 operation = running[entry.process] = _begin(entry, position, owner)
@@ -122,6 +152,18 @@ def _shows_a_key(operation: Operation) -> bool:
     """Jepsen prints a key with its value like any vector. Only a function without an argument gives it away."""
     is_bare = operation.action in _WITH_RESULT or operation.action in _WITH_NEITHER
     return is_bare and _is_pair(operation.argument) and operation.argument[1] is None
+
+
+def _could_have_a_key(operation: Operation) -> bool:
+    if operation.action not in _KNOWN:
+        return True
+    if operation.key is not None or not _is_pair(operation.argument):
+        return False
+    if operation.action == "cas" and not _is_pair(operation.argument[1]):  # it is [old new], not [key [old new]]
+        return False
+    if operation.result is None:
+        return operation.outcome != "ok" or operation.action not in _WITH_RESULT
+    return _is_pair(operation.result) and hashable(operation.result[0]) == hashable(operation.argument[0])
 
 
 def _is_pair(value: Any) -> bool:

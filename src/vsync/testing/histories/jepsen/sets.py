@@ -66,7 +66,8 @@ def check_visible_at_once(operations: Sequence[Operation], setting: Setting) -> 
         never_missed -= missed
         for element in missed:
             # Without times, the difference is NaN, and only the order counts.
-            is_negligible = read is not reads[-1] and read.start - known[element].end < _STALE_SECONDS_MIN
+            is_last = setting.is_finished and read is reads[-1]
+            is_negligible = not is_last and read.start - known[element].end < _STALE_SECONDS_MIN
             if known[element].precedes(read) and not is_negligible:
                 stale.append((element, read))
     if not stale:

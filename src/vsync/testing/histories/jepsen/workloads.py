@@ -134,6 +134,8 @@ _OF_MAELSTROM: Final = {
     "pn-counter": "pn-counter",
 }
 """Maelstrom names the folder of a test after its workload."""
+WITH_KEYS: Final = "lin-kv"
+"""The name that also says that the values are ``[key value]``."""
 _OTHER_NAMES: Final = {"cas-register": "register", "mutex": "lock", **_OF_MAELSTROM}
 """The names that Knossos and Maelstrom have for the same workloads."""
 
@@ -153,11 +155,8 @@ def recognize(history: JepsenHistory, run: Run) -> Workload:
     """
     operations = [*history.lines]
     candidates = _candidates(operations)
-    if _OF_MAELSTROM.get(run.test) in candidates:
-        return WORKLOADS[_OF_MAELSTROM[run.test]]
-    for each in _ALL:
-        if each.name in candidates and each.result_key in run.result_keys:
-            return each
+    if named := _named_by(run, candidates):
+        return named
     # The files do not tell, so go by how such tests end.
     if candidates[0] == "counter" and history.final:
         return WORKLOADS["pn-counter"]
@@ -165,6 +164,22 @@ def recognize(history: JepsenHistory, run: Run) -> Workload:
     if candidates[:2] == ("set-full", "set") and is_read_once:
         return WORKLOADS["set"]
     return WORKLOADS[candidates[0]]
+
+
+def alternative_to(workload: Workload, history: JepsenHistory, run: Run) -> Workload | None:
+    """Return the workload that the history may have just as well as the recognized one, if there is any.
+
+    Only the marks of its final reads tell Maelstrom's counter from Jepsen's. A log lacks them, as does half a run.
+    """
+    if workload.name != "counter" or _named_by(run, ("counter",)) or (history.shows_final and history.is_finished):
+        return None
+    return WORKLOADS["pn-counter"]
+
+
+def _named_by(run: Run, candidates: Collection[str]) -> Workload | None:
+    if _OF_MAELSTROM.get(run.test) in candidates:
+        return WORKLOADS[_OF_MAELSTROM[run.test]]
+    return next((each for each in _ALL if each.name in candidates and each.result_key in run.result_keys), None)
 
 
 def _candidates(operations: Sequence[Operation]) -> tuple[str, ...]:
