@@ -146,6 +146,19 @@ def test_incomplete_input_is_undecided(vsync, logs, lose, cause) -> None:
     assert vsync("replay", logs / "site-1.1.recording") == 0
 
 
+@pytest.mark.parametrize("size", [0, 20, 120])
+def test_a_recording_that_is_cut_off_in_its_header_can_be_allowed(vsync, logs, size) -> None:
+    """It names no site, so that site also lacks a log. Alone, it has nothing to replay."""
+    path, trace = logs / "site-2.1.recording", logs / "run.jsonl"
+    path.write_bytes(path.read_bytes()[:size])
+    allowed = "--allow", "cut-off", "--allow", "missing-logs"
+    assert vsync("replay", logs, "--allow", "missing-logs") == 2
+    assert vsync("replay", logs, *allowed, "-o", trace) == 0
+    assert vsync("check", trace, "--allow", "missing-logs") == 2
+    assert vsync("check", trace, *allowed) == 0
+    assert vsync("replay", path, *allowed) == 2
+
+
 def test_a_trace_that_is_cut_off_is_undecided(vsync, tmp_path) -> None:
     """Allowing another cause does not change that."""
     trace = tmp_path / "run.jsonl"

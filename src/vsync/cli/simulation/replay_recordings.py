@@ -24,7 +24,7 @@ from vsync.errors import InputError
 from vsync.node.site.recording_format import SUFFIX, is_recording
 from vsync.node.site.replay import ClusterReplay, Replayed
 from vsync.sim.replaying.replay import describe_error
-from vsync.traces.ends import EarlyEnd, end_mark, listing
+from vsync.traces.ends import end_mark, listing
 from vsync.traces.format import PROMISED, STANDARD_STREAM, Header
 from vsync.traces.writer import encoded, header_fields, whole_file
 from vsync.version import __version__
@@ -121,7 +121,7 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_f
             raise InputError(walk.target.why_not_found())
         write(gaps := walk.gaps())
         write_page(gaps)
-    ends = _early_ends(replay)
+    ends = replay.early_ends()
     unused = lost_events(ends)
     if paths != [Path(arguments.file)]:  # one file is replayed alone on purpose
         unused |= missing_logs([f"site {site}" for site in replay.missing])
@@ -140,10 +140,6 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_f
     return Outcome(exit=Exit.HOLDS, fields=fields)
 
 
-def _early_ends(replay: ClusterReplay) -> list[EarlyEnd]:
-    return [end for site in replay.sites if (end := site.early_end())]
-
-
 def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal) -> None:
     sites = {(each.start.system, each.start.site) for each in walk.replay.sites}
     done = f"{counted(walk.inputs, 'input')} of {counted(len(sites), 'site')} repeated, with the recorded effects"
@@ -152,7 +148,7 @@ def _show_success(walk: _Walk, arguments: argparse.Namespace, terminal: Terminal
     terminal.show(Text(f"{arguments.file}{' and the others' if arguments.program else ''}: {done}.", "green"))
     if not (arguments.step or arguments.until):
         terminal.show(*map(Text, walk.spans.lines()))
-    if note := ending_early(_early_ends(walk.replay)):
+    if note := ending_early(walk.replay.early_ends()):
         terminal.show(Text(note, "yellow"))
     if not (arguments.bodies or arguments.output or arguments.page):
         replay = ("vsync", "replay", arguments.file, *arguments.program)
@@ -219,7 +215,7 @@ def _trace(file: str | Path | None, replay: ClusterReplay, is_whole: bool) -> It
             run=min(replay.runs),
             promises=PROMISED,
             incomplete=None if is_whole else True,
-            configuration=listing(_early_ends(replay)),  # which are known only now
+            configuration=listing(replay.early_ends()),  # which are known only now
             marks_end=True,
         )
         body.seek(0)

@@ -184,7 +184,7 @@ def _frames(path: Path) -> Iterator[bytes]:
             file = decompressed(plain, str(path), may_be_cut=True)
             if (first := file.readline(len(FIRST_LINE))) != FIRST_LINE:
                 if FIRST_LINE.startswith(first):
-                    raise CutOff(f"{path} is cut off in its first line: leave it out")
+                    raise CutOff(f"{path} is cut off in its first line")
                 advice = "use the release that wrote it, and " if first.startswith(MAGIC) else ""
                 raise InputError(
                     f"{path} is not a recording of version {VERSION}: {advice}copy it unchanged, as binary"

@@ -193,11 +193,19 @@ class ClusterReplay:
     The recordings may be of several ``runs``, such as the starts of a cluster. Those are replayed one after the other.
 
     Raises:
-        InputError: A file is no valid recording, or two are of the same site.
+        InputError: A file is no valid recording, all are cut off in their headers, or two are of the same site.
     """
 
     def __init__(self, paths: Iterable[Path], *, with_events: bool = False, with_actions: bool = False) -> None:
-        self.sites = [SiteReplay(path, with_actions=with_actions) for path in paths]
+        self.sites: list[SiteReplay] = []
+        self._headless: list[EarlyEnd] = []  # the files that stop before they name their site
+        for path in paths:
+            try:
+                self.sites.append(SiteReplay(path, with_actions=with_actions))
+            except CutOff as problem:
+                self._headless.append(EarlyEnd(log=str(path), processes=(), lost=str(problem)))
+        if self._headless and not self.sites:
+            raise CutOff(f"{self._headless[0].lost}, so there is nothing to replay")
         self.missing: set[Address] = set()  # sites that sent datagrams, and have no recording
         self._with_lines = with_events or with_actions
         self._by_name: dict[tuple[str, Address, int], SiteReplay] = {}
@@ -216,6 +224,10 @@ class ClusterReplay:
                 yield replayed
                 if not replayed.is_as_recorded:
                     return
+
+    def early_ends(self) -> list[EarlyEnd]:
+        """Return how the recordings fall short, as far as they have been replayed."""
+        return [*self._headless, *(end for site in self.sites if (end := site.early_end()))]
 
     def is_restart(self, site: SiteReplay) -> bool:
         """Return whether the run also has an earlier incarnation of a site's node."""
