@@ -12,6 +12,7 @@ The result also has the conflicts at the end of the events (`vsync.check.survivo
 Spec: VSProperties, VSGroups, Survivors. Paper: 2.4.
 """
 
+import contextlib
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -38,10 +39,10 @@ from vsync.check.results import (
 )
 from vsync.check.survivors.observed import conflicts_after
 from vsync.errors import InputError
-from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,
     KINDS,
+    AnotherTrace,
     Event,
     Moved,
     ServiceEvent,
@@ -74,10 +75,11 @@ def check_file(
     allow: Iterable[str] = (),
     require: Iterable[str] = (),
 ) -> CheckResult:
-    """Checks a trace file against the guarantees, as `vsync check` does.
+    """Checks a trace file, or a folder of them, against the guarantees, as `vsync check` does.
 
     Args:
-        path: The file, which may be compressed; `"-"` is standard input.
+        path: A file, which may be compressed; a folder; a pattern with `*`; or `"-"` for standard input. The logs of
+            one run are checked together. For the histories of Jepsen, use `vsync.testing.check_jepsen`.
         guarantees: The names of the only guarantees to check. `"module:function"` names a custom one.
         profile: A profile to use instead of the header's: `primary`, `partitionable`, `same-view` or `fifo`.
         without: The names of guarantees to leave out.
@@ -88,12 +90,15 @@ def check_file(
         require: The names of guarantees that must be checked for the trace to hold.
 
     Returns:
-        The result. A violation does not raise. `holds` is true exactly if the command would exit with 0.
+        The result. A violation does not raise. `holds` is true exactly if the command would exit with 0. Of
+        several traces, it is the result for the first that is violated, or else for the first that does not hold, or
+        else for the first. Its first note then names that trace.
 
     Raises:
-        InputError: If the file is not a valid trace, or a guarantee, a cause or the profile is unknown.
+        InputError: If a file is not a valid trace, or a guarantee, a cause or the profile is unknown.
     """
     from vsync.check.file_check import FileCheck
+    from vsync.check.many_files import check_all, open_files
     from vsync.traces.jepsen_store import is_of_jepsen
 
     if is_of_jepsen(Path(path)):
@@ -108,8 +113,11 @@ def check_file(
         ends_early=ends_early,
         allowed=_names(allow),
     )
-    with rereadable(path) as file:
-        return FileCheck(file, options).check_result
+    with open_files([str(path)]) as files:
+        if len(files) == 1 and not Path(path).is_dir():
+            with contextlib.suppress(AnotherTrace):
+                return FileCheck(files[0][1], options).check_result
+        return check_all(str(path), files, options)
 
 
 def _names(given: Iterable[str]) -> tuple[str, ...]:

@@ -53,7 +53,7 @@ from vsync.check.results import (
     only_unless,
     unbroken,
 )
-from vsync.check.unused import ending_early, unused_input
+from vsync.check.unused import ending_early, starting_late, unused_input
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd, end_of, listed_ends
@@ -69,6 +69,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.groups import AboutMessage, MessageKey, key_of
 from vsync.traces.record import Record, causally_sorted, record_of
+from vsync.traces.rotated import late_starts
 from vsync.traces.view_numbers import number_views
 
 UNFILTERED_MAX = 2_000
@@ -141,6 +142,9 @@ class FileCheck:
             notes.insert(0, "The logs are said to end early, so later events may be missing.")
         elif note := ending_early(self.ends):
             notes.insert(0, note)
+        starts = late_starts(header, Path(self.path).name)
+        if note := starting_late(starts):
+            notes.append(note)
         if failure := failure_of(header):
             notes.append(f"The application has failed in this run: {failure.error}.")
         result = attrs.evolve(
@@ -153,7 +157,7 @@ class FileCheck:
             unknown=dict(reader.unknown),
             profile=plan.profile,
             notes=tuple(notes),
-            unused=unused_input(reader, compact, self.ends),
+            unused=unused_input(reader, compact, self.ends, starts),
             allowed=self.options.allowed,
             required=self.options.promises,
             ends_early=tuple(dict.fromkeys(end.log or Path(self.path).name for end in self.ends)),

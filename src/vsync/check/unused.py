@@ -8,7 +8,7 @@ from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import Installed, TraceReader
 from vsync.traces.joined import release_numbers
-from vsync.traces.rotated import WITH_GAPS, is_rotated
+from vsync.traces.rotated import WITH_GAPS, LateStart, is_rotated
 from vsync.version import __version__
 
 CUT_OFF: Final = "cut-off"
@@ -19,9 +19,11 @@ CAUSES: Final = (CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
 NAMED_MAX: Final = 3
 
 
-def unused_input(reader: TraceReader, compact: CompactTrace, ends: Sequence[EarlyEnd]) -> dict[str, str]:
+def unused_input(
+    reader: TraceReader, compact: CompactTrace, ends: Sequence[EarlyEnd], starts: Sequence[LateStart]
+) -> dict[str, str]:
     """Returns a phrase for each cause that applies to a trace. Logs that the header calls incomplete do not count."""
-    header, found = reader.header, lost_events(ends)
+    header, found = reader.header, lost_events(ends, starts)
     # A node may be killed after others have installed a view with its process, and before that has its first event.
     absent = {name for name in members_without_log(compact) if not any(end.would_have(name) for end in ends)}
     if header.incomplete is not True:
@@ -34,9 +36,12 @@ def unused_input(reader: TraceReader, compact: CompactTrace, ends: Sequence[Earl
     return found | unknown_events(reader)
 
 
-def lost_events(ends: Iterable[EarlyEnd]) -> dict[str, str]:
+def lost_events(ends: Iterable[EarlyEnd], starts: Iterable[LateStart] = ()) -> dict[str, str]:
     """Returns the cause for the logs that are known to have lost events, if there are any."""
     phrases = [end.lost for end in ends if end.lost]
+    phrases += [
+        f"the parts before {start.file} are missing, and its node removes none" for start in starts if start.is_lost
+    ]
     if len(phrases) > NAMED_MAX:
         phrases[NAMED_MAX:] = [f"and so on, in {len(phrases)} logs"]
     return {CUT_OFF: "; ".join(phrases)} if phrases else {}
@@ -49,6 +54,12 @@ def ending_early(ends: Iterable[EarlyEnd]) -> str:
         return ""
     verb = "has" if len(names) == 1 else "have"
     return f"{_some(names)} {verb} no end mark, as after a kill or a copy, so later events may be missing."
+
+
+def starting_late(starts: Iterable[LateStart]) -> str:
+    """Returns a note on the logs whose first parts their nodes may have removed, or "" if there are none."""
+    names = {start.file for start in starts if not start.is_lost}
+    return f"The parts before {_some(names)} are missing, as after rotation has removed them." if names else ""
 
 
 def unexcused(unused: Mapping[str, str], allowed: Iterable[str] | None) -> dict[str, str]:

@@ -15,12 +15,23 @@ from pathlib import Path
 from typing import Any, BinaryIO, Final
 
 import attrs
+import msgspec
 from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.traces.ends import EarlyEnd, end_mark, end_of, listed_ends, listing
 from vsync.traces.format import FORMAT, GAP, NEXT_PART, Crashed, Header, NoHeader, ServiceEvent, TraceReader, open_trace
-from vsync.traces.rotated import RESTATED, WITH_GAPS, Continuity, in_order, is_rotated, part_of
+from vsync.traces.rotated import (
+    LATE_STARTS,
+    RESTATED,
+    WITH_GAPS,
+    Continuity,
+    LateStart,
+    in_order,
+    is_rotated,
+    late_starts,
+    part_of,
+)
 from vsync.traces.writer import encoded, header_fields
 
 JOINED: Final = "logs joined"
@@ -96,6 +107,7 @@ class _Joiner:
         self._continuity = Continuity()
         self._logs: dict[tuple[str | None, str] | int, _Log] = {}  # by run and name if rotated, else by number
         self._declared_and_empty = 0
+        self._late_starts: list[LateStart] = []
 
     def add(self, name: str, reader: TraceReader) -> None:
         """Copies a file. It may contain several logs, each with its header."""
@@ -127,11 +139,15 @@ class _Joiner:
         configuration = listing(ends)
         if self._declared_and_empty:
             configuration[ENDING_EARLY] = self._declared_and_empty
+        if self._late_starts:
+            configuration[LATE_STARTS] = msgspec.to_builtins(self._late_starts)
         return _common(self._headers, self._continuity.with_gaps(), configuration)
 
     def _begin(self, name: str, header: Header, line: int) -> _Log:
         """Begins a log, or a further part of one, whose header stands on this line of the trace."""
         part = part_of(header)
+        if part and (header.run, part.log) not in self._logs:
+            self._late_starts += late_starts(header, name)
         log = self._logs.setdefault((header.run, part.log) if part else len(self._headers), _Log())
         self._headers.append(header)
         self.ends += listed_ends(header, name)

@@ -6,6 +6,7 @@ If no earlier part is, only the views are kept: the header says that the beginni
 
 Every part is declared `incomplete`, because rotation removes the oldest ones. But a log that has its parts from the
 first on has no gap. A missing later part shows in the end mark of the one before it (`vsync.traces.ends`).
+A missing first part is known to be lost only if the header says that the node removes none.
 """
 
 from collections.abc import Sequence
@@ -23,13 +24,36 @@ RESTATED: Final = "restated"
 """The field that marks a restated line."""
 WITH_GAPS: Final = "logs with gaps"
 """In the configuration of a trace that is joined from parts: the processes whose logs may lack more than their end."""
+LATE_STARTS: Final = "late starts"
+"""In the configuration of a trace that is joined from parts: a `LateStart` for each log that lacks its first part."""
 
 
 class Part(msgspec.Struct, frozen=True):
-    """The name of a log, and the number of one of its parts."""
+    """The name of a log, and the number of one of its parts. `keeps_all` says that the node removes no old parts."""
 
     log: str
     part: int
+    keeps_all: bool = False
+
+
+class LateStart(msgspec.Struct, frozen=True):
+    """The first `file` that is left of a rotated log. `is_lost` says that its node did not remove the earlier ones."""
+
+    file: str
+    is_lost: bool
+
+
+def late_starts(header: Header, name: str) -> tuple[LateStart, ...]:
+    """Returns the logs of the trace `name` that lack their first part. Raises InputError if the header is malformed."""
+    if LATE_STARTS in header.configuration:
+        try:
+            return msgspec.convert(header.configuration[LATE_STARTS], tuple[LateStart, ...])
+        except msgspec.ValidationError as problem:
+            raise InputError(
+                f'{name}: "{LATE_STARTS}" in the header is invalid ({problem}): merge the logs again'
+            ) from None
+    part = part_of(header)
+    return (LateStart(name, part.keeps_all),) if part and part.part > 1 else ()
 
 
 def is_rotated(header: Header) -> bool:

@@ -146,6 +146,20 @@ def test_only_a_log_that_lacks_a_part_is_called_incomplete(tmp_path):
         assert notes(*without)[0] == "The log of 1.1.1 is missing or incomplete."
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("keeps_all", [True, False])
+def test_a_missing_first_part_is_named(parts, tmp_path, keeps_all):
+    """It is known to be lost if the node removes none."""
+    for path in parts:
+        if path.name != "3.jsonl":
+            text = path.read_text()
+            (tmp_path / path.name).write_text(text if keeps_all else text.replace('"keeps_all":true,', ""))
+    result = check_file(tmp_path)
+    assert result.holds != keeps_all, result.verdict
+    assert f"parts before {tmp_path / '3.part2.jsonl'} are missing" in " ".join([result.verdict, *result.notes])
+    assert check_file(tmp_path, allow=["cut-off"]).holds
+
+
 def test_a_trace_that_has_not_been_rotated_yet_is_not_called_incomplete(tmp_path):
     """Its only part is the first."""
 

@@ -44,6 +44,40 @@ def test_holds_means_exit_code_0(vsync, logs, more, options, code) -> None:
     assert result.verdict in " ".join(vsync.out.split())
 
 
+@pytest.mark.parametrize(
+    ("traces", "code", "verdict"),
+    [
+        (["p 1:p", "q 1:q"], 0, "holds"),
+        (["p 1:p", "q 1:qr"], 2, "undecided"),
+        (["p 1:p", "q 1:q !a a a"], 1, "violated"),
+        (["p 1:pr", "q 1:q !a a a"], 2, "violated"),
+    ],
+)
+def test_several_traces_hold_if_each_does(vsync, traces, code, verdict) -> None:
+    """They may be in a folder, match a pattern, or be in one file."""
+    texts = [Path(trace(logs)).read_text() for logs in traces]
+    Path("all.jsonl").write_text("".join(texts))
+    Path("runs").mkdir()
+    for number, text in enumerate(texts):
+        Path(f"runs/{number}.jsonl").write_text(text)
+    for name in "runs", "runs/*.jsonl", "all.jsonl":
+        assert vsync("check", name) == code
+        assert (result := check_file(name)).verdict.startswith(verdict)
+        assert result.notes[0].startswith("Of 2 traces")
+
+
+def test_the_logs_in_a_folder_are_checked_as_one_run() -> None:
+    """A file that the command calls invalid is an error, also if it is only misnamed."""
+    Path("run").mkdir()
+    for name, logs in ("p", "p 1:pq !a a"), ("q", "q 1:pq a"):
+        Path(trace(logs)).rename(f"run/{name}.jsonl")
+    assert check_file("run").holds
+    assert not check_file("run/p.jsonl").holds
+    Path(trace("r 1:r")).rename("run/r.txt")
+    with pytest.raises(InputError, match=r"r\.txt: its name"):
+        check_file("run")
+
+
 def test_an_unknown_cause_is_refused() -> None:
     """It would silently allow nothing."""
     with pytest.raises(InputError, match="unknown cause 'gap'"):

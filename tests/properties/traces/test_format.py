@@ -200,7 +200,7 @@ def test_a_path_that_is_no_trace_is_refused(tmp_path: Path) -> None:
     """A missing file and a directory are refused without a traceback."""
     with pytest.raises(InputError, match="no such file"):
         check_file(tmp_path / "missing.jsonl")
-    with pytest.raises(InputError, match="is a directory"):
+    with pytest.raises(InputError, match=r"no traces .* in this directory"):
         check_file(tmp_path)
     (tmp_path / "empty.jsonl").touch()
     with pytest.raises(InputError, match="the file is empty"):

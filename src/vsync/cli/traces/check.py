@@ -28,11 +28,7 @@ Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
 
 import argparse
-import contextlib
-import glob
 import itertools
-import os
-import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -40,29 +36,33 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.file_check import FileCheck
+from vsync.check.many_files import (
+    CheckedTrace,
+    check_merged,
+    check_separately,
+    open_files,
+    skipped_traces,
+    with_runs_merged,
+)
 from vsync.check.profiles import CheckOptions
 from vsync.check.summary import summary_of
 from vsync.check.unused import CAUSES
 from vsync.check.wording import listed
-from vsync.cli.layout import counted
 from vsync.cli.options import add_check_options, check_options, positive, refuse_alone, refuse_beside
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.check_report import guarantees_table, report_many, report_one, views_table
 from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.junit import junit
-from vsync.cli.traces.unused import add_allow, processes_of
+from vsync.cli.traces.unused import add_allow
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
 from vsync.modelcheck.validation.parts import parts_of, whole_of
-from vsync.traces.concatenated import parted
-from vsync.traces.files import is_file_or_broken_link, is_misnamed_trace, is_trace, opened, rereadable
-from vsync.traces.format import STANDARD_STREAM, AnotherTrace, NoHeader, open_trace
-from vsync.traces.jepsen_store import histories_in, is_of_jepsen
-from vsync.traces.joined import JOINED, join
-from vsync.traces.rotated import part_of
-from vsync.traces.writer import whole_file, write_whole
+from vsync.traces.files import opened
+from vsync.traces.format import open_trace
+from vsync.traces.jepsen_store import is_of_jepsen
+from vsync.traces.joined import JOINED
+from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
@@ -123,22 +123,23 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
         if given := [option for option in TRACE_OPTIONS if getattr(arguments, option.removeprefix("--"))]:
             raise InputError(f"{given[0]} applies only to traces, and Jepsen writes client histories")
-        with _open_files(arguments.file, of_histories=True) as files:
+        with open_files(arguments.file, of_histories=True) as files:
             return check_histories(files, arguments, terminal)
     refuse_alone(arguments, "--model", ("--initial", "--budget"), why="it applies only to client histories")
-    with _open_files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as directory:
+    with open_files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as directory:
         scratch = Path(directory)
         traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
         if arguments.junit and arguments.junit.resolve() in map(Path.resolve, traces):
             raise InputError(f"{arguments.junit}: the JUnit report would overwrite a trace. Choose another file.")
         runs = []
         if arguments.merge:
-            results = [_check_merged(files, options, scratch, arguments.output)]
+            checked = [check_merged(files, options, scratch, arguments.output)]
         else:
-            results = _check_separately(files, options, scratch, terminal)
-            runs = _logs_by_run(results)
-            results = _with_runs_merged(results, options, scratch)
-        results += _skipped_traces(arguments.file, traces)
+            checked = _check_with_progress(files, options, scratch, terminal)
+            runs = _logs_by_run(checked)
+            checked = with_runs_merged(checked, options, scratch)
+        checked += skipped_traces(arguments.file, traces)
+        results = [FileResult(**attrs.asdict(each, recurse=False)) for each in checked]
         if arguments.spec:
             results = [
                 _prepare_for_tlc(each, arguments.prefix, scratch / f"part-{index}.jsonl") if each.check_result else each
@@ -183,7 +184,7 @@ def _merge_advice(results: Sequence[FileResult], runs: Sequence[Sequence[str]]) 
         yield Text("Each file has one process. If they are logs of one run, --merge checks them as one trace.")
 
 
-def _logs_by_run(results: Sequence[FileResult]) -> list[list[str]]:
+def _logs_by_run(results: Sequence[CheckedTrace]) -> list[list[str]]:
     """Return the files whose headers name the same run, for each run that has several."""
     runs: dict[str, list[str]] = {}
     for each in results:
@@ -192,170 +193,14 @@ def _logs_by_run(results: Sequence[FileResult]) -> list[list[str]]:
     return [logs for logs in runs.values() if len(logs) > 1]
 
 
-# ------------------------------------------------------------------------------------------------- files
-
-
-@contextlib.contextmanager
-def _open_files(words: Sequence[str], *, of_histories: bool = False) -> Iterator[list[tuple[str, Path]]]:
-    """Yield the name and path of each file. Pipes are copied to temporary files, so that they can be read twice."""
-    with contextlib.ExitStack() as stack:
-        files: dict[str, Path] = {}
-        for word in words:
-            if word == STANDARD_STREAM:
-                files["standard input"] = stack.enter_context(rereadable(word))
-                continue
-            for path in _expand(word, of_histories):
-                files[str(path)] = stack.enter_context(rereadable(path))
-        yield list(files.items())
-
-
-def _expand(word: str, of_histories: bool) -> list[Path]:
-    """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
-    path = Path(word)
-    if path.is_dir() and of_histories:
-        found = histories_in(path)
-        problem = "there are no files in this directory"
-    elif path.is_dir():
-        found = sorted(filter(is_trace, path.rglob("*")))
-        problem = "there are no traces (.jsonl) in this directory"
-        if any(path.rglob("*.recording*")):
-            problem += ". For its recordings, `vsync replay -o FILE` writes one"
-        else:
-            problem += ": convert raw logs with `vsync import`"
-    elif not path.exists() and glob.has_magic(word):
-        found = _matching(word)
-        problem = "no file matches this pattern"
-    else:
-        return [path]
-    if not found:
-        raise InputError(f"{word}: {problem}")
-    return found
-
-
-def _matching(pattern: str) -> list[Path]:
-    return sorted(filter(is_file_or_broken_link, map(Path, glob.glob(pattern, recursive=True))))
-
-
-def _skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[FileResult]:
-    """Yield an error for each trace in these directories that was left out because of its name."""
-    error = "its name does not end in .jsonl: rename it, or name the files instead of their directory"
-    for path in sorted({path for word in filter(os.path.isdir, words) for path in Path(word).rglob("*")}):
-        if is_misnamed_trace(path) and path.resolve() not in map(Path.resolve, used):
-            yield FileResult(file=str(path), path=path, error=error)
-
-
-# ---------------------------------------------------------------------------------------------- checking
-
-
-def _check_separately(
+def _check_with_progress(
     files: Sequence[tuple[str, Path]], options: CheckOptions, scratch: Path, terminal: Terminal
-) -> list[FileResult]:
-    """Check each trace in the files. The result for an unusable file holds the error."""
-    results: list[FileResult] = []
-    with contextlib.ExitStack() as stack:
-        meter = (
-            stack.enter_context(terminal.progress("files", len(files))) if len(files) >= PROGRESS_FILES_MIN else None
-        )
-        for name, path in files:
-            try:
-                results.append(_check_one(name, path, options, keep_events=len(files) == 1))
-            except AnotherTrace:
-                (folder := scratch / str(len(results))).mkdir()
-                results += [
-                    _check_one(f"{name} (from line {line})", part, options) for line, part in parted(path, folder)
-                ]
-            if meter:
-                meter.advance()
-    return results
-
-
-def _with_runs_merged(results: list[FileResult], options: CheckOptions, scratch: Path) -> list[FileResult]:
-    """Replace the results for the logs of one run by the result for all of them together."""
-    headless = [each for each in results if each.lacks_header and each.is_file]
-    candidates: dict[str | None, list[FileResult]] = {}
-    for each in results:
-        if each.check_result is not None and each.is_file:
-            candidates.setdefault(each.check_result.run, []).append(each)
-    for name, alike in candidates.items():
-        runs = [*_runs_among(alike, is_named=bool(name))]
-        if name and len(alike) == 1:
-            runs = [alike]
-        for whole in runs:
-            # A file that is cut off in its header names no run, but may be the log that the others refer to.
-            folders = {Path(each.path).parent for each in whole}
-            logs = [*whole, *(each for each in headless if Path(each.path).parent in folders)]
-            if len(logs) == 1:
-                continue
-            files = {each.file: Path(each.path) for each in logs}
-            merged = _check_merged([*files.items()], options, Path(tempfile.mkdtemp(dir=scratch)), None)
-            folder = os.path.relpath(os.path.commonpath([path.absolute().parent for path in files.values()]))
-            merged = attrs.evolve(merged, file=f"{merged.file}{f' ({name})' if name else ''} in {folder}")
-            results = [*(each for each in results if each.file not in files), merged]
-    return results
-
-
-def _runs_among(logs: list[FileResult], *, is_named: bool, depth: int = 0) -> Iterator[list[FileResult]]:
-    """Yield all these logs if they are one run, or else the runs among those of each folder, and so on downwards.
-
-    The logs of one run have different processes, or are different parts. Its name or its views must connect them.
-    """
-    if not logs[1:]:
-        return
-    logged = [name for each in logs for name in ([each.part] if each.part else each.processes.logged)]
-    absent = {process for each in logs for process in each.processes.absent}
-    folders: dict[tuple[str, ...], list[FileResult]] = {}
-    for each in logs:
-        folders.setdefault(Path(each.path).parent.parts[: depth + 1], []).append(each)
-    if len(logged) == len({*logged}) and (is_named or not absent.isdisjoint(logged)):
-        yield logs
-    elif any(len(folder) > depth for folder in folders):
-        for part in folders.values():
-            yield from _runs_among(part, is_named=is_named, depth=depth + 1)
-
-
-def _check_merged(
-    files: Sequence[tuple[str, Path]], options: CheckOptions, scratch: Path, output: str | None
-) -> FileResult:
-    """Check the logs of one run as one trace, and write that trace to `output`, if given."""
-    path = scratch / "run.jsonl"
-    if output is None:
-        merged = join(files, path, origins=True)
-    else:
-        if output == STANDARD_STREAM:
-            raise InputError("the merged trace cannot go to standard output, which has the report. Name a file.")
-        if any(Path(output).exists() and log.exists() and log.samefile(output) for _, log in files):
-            raise InputError(f"{output}: the merged trace would overwrite a log. Choose another file.")
-        with whole_file(Path(output)) as temporary:
-            is_private = any(log.is_file() and not log.stat().st_mode & 0o004 for _, log in files)
-            temporary.touch(0o600 if is_private else 0o666)  # a log with steps has the bodies of messages
-            merged = join(files, temporary, origins=True, marks_end=True)
-            shutil.copy(temporary, path)
-    result = _check_one(f"{counted(len(files), 'log')} of one run", path, options, keep_events=True)
-    result = attrs.evolve(result, first_lines=merged.first_lines)
-    if output is None or not Path(output).is_file():
-        return result
-    return attrs.evolve(result, file=str(Path(output)), path=Path(output))
-
-
-def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: bool = False) -> FileResult:
-    """Check a file with one trace. Raises AnotherTrace if it has several."""
-    try:
-        check = FileCheck(path, options)
-        kept = check if keep_events else None
-        return FileResult(
-            file=name,
-            path=path,
-            options=options,
-            check_result=check.check_result,
-            file_check=kept,
-            processes=processes_of(check),
-            part=part_of(check.header),
-        )
-    except AnotherTrace:
-        raise
-    except InputError as error:
-        problem = str(error).replace(str(path), name)
-        return FileResult(file=name, path=path, error=problem, lacks_header=isinstance(error, NoHeader))
+) -> list[CheckedTrace]:
+    """Check each trace in the files, and show the progress if there are many."""
+    if len(files) < PROGRESS_FILES_MIN:
+        return check_separately(files, options, scratch)
+    with terminal.progress("files", len(files)) as meter:
+        return check_separately(files, options, scratch, on_done=meter.advance)
 
 
 def _prepare_for_tlc(each: FileResult, lines: int | None, path: Path) -> FileResult:

@@ -7,33 +7,22 @@ from typing import Any
 import attrs
 
 from vsync.check.file_check import FileCheck
-from vsync.check.profiles import CheckOptions
+from vsync.check.many_files import CheckedTrace
 from vsync.check.results import CheckResult, TlcCheckResult
 from vsync.check.summary import ViewSummary
 from vsync.check.verdict import NOT_CHECKED, TlcOpinion, Verdict, missing_event, unmet_requirements, verdict_of
 from vsync.cli.layout import counted
 from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
-from vsync.cli.traces.unused import Processes
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.parts import Parts
-from vsync.traces.rotated import Part
 
 
 @attrs.frozen(kw_only=True)
-class FileResult:
+class FileResult(CheckedTrace):
     """What the trace checker, and with `--spec` TLC, found in one trace."""
 
-    file: str
-    """The name that is shown."""
-    path: Path | str
-    check_result: CheckResult | None = None
-    """None if the file could not be read."""
     spec: SpecCheckResult | None = None
-    error: str = ""
-    """Why the file, or TLC's part of it, could not be checked."""
-    options: CheckOptions = attrs.field(factory=CheckOptions)
-    file_check: FileCheck | None = None
     views: Sequence[ViewSummary] = ()
     parts: Parts | None = None
     """The events that TLC gets."""
@@ -42,13 +31,6 @@ class FileResult:
     prefix_lines: int | None = None
     prefix_path: Path | None = None
     """With `--prefix`, a file with the first `prefix_lines` lines."""
-    first_lines: Mapping[str, int] = attrs.field(factory=dict)
-    """With `--merge`, the line at which each log begins."""
-    processes: Processes = attrs.field(factory=Processes)
-    part: Part | None = None
-    """Which part of a rotated log it is, if it is one."""
-    lacks_header: bool = False
-    """Whether the file is empty, or ends within its first line."""
 
     @property
     def unused(self) -> Mapping[str, str]:
@@ -81,11 +63,6 @@ class FileResult:
     def missing_event(self) -> str:
         """The essential kind of event that may be misnamed in the trace, if any."""
         return missing_event(self.check_result) if self.check_result else ""
-
-    @property
-    def is_file(self) -> bool:
-        """Whether other commands can read it: it is neither standard input nor one of several traces in a file."""
-        return self.file == str(self.path)
 
     @property
     def exit(self) -> Exit:

@@ -9,8 +9,7 @@ from collections.abc import Iterable, Mapping
 import attrs
 from rich.text import Text
 
-from vsync.check.file_check import FileCheck
-from vsync.check.unused import members_without_log, undecided_because, unexcused
+from vsync.check.unused import undecided_because, unexcused
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 
@@ -41,16 +40,3 @@ def show_unused(unused: Mapping[str, str], terminal: Terminal) -> None:
     """Name the unused input, if there is any."""
     if unused:
         terminal.show(Text(f"Not all input was used: {'; '.join(unused.values())}.", "yellow"))
-
-
-@attrs.frozen(kw_only=True)
-class Processes:
-    """The processes that have events in a trace, and the members of its views that have none."""
-
-    logged: frozenset[str] = frozenset()
-    absent: frozenset[str] = frozenset()
-
-
-def processes_of(check: FileCheck) -> Processes:
-    """Return who has a log in the trace, and who lacks one."""
-    return Processes(logged=frozenset(check.compact.logs), absent=members_without_log(check.compact))

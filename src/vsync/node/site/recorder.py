@@ -139,6 +139,8 @@ class TraceFile(SiteTrace, AppendFile):
         header = Header(source="vsync node", run=self._system, promises=PROMISED, configuration=site, marks_end=True)
         if self._rotation.bytes_max:
             part = {"log": str(self._site), "part": self.part}
+            if not self._rotation.files_max:
+                part["keeps_all"] = True
             header = attrs.evolve(header, configuration={**site, ROTATED: part}, incomplete=True)
         return encoded(header_fields(header))
 
