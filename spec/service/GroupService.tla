@@ -118,9 +118,12 @@ Deliver(p) == \E m \in Base!Pending(p) :
 (* The sender learns that m is stable: only excluded destinations lack it,  *)
 (* and none that the sender still sees as a member of an addressed group.   *)
 (* So a client may learn this of a message whose destinations all failed.   *)
+(* A joiner that never entered the group counts as lacking m, even if it    *)
+(* got m through another group.                                             *)
 IsStable(m) ==
     /\ \A q \in m.to \ excluded : Base!Has(q, m)
-    /\ \A g \in m.addresses \cap Group : \A q \in Listed(g, m.view) \cap Members(view[m.from][g]) : Base!Has(q, m)
+    /\ \A g \in m.addresses \cap Group : \A q \in Listed(g, m.view) \cap Members(view[m.from][g]) :
+            In(q, g, m.view) /\ Base!Has(q, m)
 
 (* m is reported as stable.                                                 *)
 ReportStable == \E m \in sent :

@@ -14,4 +14,9 @@ SkipsDirectories(p, k) == k > installed[p] /\ p \in directories[k].processes
 
 (* In place of Updates: the state has the messages that were lost, too.     *)
 AllSent(x, k) == {m.id : m \in {y \in sent : x \in y.addresses /\ y.view < k}}
+
+(* A member of the sender's view has the message, by whichever address.     *)
+StableByAnyGroup(m) ==
+    /\ \A q \in m.to \ excluded : Base!Has(q, m)
+    /\ \A x \in m.addresses \cap Group : \A q \in Listed(x, m.view) \cap Members(view[m.from][x]) : Base!Has(q, m)
 =============================================================================

@@ -49,6 +49,11 @@ Tried     == AnyChange
 (* In its place: a process joins, and then all leave.                       *)
 JoinThenEnd == IF Len(directories) = 1 THEN Joins ELSE {Changed({}, g, <<>>)}
 
+(* Or: p3 joins g, and is removed again. Meanwhile p2 multicasts to both    *)
+(* groups, and p3 gets that as a member of h.                               *)
+JoinThenLeave == IF Len(directories) = 1 THEN {Changed({}, g, <<p1, p2, p3>>)} ELSE {Changed({}, g, <<p1, p2>>)}
+MemberToBoth  == {<<p2, {g, h}>>}
+
 (* p3 and p4 watch p1 and p2 fail, each in a group of its own, and          *)
 (* multicast in between. The groups may try to remove them in opposite      *)
 (* orders.                                                                  *)
@@ -91,11 +96,6 @@ BoundedInit ==
 
 MayMulticast == Cardinality(sent) < MaxMulticasts
 MayAgree     == Len(directories) < MaxDirectories
-
-(* In their places, for random runs: multicasts, deliveries and changes     *)
-(* take turns.                                                              *)
-MulticastsInTurn == Cardinality(sent) < MaxMulticasts /\ Cardinality(sent) <= TLCGet("level") \div 7 + 1
-AgreesInTurn     == Len(directories) < MaxDirectories /\ Len(directories) <= TLCGet("level") \div 10
 
 BoundedNext ==
     \/ MayAgree /\ (\E next \in Tried \ {Last} : Agree(next)) /\ Recorded
@@ -184,12 +184,6 @@ AtEndInv ==
             /\ Now!VirtualSynchronyAtEnd(end, x) /\ Now!AtomicityAtEnd(end, x)
             /\ Now!ReliableFIFOAtEnd(end, x)     /\ Now!ReliableCausalAtEnd(end, x)
             /\ Now!WeakTotalOrderAtEnd(end, x)   /\ Now!GBCASTOrderAtEnd(end, x)
-
-(* For random runs: all of them, in every ninth state. That is far faster,  *)
-(* and all but the last are closed under prefixes.                          *)
-GuaranteesInv ==
-    TLCGet("level") % 9 = 8 =>
-        MembershipInv /\ MessagesInv /\ OrderInv /\ SafeIndicationInv /\ AcrossGroupsInv /\ StateAtJoinInv /\ AtEndInv
 
 (****************************************************************************)
 (* Reachability. Each formula says that a case never occurs.                *)

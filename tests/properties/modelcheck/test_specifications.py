@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.locate import docs_directory, module_folders, spec_directory, spec_file
+from vsync.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tla.tla_source import modules_used, read_module
 from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, find_jar, find_java, run_tlc
@@ -24,7 +24,6 @@ ARGUMENTS = {
 }
 COMMAND = re.compile(r"^tlc (\S+) (\w+)(?: +(\w+))?", re.MULTILINE)
 RUNS_MIN = 1000
-TOO_FEW_RUNS = re.compile(r"^\| `(\w+)` \| (\d+) \| [\d.]+ s \|$", re.MULTILINE)
 README = (spec_directory() / "README.md").read_text(encoding="utf-8")
 
 
@@ -43,14 +42,12 @@ def test_each_guarantee_of_the_service_has_a_model_that_fails_without_it() -> No
 
 
 def test_a_module_with_random_models_has_one_with_many_runs() -> None:
-    """A few runs show only that the common steps are right. The manual names each exception, with its true number."""
+    """A few runs show only that the common steps are right."""
     most: dict[str, int] = {}
     for model in MODELS.values():
         if model.random and model.verdict == "holds":
             most[model.checks] = max(most.get(model.checks, 0), model.random.runs)
-    manual = (docs_directory() / "concepts" / "verification.md").read_text(encoding="utf-8")
-    admitted = {module: int(runs) for module, runs in TOO_FEW_RUNS.findall(manual)}
-    assert {module: runs for module, runs in most.items() if runs < RUNS_MIN} == admitted
+    assert {module: runs for module, runs in most.items() if runs < RUNS_MIN} == {}
 
 
 def test_each_situation_of_the_lifecycle_is_reached_in_many_runs() -> None:
