@@ -12,6 +12,28 @@ that was already delivered.
 If the sender fails, the flush of the next view completes its ABCASTs: first those that have a number, in the order of
 the numbers; then the rest, in the order of their senders' clocks.
 
+The class inherits these names from ``flush`` and ``cbcast_lists``:
+
+- ``received`` are the messages that the member holds; ``store`` and ``hold`` add to them. ``current`` is its view's
+  number.
+- An *epoch* is the part of a view between two GBCASTs. ``present(m)`` says that m is of this view and epoch.
+- A member is ``blocked`` during a view change. It is ``frozen`` then, and also while it closes an epoch for a GBCAST.
+- ``may_install()`` says that the flush is complete. ``ready()`` lists the CBCASTs that can be delivered now.
+- ``m.stamp.after`` names the *predecessors* of m, its direct causes. ``deliverable(m)`` says that m is for this member,
+  is not delivered yet, and waits for none of them. ``begin`` sends a message, and ``complete`` delivers one.
+
+``m.id.number`` only counts the multicasts of m's sender. The number in the total order is ``m.stamp.number``, which is
+0 until this copy of m has it. ``number(m.id)`` also finds it in the stamp of a later message that has m as a
+predecessor.
+
+For example, A multicasts m to A, B and C, whose ``clock`` is 0, 4 and 0. In ``begin_in_order``, A proposes 1. B and C
+``propose`` 5 and 2, which A collects in ``proposals``. Then ``order`` gives m the number 5, and ``receive_order``
+stores it at B and C. Each delivers m when ``next_by_number`` finds it at the head of its queue.
+
+Suppose instead that A crashes when only B has the number. B and C are told of the next view, and are frozen. B's
+``Flush`` carries the numbered copy of m, which ``hold`` puts in place of C's copy. When the flush is complete,
+``next_of_rest`` has C deliver m by the same number as B.
+
 Spec: Abcast (over CbcastLists and Flush).
 Paper: Birman and Joseph 1987, sections 3.1 and 3.4; Birman and Joseph, Reliable Communication in the Presence of
 Failures, 1987.
@@ -33,11 +55,12 @@ from vsync.types import Address, MessageId
 Place = tuple[int, int, int, int]
 """A position in the total order: (phase, number, rank of the sender, the sender's count of its multicasts).
 
-All of phase 1 come before those of phase 2, which have no number. The last two items break ties.
+The phase is only a class for sorting, and not a step of the protocol. Messages of phase 1 stand at a number or a
+proposal, and come before those of phase 2, which do not. The last two items break ties.
 """
 
 NumberPacket = NumberProposed | NumberGiven | NumberNoted | Released
-"""The packets about the number of a message. In Abcast!About all four carry it; here only the two that need it do."""
+"""The packets about a message's number. In Abcast!About all four carry the number; here only the first two do."""
 
 
 def ordered(m: Message) -> bool:
@@ -47,7 +70,7 @@ def ordered(m: Message) -> bool:
 
 def numbered(m: Message, number: int) -> Message:
     """Return the message with this number in its stamp.  Spec: Abcast!Numbered."""
-    # The test only saves a copy.
+    # The condition avoids a needless copy.
     return m if m.stamp.number == number else replace(m, stamp=replace(m.stamp, number=number))
 
 
@@ -110,9 +133,9 @@ class AbcastMachine(CbcastListsMachine):
     def final_place(self, m: Message) -> Place:
         """The sort key when a flush is complete: messages with a number come first.  Spec: Abcast!FinalPlace."""
         number = self.number(m.id)
-        # A crashed or excluded member may have delivered by these numbers, and so may a survivor before the flush.
-        # Nobody has delivered the others, so any order that all survivors compute alike and that respects causality
-        # will do.
+        # A crashed or excluded member may have delivered by these numbers, and so may a survivor before the flush. No
+        # survivor has delivered the messages without a number, so any order that all survivors compute alike and that
+        # respects causality will do.
         return self.place(1, number, m) if number else self.place(2, m.stamp.clock, m)
 
     def first_in_queue(self) -> Message | None:
@@ -148,19 +171,25 @@ class AbcastMachine(CbcastListsMachine):
         return None
 
     def unordered(self) -> list[Message]:
-        """The ABCASTs of this member that have no number yet, the oldest first.  Spec: Abcast!MayBegin, MayOrder."""
+        """The ABCASTs of this member that have no number yet, the oldest first.  Spec: Abcast!MayBegin, MayOrder.
+
+        They still wait for the action ``order``. They are nevertheless ``ordered``, which only tells the kind of a
+        message.
+        """
         mine = [m for m in self.received.values() if m.id.sender == self.who and ordered(m)]
         return in_order(m for m in mine if self.present(m) and not self.number(m.id))
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
         """Whether each ABCAST of this member that has no number yet goes to all of these destinations, too.
 
-        For a CBCAST, ``super`` adds the other guard of Abcast!MulticastAtOnce, which is ``settled``.
+        ``super`` adds that a CBCAST which includes its sender waits until the sender has delivered its own earlier
+        ABCASTs.
 
         Spec: Abcast!MayBegin.
         """
-        # Otherwise an outsider could learn of a message that depends on an unnumbered one. A later message could then
-        # get the smaller number, and the two would wait for each other forever: one for its cause, one for its turn.
+        # Suppose that A's ABCAST x to B and D has no number yet, and A could multicast y to C. C delivers y, and sends
+        # B an ABCAST z, which so depends on x. If D proposes a high number for x, z gets the smaller one. Then at B, z
+        # waits forever for its cause x, and x for its turn after z.
         for m in self.unordered():
             if not to <= m.to:
                 return False
@@ -182,8 +211,8 @@ class AbcastMachine(CbcastListsMachine):
         for q in m.to:
             if not self.proposed(m.id, q):
                 return False
-        # It must be the oldest of this member's ABCASTs without a number. If a later one got the smaller number, that
-        # would wait for its cause, which waits behind it.
+        # A member numbers its ABCASTs in the order in which it sent them. If it sent x and then y, and y got the
+        # smaller number, y would wait for its cause x, and x for its turn after y.
         return self.unordered()[:1] == [m]
 
     def may_note(self, m: Message) -> bool:
@@ -259,7 +288,9 @@ class AbcastMachine(CbcastListsMachine):
         """Give a message its number: the second phase."""
         assert not self.frozen
         assert self.may_order(m)
-        # The greatest proposal is the only safe choice: each destination may have delivered up to just below its own.
+        # The number must reach every proposal: each destination may have delivered up to just below its own. The clocks
+        # keep it from falling below the numbers of the message's causes, such as an earlier ABCAST of this member to
+        # other destinations.
         number = max(self.clock, m.stamp.clock, *[self.proposed(m.id, q) for q in m.to])
         self.store(numbered(m, number))
         self.clock = number
@@ -338,7 +369,10 @@ class AbcastMachine(CbcastListsMachine):
         return self.complete(numbered(m, number))
 
     def enter(self) -> list[ProcessEffect]:
-        """Install the next view; ``begin_epoch`` then resets the numbers.  Spec: Abcast!InstallInOrder."""
+        """Do the work of ``install``, here and in the subclass.  Spec: Abcast!InstallInOrder.
+
+        The base class calls ``begin_epoch``, which resets the numbers.
+        """
         assert self.ready_in_order() is None
         return super().enter()
 

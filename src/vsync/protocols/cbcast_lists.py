@@ -21,6 +21,16 @@ never held.
 The decisions here scan the held messages, as their formulas do. Sites run the same class with an index for those
 scans: ``vsync.site.indexed_multicast``.
 
+From ``flush`` come ``received``, the messages that the member holds, and ``current``, the number of its installed view.
+It is ``blocked`` from when it is told of a view until it installs that view, and ``may_install()`` says that the flush
+is complete.
+
+After an input, ``take_due_actions`` takes every action that has become enabled. This is the life of a message m in a
+small view. ``begin_multicast`` stamps m with the sender's ``context``, and sends it. A destination holds m until
+``ready`` lists it, and then ``complete`` advances ``time`` and updates the ``context`` there. On a timer,
+``acknowledge`` sends ``time`` to the others, who keep it in ``heard``. Once that shows m to be ``stable``, ``forget``
+drops it.
+
 Spec: CbcastLists (over Flush).
 Paper: Birman and Joseph 1987, sections 3.1, 3.2 and 3.4; Prakash, Raynal, Singhal 1997.
 """

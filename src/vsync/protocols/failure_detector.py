@@ -31,6 +31,10 @@ The next packet from a suspected site withdraws the suspicion, even one that ano
 
 The crash of a single process needs no timeout, because its site notices it for certain.
 
+For example, ``watch`` gives site B an entry in ``records``, and each packet from B restarts its timeout (``heard``). If
+B falls silent, ``timer_fired`` finds it ``overdue``, and then ``due``, and adds it to ``suspected``. If B was only
+slow, its next packet leads to ``_trust``, and ``_end_silence`` adapts its timeout to that silence.
+
 Spec: FailureDetector.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.2; Jacobson 1988, Congestion Avoidance and Control.
 """

@@ -89,12 +89,17 @@ class FlushMachine:
         Membership is checked only for the views that this process still knows.
         """
         k = packet.view
+        # Views are numbered from 1, and only a member of a view sends packets of it.
         if not k > 0 or (k in self._members and q not in self._members[k]):
             return False
         return self.may_send(q, packet)
 
     def may_send(self, q: Address, packet: Packet) -> bool:
-        """Whether a member q of the packet's view may send it.  Spec: Flush!Genuine."""
+        """Whether the content of a packet from q is valid.  Spec: Flush!Genuine.
+
+        This is the half of ``genuine`` that depends on the type of the packet. Subclasses extend it for their own
+        types.
+        """
         match packet:
             case Data():
                 # A member multicasts only in its own name.
@@ -122,8 +127,9 @@ class FlushMachine:
     @property
     def blocked(self) -> bool:
         """Whether multicasts must wait, because the next view is not installed yet.  Spec: Flush!Blocked."""
-        # A message is delivered in the view in which it was multicast. One that began after this process had sent its
-        # Flush would be in no Flush, and could reach the others after they have left the view.
+        # A process may multicast only if it has installed a view and has been told of no later one. A message is
+        # delivered in the view in which it was multicast. One that began after this process had sent its Flush would be
+        # in no Flush, and could reach the others after they have left the view.
         return not 0 < self.current == self.known
 
     def has_flushes(self, k: int) -> bool:
@@ -249,7 +255,7 @@ class FlushMachine:
 
     def send(self, to: tuple[Address, ...], packet: Packet) -> list[ProcessEffect]:
         """Send a packet to these processes, but not to this one.  Spec: Flush!SendTo."""
-        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to  # the test only saves a copy
+        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to  # the condition avoids a needless copy
         return [Send(to=others, packet=packet)] if others else []
 
     def store(self, message: Message) -> None:
@@ -262,7 +268,7 @@ class FlushMachine:
             del self.received[id]
 
     def keep(self, messages: Iterable[Message]) -> None:
-        """Hold these messages and no others."""
+        """Drop every held message except these."""
         self.received = {m.id: m for m in messages}
 
     def check(self, q: Address, packet: Packet) -> None:
@@ -273,7 +279,7 @@ class FlushMachine:
             )
 
     def snapshot(self) -> dict[str, Any]:
-        """The variables of the process under their TLA+ names."""
+        """The variables of the process under their TLA+ names, for the trace. This is not the application's state."""
         return {
             "known": self.known,
             "current": self.current,

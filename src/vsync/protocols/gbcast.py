@@ -15,6 +15,21 @@ it has sent something in the epoch. When they have acknowledged that, it settles
 *gatherer*. The gatherer tells everyone when all have settled. So the work of a member for a GBCAST depends on whom it
 talks to, and not on the size of the view.
 
+The class inherits these names from ``flush``, ``cbcast_lists`` and ``abcast``:
+
+- ``received`` are the messages that the member holds. ``present(m)`` says that m is of view ``current`` and of this
+  ``epoch``.
+- A member is ``blocked`` during a view change, and ``closing`` from step 1 to step 3. In either case it is ``frozen``,
+  and begins no multicast. ``may_install()`` says that the flush of a later view is complete.
+- ``ready()`` lists the CBCASTs that can be delivered now. ``next_of_rest()`` is the next of the ABCASTs that are left
+  over.
+- ``time`` says what the member has delivered, and ``heard`` what each member has acknowledged.
+
+For example, A sends a GBCAST in a small view. ``begin_alone`` sends ``Close``, which puts A's mark into ``closes``
+everywhere. The others find that they have ``to_close``, and ``close`` too. A member whose ``closes`` has all marks
+calls ``settle_epoch``, which puts its mark into ``settles`` everywhere. When that set is complete, ``deliver_rest``
+delivers the leftover ABCASTs, and ``end`` the GBCAST.
+
 Spec: Gbcast (over Abcast, CbcastLists and Flush).
 Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of Failures, 1987.
 """

@@ -11,6 +11,14 @@ A detector asks for a heartbeat to each site of its view once per period. This m
 - Only an answer shows that another site hears this one. To detect one-way partitions, each site probes the others in
   turn, and immediately probes any site that is reported to it as failed, since it may have to exclude that site.
 
+A *vouch* is a packet in which the oldest site says whom it has heard recently. A *period* is the time between two
+heartbeats of the detector, whose ``records`` have an entry for each other site of the view. A link's ``queue`` is its
+unacknowledged data.
+
+Once per period, ``LinkedSite`` calls ``period_over``, which finds the ``stalled`` peers. It then asks ``sign`` which
+sign of life each peer gets. If that is a vouch, ``vouched`` builds it, and ``believed`` tells its receiver which sites
+count as heard.
+
 Spec: Heartbeats.
 Paper: Birman and Joseph 1987, section 2.1.
 """

@@ -13,6 +13,11 @@ In a cluster with a logged service, a lease also needs half of the listed voters
 Two assumptions: the rates of two clocks differ by at most ``DRIFT``, and ``site_ended`` is called only for a site that
 has really ended.
 
+For example, A calls ``renew``. B keeps the request in ``waiting`` until it may grant it, and then notes in ``promises``
+how long A must stay. A collects the answers in ``grants``, and with a majority it moves ``ends_ms`` forward. If B comes
+to suspect A, then A is ``unwanted`` there and gets no further grant. When the promise has run out, ``review`` adds A to
+``excludable``.
+
 Spec: Lease.
 Paper: Gray and Cheriton 1989, Leases. Birman and Joseph 1987 let an excluded site work until it learns of that.
 """

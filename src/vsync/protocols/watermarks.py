@@ -7,6 +7,10 @@ service, the view also needs half of the listed voters, so that any majority inc
 
 Fencing tokens build on this, and so does the recovery manager, to tell whether a log is the latest one.
 
+For example, A raises a watermark to 7. ``offered`` puts that into ``values``, and returns ``StoreValues``. The node
+stores the value and announces it, which leads to ``offered`` at the other nodes. A's node passes their announcements to
+``raise_awaited``, which returns ``ReportComplete`` once all of them show at least 7 in A's view.
+
 Spec: Watermarks.
 """
 

@@ -12,6 +12,11 @@ Nothing is held back when there is enough for a full batch, and a large message 
 held back when it could be lost by that: before the epoch or the view ends, and before its sender stops.
 
 Groups!Multicast says which multicasts may form a batch, but not when.
+
+From ``RequestQueue`` come ``queues``, with one queue for each process, whose ``entries`` are (arrival number, request,
+size). For example, a process makes three small ABCASTs to one group. The first begins at once, and ``began`` notes it
+in ``_latest``. While it is in flight, ``is_held`` keeps the second in the queue, with the third behind it. Then the
+groups take the second, and ``take_batch`` adds the third to it.
 """
 
 from __future__ import annotations
@@ -48,7 +53,7 @@ class BatchingQueue(RequestQueue):
         self.is_flushing = False  # while this is set, nothing is held back
         # The calls to kill a group that are in flight. Nothing is held back meanwhile: a sender may be a member, and
         # its queued multicasts would be dropped when it is killed.
-        self.kills: set[MessageId] = set()  # nor while these calls to kill a group are in flight: senders may be in it
+        self.kills: set[MessageId] = set()
         self.expects_more = False  # whether a caller is about to multicast again
         self._multicasts = multicasts  # read to see which ABCASTs are in flight
         # This site's last small ABCAST, by kind and destinations.

@@ -8,6 +8,14 @@ a process, which stops only then. Its lookups show the groups as of the last eve
 A monitor may belong to a process, or to the site. A notification to the site about a group comes when the local members
 of the group have got everything before it.
 
+The events themselves are in the *inboxes* of the state transfers: ``pass_on`` adds one, and ``waiting()`` names the
+processes that wait. A *welcome* is an older member's confirmation of a join.
+
+For example, p waits for the state of group g when its other group h gets a new view. ``put`` queues the view, and keeps
+the old h in ``shown``, so that p's lookups still find that (``as_shown``). A notification about the view stays in
+``held``. When the state arrives, ``from_transfers`` releases the queued events, and the notification at its place among
+them.
+
 Spec: StateTransfer (``buffered``), Groups (``waiting``), Groups!Kill.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
 """

@@ -12,6 +12,15 @@ It overrides no action and no guard, and no action knows of the index. The inter
 - *Shortcuts*: ``next_action`` skips what cannot be enabled, and ``context_after_*`` compute the context in one pass.
 
 ``tests/models/site/test_indexed_multicast.py`` runs both classes in lockstep, and compares every effect and variable.
+
+The overridden methods are documented in ``cbcast_lists`` and ``abcast``, and ``store``, ``drop`` and ``keep`` in
+``flush``. ``received`` are the held messages, ``time`` is what this member has delivered, and ``heard`` is what the
+others have acknowledged.
+
+For example, a CBCAST for this member arrives. ``store`` enters it in the index's ``cbcasts``, where ``ready`` finds it.
+On delivery, ``count_delivery`` moves it to ``awaiting_ack_from``, under a destination that has not acknowledged it.
+When that one is heard from, ``hear`` moves it to ``maybe_stable``. If all have delivered it by then, ``forgettable``
+moves it to ``stable``, and ``drop`` removes it.
 """
 
 from __future__ import annotations

@@ -6,6 +6,16 @@ as the multicast protocols accept it.
 
 ``run`` is the one way through. It dispatches effects depth first: what follows from an effect comes before the next.
 
+The multicast protocols divide a view into *epochs*, each of which ends with a GBCAST. They are ``frozen`` while an
+epoch or a view is ending, and ``held_back`` while too many of this site's messages are unstable. A process is *waiting*
+while it lacks the state of a group that it has joined, or an older member's *welcome*. In all methods, ``out`` collects
+the effects for the driver.
+
+For example, a process multicasts to its group. ``_begin_next`` lets the groups take up the request, and they return
+``MulticastToSites``. ``_dispatch`` gives that to the multicast protocols, whose ``Send`` becomes a ``SendToSite`` for
+each other destination. There, the protocols return ``Deliver``, and ``_delivered`` has the groups turn it into a
+``ForProcess`` for each local member. That goes to ``out``, unless the process is waiting.
+
 Spec: System, SystemGroups and SystemSites, which connect the modules in the same way.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """

@@ -7,17 +7,34 @@ class does no I/O: its driver, a simulator or a node, passes in datagrams and ti
 Some packets, such as a flush, forward messages that others have multicast. A message that the receiver has already had
 is forwarded without its content. Large packets are split into parts (``vsync.wire.parts``).
 
-Any datagram of a link shows that its sender is running. So few heartbeats are needed (``vsync.protocols.heartbeats``).
+Any datagram of a link shows that its sender is running, so few heartbeats are needed. Once per period, ``_beat`` asks
+``vsync.protocols.heartbeats`` which *sign* of life each peer gets, if any:
+
+- A *beat* needs no new data. The link repeats its oldest unacknowledged fragment (``remind``), or else its last
+  acknowledgement (``greet``).
+- A *probe* is a packet that the peer's link must acknowledge, which shows that the peer hears this site.
+- A *vouch* is a packet in which the oldest site of a large view says whom it has heard, so that the others need not all
+  send each other heartbeats. A peer is *stalled* if it has left data unacknowledged for a whole period.
 
 A site may be excluded while it is running. It must still learn of that: from the commitment of the view that excludes
 it, or from the answer to its own packets, which are based on an old view. So the link with an excluded site is kept
 until a newer incarnation of it is in a view or sends a datagram. This costs at most one link for each site, with the
-data that the link has accepted, and one datagram in eight seconds. Packets that are still queued here for such a site
-are dropped, except those about views.
+data that the link has accepted, and one retransmission per timeout, which backs off to eight seconds
+(``link.TIMEOUT_MS_MAX``). Packets that are still queued here for such a site are dropped, except those about views.
 
-All sites that knew the excluded one may have been replaced by then. Its heartbeats, or its requests to join, still come
-to their addresses, and the sites there dismiss it. So a driver sends each datagram to the node of its destination,
-whichever incarnation runs there.
+Suppose that C was excluded, and that A and B have both restarted since. C still sends its heartbeats, or its requests
+to join, to their old incarnations. The new ones must see these datagrams to tell C that it is out, which is called a
+*dismissal*. So a driver sends each datagram to the node of its destination, whichever incarnation runs there.
+
+This is the way of one packet from A to B:
+
+1. At A, ``outgoing`` gives the site's effects to ``_pass_on``, which encodes the packet. ``_send`` hands it to the
+   link, or it stays in ``waiting`` until ``_resume`` does so. ``_linked`` takes the link's effects, and returns the
+   datagrams among them.
+2. At B, ``datagram_received`` gives the link's effects to ``_linked`` too. This time a packet is among them.
+   ``_hand_over`` decodes it, lets ``_whole`` restore what was split or left out, and gives it to the site.
+3. What the site answers goes to ``_pass_on``, as in step 1. The calls end there, since sending on a link delivers
+   nothing.
 
 Spec: Link, which refines the FIFO channels that System assumes.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
@@ -73,7 +90,8 @@ LinkedEffect = SiteEffect | SendDatagram
 #: The prefix of the names of the links' timers.
 LINK = "link "
 
-#: An entry of ``had`` is pruned when it exceeds twice the number of held messages by more than this.
+#: ``LinkedSite.had`` notes which messages each peer has had. This is the slack before such a set is pruned, so that a
+#: site which holds few messages does not prune it for every packet.
 NOTED_MAX = 16
 
 _ABOUT_VIEWS = frozenset(get_args(SiteMessage))  # the types of the packets of the agreement on views
@@ -113,8 +131,12 @@ class LinkedSite:
         self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide, stream=stream)
         # For each full link: its queued packets, each with whether it is about views; no entry is empty.
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}
-        self.had: dict[Address, set[MessageId]] = {}  # by peer: the messages that were forwarded to it or by it
-        self.said: dict[Address, int] = {}  # by peer: the number of the last fragment that is not a heartbeat
+        # By peer: the messages that it has had, because they were forwarded to it or by it. They are forwarded to it
+        # again only without their content.
+        self.had: dict[Address, set[MessageId]] = {}
+        # By peer: the number of the last fragment given to its link that is not a heartbeat. Once the peer has
+        # acknowledged that number, only heartbeats can be in flight.
+        self.said: dict[Address, int] = {}
         self._has_heard = False  # whether the last datagram gave the site a packet, and with it a sign of life
         # Decides which heartbeats are sent.
         self.heartbeats = Heartbeats(site.detector, self.links) if site.detector else None
@@ -125,7 +147,8 @@ class LinkedSite:
     def outgoing(self, effects: Iterable[SiteEffect], now_ms: int, *, more: bool = False) -> list[LinkedEffect]:
         """Turn the site's effects into those of the linked site: packets to other sites become datagrams.
 
-        ``more`` has no effect. Raises ``LocalProtocolError`` for a packet that is too long or cannot be encoded.
+        ``more`` has no effect, and is accepted so that existing callers keep working. Raises ``LocalProtocolError`` for
+        a packet that is too long or cannot be encoded.
         """
         out: list[LinkedEffect] = []
         self._pass_on(effects, now_ms, out)
@@ -134,16 +157,20 @@ class LinkedSite:
     def datagram_received(self, data: bytes, now_ms: int, *, more: bool = False) -> list[LinkedEffect]:
         """Take a datagram from the network.
 
-        ``more`` has no effect. Raises ``RemoteProtocolError`` for a datagram that no correct site sends.
+        ``more`` has no effect, as in ``outgoing``. Raises ``RemoteProtocolError`` for a datagram that no correct site
+        sends.
         """
         site, links = self.site, self.links
         effects = links.datagram_received(data, now_ms)
         self._has_heard = False
         out = self._linked(effects, now_ms) if effects else []
-        # A datagram without a whole packet, such as an acknowledgement, still shows that its sender is running.
+        # `links.heard` is the sender of this datagram, unless the links dropped it. A datagram without a whole packet,
+        # such as an acknowledgement, still shows that its sender is running.
         if (source := links.heard) and not self._has_heard and (following := site.heard(source, now_ms)):
             self._pass_on(following, now_ms, out)
-        # The sender may have been excluded without knowing it. If a packet to it is in flight, the dismissal waits.
+        # `links.overheard` is also set if the datagram was meant for an earlier incarnation of this site. Its sender
+        # may have been excluded without knowing it. Packets in flight to it may tell it so already, and a dismissal
+        # would only queue behind them, so that is left to a later datagram.
         if (source := links.overheard) and site.is_outsider(source) and not self.has_in_flight(source):
             self._pass_on(site.overheard(source), now_ms, out)
         return out
@@ -252,7 +279,7 @@ class LinkedSite:
         return self.links.latest(contact) != contact
 
     def _linked(self, effects: Iterable[LinkEffect], now_ms: int) -> list[LinkedEffect]:
-        """Carry out the effects that stay inside, and return the others.
+        """Process the effects of a link: pass what it has delivered to the site, and return the effects for the driver.
 
         A link has finished its actions when it returns. So its own effects come first, then those of the site for what
         the link has delivered.
@@ -286,6 +313,7 @@ class LinkedSite:
         packet: Any
         for packet in unbundled(data):
             if type(packet) is Vouch:
+                # The sites for which the sender vouches count as heard, just like the sender itself.
                 believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
             else:
@@ -293,6 +321,8 @@ class LinkedSite:
                 if whole is None:  # more parts are to come
                     continue
                 effects = site.received(source, whole, now_ms)
+                # Another site reports whom it suspects. This site may have to exclude those, so it probes them to find
+                # out whether they hear it.
                 if type(whole) is Report and self.heartbeats:
                     self.heartbeats.doubt(whom(whole.wanted, "fail"))
             self._has_heard = True
@@ -300,7 +330,12 @@ class LinkedSite:
                 self._pass_on(effects, now_ms, out)
 
     def _known_to(self, to: Address, packet: Packet) -> frozenset[MessageId]:
-        """Return the forwarded messages of a packet that its receiver has had, and note that it now gets the others."""
+        """Return the forwarded messages of a packet that its receiver has had, and note that it now gets the others.
+
+        The receiver has had a message if it was forwarded between the two sites before, if the receiver is its sender,
+        if this site has multicast it to the receiver, or if the receiver is known to have delivered it. A receiver that
+        has forgotten the message since no longer needs its content.
+        """
         who, multicasts = self.site.who, self.site.multicasts
         had, held = self.had.setdefault(to, set()), held_in(packet)
         known = []

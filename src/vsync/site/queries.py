@@ -1,4 +1,14 @@
-"""What a driver may ask a site. No query changes the state of the protocols."""
+"""What a driver may ask a site. No query changes the state of the protocols.
+
+Several queries return sites that are in doubt:
+
+- ``silent_sites`` have not been heard for a given time, whether or not they are suspected.
+- ``suspected`` are those that the failure detector suspects. ``blamed_sites`` are the ones among them that it suspects
+  because of a partial or one-way partition.
+- ``suspects`` adds to ``suspected`` the sites whose next incarnation has asked to join.
+- ``unwanted`` adds to ``suspects`` the sites that a proposal excludes, if this site has postponed it or must complete
+  it.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +21,7 @@ from vsync.types import Address, Group, SiteView, Unknown, View
 
 
 class SiteQueries:
-    """The read-only half of ``Site``.
+    """The half of ``Site`` that only reads, except that the two ``take_`` methods clear the record of changed groups.
 
     ``views``, ``multicasts``, ``groups``, ``transfers``, ``monitors`` and ``detector`` are the state machines, for
     simulators and tests that inspect them. A driver uses the methods.
@@ -42,6 +52,7 @@ class SiteQueries:
     def is_being_removed(self) -> bool:
         """Return whether a list without this node is agreed, or asked for.  Spec: NodeRemoval!IsBeingRemoved."""
         views = self.views
+        # Both a view and a wanted change may carry a `NodeList`, whose entries are in its own field `nodes`.
         lists = [each.nodes for each in (views.view, *views.wanted) if each and each.nodes]
         return any(all(node.number != views.who.site for node in listed.nodes) for listed in lists)
 
@@ -90,7 +101,7 @@ class SiteQueries:
         return self.views.unwanted()
 
     def joining_sites(self) -> set[Address]:
-        """Return the sites that have asked to join, and those of the proposal that this site has accepted."""
+        """Return the sites that have asked to join, and all sites, old or new, of the proposal accepted here."""
         views = self.views
         asking = {change.who for change in views.wanted if change.change == "join"}
         return asking.union(views.accepted.view.sites if views.accepted else ())
@@ -112,7 +123,11 @@ class SiteQueries:
         return self.views.may_resume()
 
     def is_changing_view(self) -> bool:
-        """Return whether a change of the view is wanted, postponed or restricted."""
+        """Return whether a change of the view is wanted, postponed or restricted.
+
+        A restriction counts because the driver has to keep it up to date: a node reviews its leases after each step
+        while this is true.
+        """
         views = self.views
         return bool(views.wanted or views.postponed or views.excludable or views.spared)
 
@@ -181,8 +196,8 @@ class SiteQueries:
 
         Args:
             name: The name of the group.
-            process: The answer is what has been delivered to this process, which may be waiting for the state of
-                another group. Without it, the answer is what has been delivered to the group's local members.
+            process: The local process that asks. It is shown the group as it was last told of it, which may lag while
+                it waits for the state of another group. By default, the group is shown as its local members know it.
 
         Returns:
             The group with its view and configuration, but without its credentials; None if there is no such group;
@@ -207,7 +222,8 @@ class SiteQueries:
     def may_multicast(self) -> bool:
         """Whether a multicast would begin without waiting for earlier ones to become stable.
 
-        If not, a process may still multicast, but the request is queued. When too many are queued, it is refused.
+        This signals backpressure, and forbids nothing. While it is false, a multicast is accepted but queued, until so
+        many are queued that it is refused.
         """
         return not self.multicasts.held_back() and self.groups.next_request(self.transfers.waiting()) is None
 
@@ -237,5 +253,8 @@ class SiteQueries:
 
     @property
     def flushes(self) -> dict[int, tuple[Address, int]]:
-        """The calls of ``flush`` that have not returned, numbered, each as its process and ticket."""
+        """The calls of ``Site.flush`` that have not returned, each as its process and ticket.
+
+        The keys are only their positions, from 1 for the oldest call.
+        """
         return dict(enumerate(self._layers.flush_calls.pending(), 1))

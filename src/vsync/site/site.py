@@ -4,6 +4,19 @@ A site agrees with the other sites on their views, multicasts to them, keeps the
 which of its own processes have crashed. This module has its inputs, ``queries`` what a driver may ask it, and
 ``layers`` what happens inside.
 
+Most inputs check their arguments, call one state machine, and give its effects to ``Layers.run``. That passes them
+through the other layers, begins the queued requests that can begin, and returns the effects that are left for the
+driver. The state machines ``views``, ``multicasts``, ``groups``, ``transfers``, ``monitors`` and ``detector`` are
+attributes of the base class.
+
+For example, ``multicast`` queues a request of a process, and ``run`` turns it into ``SendToSite`` effects. At another
+site, ``received`` gives the packet to ``multicasts``, and ``run`` turns its delivery into a ``ForProcess`` effect for
+each local recipient.
+
+The word *flush* has three meanings here. The call ``flush`` waits until a process's multicasts are delivered, and a
+``FlushPacket`` belongs to that call. The flush before a view change happens inside ``multicasts``. And ``is_flushing``
+makes the request queue give up the multicasts that it holds back for a batch.
+
 Spec: System.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
@@ -75,6 +88,7 @@ class Site(SiteQueries):
         call_bytes_max: int = CALL_BYTES_MAX,
         together: bool = False,
     ) -> None:
+        # `together` is accepted only so that existing callers keep working.
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
             raise InputError(f"call_bytes_max is {call_bytes_max}: give a number from 1 to {CALL_BYTES_LIMIT}")
         super().__init__(Layers(who, initial_view, recording=recording, pace=pace, limits=limits))
@@ -99,8 +113,9 @@ class Site(SiteQueries):
         return self._layers.run(self.views.suspect(site))
 
     def trust(self, site: Address) -> list[SiteEffect]:
-        """Withdraw a suspicion. With a failure detector, only a packet from the site does that: it may have crashed."""
-        # Otherwise a crashed site could be trusted for good, since the detector reports each suspicion only once.
+        """Withdraw a suspicion. A site with a failure detector ignores this call, and leaves that to the detector."""
+        # The suspect may really have crashed. The detector reports each suspicion only once, so if a caller could
+        # withdraw it, the crashed site would be trusted for good.
         return [] if self.detector else self._layers.run(self.views.trust(site))
 
     def change_nodes(self, nodes: NodeList) -> list[SiteEffect]:
@@ -152,8 +167,9 @@ class Site(SiteQueries):
         layers = self._layers
         if layers.ceased:
             return []
-        # The packets of the multicast protocols are the most frequent, and are checked here to get the kills as well.
-        # All checks come before `heard`, so that a refused packet changes nothing.
+        # The packets of the multicast protocols are the most frequent, and are checked here and not by `check`. The
+        # pass over their messages also finds the calls to kill a group, before which local senders must send what they
+        # hold back. All checks come before `heard`, so that a refused packet changes nothing.
         if is_packet(payload):
             self.multicasts.check(source, payload)
             kills = self.groups.check(payload) if type(payload) in WITH_MESSAGES else ()
@@ -205,7 +221,8 @@ class Site(SiteQueries):
             return layers.run(layers.detected(self.detector.timer_fired(timer, now_ms))) if self.detector else []
         if timer == JOIN:
             return layers.run(self.views.timer_fired(timer))
-        # The only other timer is that of the multicast protocols, which send their acknowledgements.
+        # The only other timer is that of the multicast protocols, which now send their acknowledgements. Another site's
+        # call of `flush` may have waited for these, so `is_acknowledgement_awaited` is brought up to date.
         layers.flush_calls.acknowledged()
         return layers.run(self.multicasts.timer_fired(timer))
 
@@ -253,6 +270,7 @@ class Site(SiteQueries):
 
         All members get a view with the new member, or ``process`` gets ``Refuse`` with the reason.
         """
+        # A value that is no address at all is refused by `_request`, like any argument of a wrong type.
         if isinstance(other, Address) and other.kind is not Kind.PROCESS:
             raise LocalProtocolError(f"{other} cannot be a member: give the address of a process")
         change = EnrolProcess(group=group, process=other, by=process)
@@ -264,7 +282,8 @@ class Site(SiteQueries):
         A process that is no member and lacks the group's credentials gets ``Refuse``.
         """
         requests = self._layers.requests
-        # The senders of what is held back may be members, and lose their queues when killed.
+        # Multicasts that are held back for a batch must be sent first. Their senders may be members of the group, and a
+        # killed process loses its queued requests.
         requests.is_flushing = True
         try:
             return self._request(Killing(process=process, group=group, credentials=credentials))
@@ -309,7 +328,7 @@ class Site(SiteQueries):
 
         Raises:
             LocalProtocolError: The message is too large or has system fields, or too many requests of the process are
-                queued. ``may_multicast`` says whether one would be queued.
+                queued. While ``may_multicast`` is false, further multicasts add to that queue.
         """
         request = Multicasting(
             process=process,
@@ -328,12 +347,13 @@ class Site(SiteQueries):
         requests = self._layers.requests
         if more and not requests.is_full(process):
             return [*requests.expect_more()]
+        # A multicast that only lines up behind others of its process lets nothing begin, so the layers need not run.
         return self._layers.run(()) if requests.has_news_of(process) else []
 
     def reply(self, process: Address, to: Address, data: bytes) -> list[SiteEffect]:
         """Send bytes to one process over the link alone. It gets ``DeliverReply``, unless one of the two sites fails.
 
-        That is ordered only after the site views that this site knows, and not with any multicast.
+        The reply is delivered after the latest site view that this site knows. It is not ordered with any multicast.
 
         Args:
             process: The sender.

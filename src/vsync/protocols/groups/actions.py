@@ -3,6 +3,15 @@
 A call that changes a group does not change the directory itself. It adds a change to ``changes``, which the site later
 sends to all sites in a GBCAST. The change takes effect in ``apply_changes``, at the same point at every site.
 
+The variables and helpers are inherited from ``state``, which explains how they work together. In the arguments, p and q
+are processes and g is a group. ``announce`` queues a change that the site makes of its own accord, and ``reached``
+gives the sites and the local processes that a list of destinations stands for.
+
+A join takes these actions in turn: ``ask_to_join`` at the joiner's site, ``receive_request`` at the sites of the
+members, ``verify`` at that of the oldest member, and ``apply_changes`` at all sites. The joiner is then a *newcomer*.
+It is told of its group only after ``welcome`` at an older member's site, which the other sites learn of in
+``receive_welcome``.
+
 Spec: Groups, its actions.
 Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
 """

@@ -1,6 +1,23 @@
 """What a change of the directory means for the processes of one site: views, refusals, and the end of their calls.
 
-``directory`` computes the next directory, which is the same at all sites. The functions here put it in place.
+``directory`` computes the next directory, which is the same at all sites. The functions here put it in place, and
+update the ``GroupsState`` of this site. ``GroupsActions.apply_changes`` calls ``notice`` for each change, and then
+``replace_directory`` once. A *newcomer* is a new member that is not told of its group until an older one has *welcomed*
+it.
+
+This is the life of one join. Process q at site B joins the group g, whose oldest member is at site A.
+
+1. B begins the call. ``calling[q]`` holds q's later calls back, ``joining[q, name]`` keeps the request, and
+   ``asking[g, q]`` says which sites B has asked. Each of those sites keeps the question in ``asked[g, q]``.
+2. A takes the question out of its ``asked``, checks the credentials, and sends ``AddMember`` to all sites in a GBCAST.
+3. At the end of that epoch, each site calls ``replace_directory``. It enters the view with q, and adds q to
+   ``newcomers.unwelcomed``. ``report_view`` reports the view, and ``_drop_what_is_answered`` removes the question from
+   ``asked``.
+4. Meanwhile at B, ``_has_joined`` clears the three entries of step 1. It moves the request to
+   ``newcomers.joining[g, q]``, where it stays until the welcome.
+
+A join can end in three other ways. If A refuses it, ``notice`` tells q. If the group ends before the answer,
+``_drop_what_is_answered`` queues the request again. If it ends before the welcome, ``_never_joined`` does so.
 
 Spec: Groups!ReplaceDirectory, the common part of ApplyChanges and ApplySites.
 """
@@ -53,19 +70,23 @@ def replace_directory(
 ) -> list[GroupsEffect]:
     """Replace a part of the directory by what it is after these changes, and report the new views.
 
+    ``before`` is not the whole directory: it has only the groups that can be affected. ``after`` has the same groups as
+    they are now, and any new ones.
+
     Spec: Groups!ReplaceDirectory.
     """
     # Monitors are told who has left on purpose, as opposed to who has failed.
     left = frozenset([(c.group, c.process) for c in changes if isinstance(c, LeaveGroup)])
-    # The test only skips the groups that have not changed.
+    # A group that no change has touched is the same object in both, and need not be entered again.
     groups = [group for g, group in sorted(after.items()) if group is not before.get(g)]
     state.before = before
     state.enter(groups)
-    # `before` has only the groups that these changes concern. The newcomers of all other groups go on waiting.
+    # The newcomers of the groups outside `before` go on waiting.
     unconcerned = [newcomer for newcomer in state.newcomers.unwelcomed if newcomer[0] not in before]
     state.newcomers.update(unwelcomed_in(before, state.newcomers.unwelcomed, after).union(unconcerned))
     effects: list[GroupsEffect] = []
-    # A change welcomes nobody, so whoever no longer waits has been removed from its group without a welcome.
+    # `update` has saved the previous set of newcomers in `newcomers.before`. A change welcomes nobody, so whoever no
+    # longer waits has been removed from its group without a welcome.
     for g, p in sorted(state.newcomers.before - state.newcomers.unwelcomed):
         if p in state.running:
             effects += _never_joined(state, g, p)
@@ -74,13 +95,18 @@ def replace_directory(
         if group.view != old:
             effects += report_view(state, group, old, left)
     dropped = _drop_what_is_answered(state, changes)
+    # A dropped change will never be sent, so a call that waits for it must end now, too.
     return effects + _end_calls(state, (*changes, *dropped))
 
 
 def notice(
     state: GroupsState, before: Directory, change: GroupChange, changes: tuple[GroupChange, ...]
 ) -> list[GroupsEffect]:
-    """Tell the local processes concerned about one of the changes that are about to be applied together."""
+    """Tell the local processes concerned about one of the changes that are about to be applied together.
+
+    This handles what no view will show: a name that is taken, a refused join, and a new configuration. In the first two
+    cases, the call of the process ends or is queued again.
+    """
     match change:
         case CreateGroup(process=p, name=name) if p in state.running:
             if name_already_taken(before, changes, change, state.site_view.members):
@@ -105,6 +131,7 @@ def report_view(
 ) -> list[GroupsEffect]:
     """Report a group's next view to the local processes and to the group's monitors."""
     g, view = group.address, group.view
+    # Here `gone` are only those who have left on purpose. Monitors report the other missing members as failed.
     gone = frozenset(p for p in old.members if p not in view.members and (g, p) in left)
     new = [p for p in view.members if p in state.running and p not in old.members]
     # This comes before the view, so that the view itself is held back until the welcome.
@@ -127,9 +154,11 @@ def report_view(
 def _has_joined(state: GroupsState, group: Group, p: Address) -> list[GroupsEffect]:
     """Complete the join of p, which is a new member of the group.
 
-    If p was added by a member before its own request had reached this group, that request is not answered here. It is
-    still to be carried out, and gets its answer then.
+    A member may have added p while p had a join of its own in progress. If p had asked this group, the new view is the
+    answer: a success, or a refusal if p wanted the state and has not got it. If p had not asked this group yet, its
+    request is left alone, and gets its answer when it is carried out.
     """
+    # Either p has asked this group, and stops asking now, or this is the first view, and p is the group's creator.
     is_answered = state.asking.pop((group.address, p), None) is not None or group.view.id == 1
     joining = state.joining.pop((p, group.name), None) if is_answered else None
     # The process crashed after it had asked. Without this it would stay a member forever.
@@ -164,7 +193,7 @@ def _never_joined(state: GroupsState, g: Address, p: Address) -> list[GroupsEffe
 
 
 def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupsEffect]:
-    """End the calls that these changes have carried out. A call that enrolled a failed process is refused."""
+    """End the calls that waited for these changes. A call that enrolled a failed process is refused."""
     effects: list[GroupsEffect] = []
     for change in changes:
         match change:

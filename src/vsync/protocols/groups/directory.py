@@ -6,6 +6,19 @@ functions here compute the effect of changes and keep no state; ``GroupsMachine`
 Changes that are applied together count as one: each group that they affect gets one new view. A group that all members
 leave gets a last, empty view, so that the former members can be told.
 
+The arguments have the same names throughout:
+
+- ``known`` is the directory before the changes, and ``sites`` are the sites of the installed view.
+- ``failing`` are the processes whose failure is among the changes.
+- ``unwelcomed`` are the new members that no older member has welcomed yet (``newcomers``). They cannot keep a group
+  alive.
+
+``AddMember`` admits a process that has asked to join. ``EnrolProcess`` adds one at the request of a member, always
+without the state. ``Group.sharing`` are the members that have the group's state, or are to get it.
+
+For example, a group has view 3 with p and q, and the changes are that q leaves and r is added. ``changed`` sorts the
+changes by group, ``_changed_group`` finds the joiner r, and ``next_view`` returns view 4, with p and r.
+
 Spec: Groups, its decisions.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
 """
@@ -79,9 +92,10 @@ def next_view(
     Spec: Groups!NextView.
     """
     stay = tuple(p for p in view.members if p not in leaving)
-    # Two sites may have proposed the same joiner, and it must not be listed twice.
+    # Two sites may have proposed the same joiner, so it may be a member already. `joiners` itself has no duplicates.
     new = tuple(p for p in joiners if p not in view.members)
-    # Joiners come last, so that ranks follow age. If no welcomed member stays, the group ends.
+    # Joiners come last, so that ranks follow age. The group continues only if a welcomed member stays. Otherwise its
+    # view is empty, without even the joiners.
     members = stay + new if any(p not in unwelcomed for p in stay) else ()
     return view if members == view.members else View(id=view.id + 1, members=members)
 
@@ -106,7 +120,8 @@ def changed(
         if not isinstance(change, FailProcess) and change.group in known:
             concerned.setdefault(change.group, []).append(change)
     if failing:
-        # A failure names no group: it concerns every group that the process is in.
+        # A failure names no group: it concerns every group that the process is in. Such a group gets an empty list of
+        # changes, unless it has a list already: the right side of `|` wins.
         concerned = {g: [] for g, group in known.items() if not failing.isdisjoint(group.view.members)} | concerned
     after = {g: _changed_group(known[g], own, failing, sites, of_group(unwelcomed, g)) for g, own in concerned.items()}
     return {**known, **after, **{group.address: group for group in created}}

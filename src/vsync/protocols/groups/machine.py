@@ -1,5 +1,18 @@
 """The inputs of Groups, and the order in which a site takes the actions that they enable.
 
+``GroupsMachine`` inherits its variables from ``state``, and its actions, such as ``verify`` and ``leave``, from
+``actions``. It takes these terms from them:
+
+- An *epoch* is the part of a site view between two GBCASTs. The directory changes only when an epoch or a view ends.
+- A site is *informed* when it has the directory. A *newcomer* is a member that waits for an older member's *welcome*.
+- ``asking`` are the unanswered joins of local processes, and ``asked`` are the joins that this site may have to decide.
+- ``sealed`` turns credentials into the form that sites exchange. ``refuse`` and ``deny`` end a call with a reason.
+
+For example, p leaves a group. ``request`` only queues the call. When the protocols below can accept a multicast, the
+site calls ``take_up``, which finds the call with ``next_request``. ``_begin`` puts it into ``calling``, and its change
+into ``changes``. A later ``take_up`` sends the change in a GBCAST (``_begin_changes``). At every site, ``delivered``
+collects it in ``agreed``, and ``epoch_over`` applies it, which ends p's call.
+
 Spec: Groups (MayCall, GroupsReact).
 Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
 """

@@ -1,7 +1,7 @@
 """The requests of a site's processes that have not begun yet.
 
 Each process has its own queue, since its calls are carried out in order. Among processes, the oldest request is first.
-This queue begins each multicast by itself; sites use one that batches them (``vsync.site.batching``).
+This queue hands out multicasts one at a time; sites use one that batches them (``vsync.site.batching``).
 
 Spec: Groups, the actions of processes.
 """
@@ -19,11 +19,11 @@ FRAME_BYTES: Final = 1 << 5
 """How many bytes a message takes at most besides its content."""
 
 REQUESTS_MAX: Final = 1 << 10
-"""How many requests of a process may be queued, whatever their size. Then its multicasts are refused."""
+"""How many requests of a process may always be queued. Beyond that, it may multicast only while they are small."""
 SMALL_REQUESTS_MAX: Final = 1 << 16
-"""How many requests of a process may be queued if they are small."""
+"""How many requests of a process may be queued if they are small. At this number its multicasts are always refused."""
 REQUESTS_BYTES_MIN: Final = 1 << 24
-"""Requests count as small as long as they have fewer bytes than this together."""
+"""The least total size, in bytes, at which the queued requests of a process no longer count as small."""
 
 
 class ProcessQueue:
@@ -80,6 +80,7 @@ class RequestQueue:
         """Put a request that has to begin again in front of all others, so that later calls do not overtake it."""
         self._first -= 1
         self.length += 1
+        # Only joins are put back, and only multicasts count towards `bytes`, so the size is 0.
         self.queues.setdefault(request.process, ProcessQueue()).entries.appendleft((self._first, request, 0))
 
     def firsts(self) -> list[Request]:

@@ -1,5 +1,21 @@
 """The variables of Groups at one site, and the decisions that read them.
 
+The variables fall into four sets:
+
+- What the sites agree on is in ``site_view`` and ``directory``. ``informed``, ``uninformed`` and ``beginning`` track
+  who has the directory, and ``newcomers`` tracks which new members still wait for an older member's welcome.
+- A call of a ``running`` process waits in ``requests``, and is in ``calling`` from its beginning to its end. A
+  multicast or a flush never enters ``calling``. A call to kill a group is also in ``killing``, and its local victims
+  are in ``killed``.
+- A change waits in ``changes`` for this site's next GBCAST. After its delivery, it waits in ``agreed`` for the epoch to
+  end.
+- A join is in ``joining`` and ``asking`` at the joiner's site, and in ``asked`` at the sites of the members. The module
+  ``changes`` follows one join through these tables.
+
+For example, p leaves a group. Its call moves from ``requests`` to ``calling``, and a ``LeaveGroup`` enters ``changes``.
+The GBCAST brings it into ``agreed`` at every site. When the epoch ends, ``enter`` stores the group without p, and
+``end_call`` lets p's next call begin.
+
 Spec: Groups, its variables and decisions.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
 """
@@ -50,9 +66,9 @@ WRONG_CREDENTIALS = "wrong credentials"
 NO_SUCH_GROUP = "there is no such group"
 NAME_IN_USE = "there is a group of this name"
 IS_MEMBER = "it is a member already"
-IS_NO_MEMBER = "only a member takes in others"
+IS_NO_MEMBER = "only a member takes in others"  # the caller of `add_member` is not in the group
 MAY_NOT_CONFIGURE = "only a member configures it"
-IS_NOT_IN_IT = "it is no member"
+IS_NOT_IN_IT = "it is no member"  # a process asks to leave a group that it is not in
 IS_NOT_REACHED = "its site has not joined yet, or has failed"
 HAS_FAILED = "the process has failed"
 
@@ -68,8 +84,8 @@ class Asking:
 class GroupsState:
     """The process groups as one site knows them, and the processes of this site.
 
-    The attributes bear the names of the TLA+ variables. The lookups scan the directory; sites run them with an index
-    (``vsync.site.indexed_groups``).
+    Where the specification has the same variable, the attribute bears its name, except that its ``joining`` is
+    ``asking`` here. The lookups scan the directory; sites run them with an index (``vsync.site.indexed_groups``).
     """
 
     def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
@@ -81,7 +97,9 @@ class GroupsState:
         self.running: dict[Address, int] = {}  # the local processes, with how many multicasts each has made
         self.before: Directory = {}  # the groups that the last changes were about, as they were before
         self.informed = False  # whether this site has the directory; a new site does not
-        self.beginning = 0  # the view of the sites in which they last started with an empty directory
+        # The number of the last site view in which no site had the directory, so that the oldest one began with an
+        # empty directory; 0 if that has never happened.
+        self.beginning = 0
         self.uninformed: set[Address] = set()  # the sites that lack the directory, as far as this one knows
         # The requests to join that this site may have to decide, by group and process.
         self.asked: dict[tuple[Address, Address], JoinAsked] = {}
@@ -91,7 +109,8 @@ class GroupsState:
         self.killing: dict[Address, View] = {}  # by process: the view of the group that it kills
         self.killed: set[Address] = set()  # the local processes that have still to be told that they are killed
         self.changes: list[GroupChange] = []  # changes that wait to be multicast
-        self.ahead = 0  # how many queued requests came before those changes, and go first
+        # How many of `requests` were queued before the first of `changes`. So many may begin before the GBCAST does.
+        self.ahead = 0
         self.agreed: list[GroupChange] = []  # the changes that were delivered, to apply when the epoch is over
         # The joins of local processes that have begun, by process and the group's name.
         self.joining: dict[tuple[Address, str], Joining] = {}
@@ -168,7 +187,7 @@ class GroupsState:
             case DirectoryShown():
                 return site == self.site_view.members[0]
             case Welcome(newcomers=newcomers):
-                # A newcomer cannot welcome itself.
+                # The sender must have a member in each of these groups, and a newcomer cannot welcome itself.
                 return all(any(q.at == site and q != p for q in self.view_of(g).members) for g, p in newcomers)
             case _:
                 return True
@@ -184,6 +203,7 @@ class GroupsState:
 
     def sites_to_ask(self, p: Address, g: Address) -> frozenset[Address]:
         """Return the sites that have entered the group since p asked to join it, and have not been asked."""
+        # This equals `sites_of`, but `IndexedGroups` caches `reached`.
         return self.reached((g,))[0] - self.asking[g, p].sites
 
     def waits_for(self) -> list[str]:
@@ -216,7 +236,8 @@ class GroupsState:
         """Forget a local process; announce its failure if it is in a group, or may be added to one."""
         del self.running[p]
         self.newcomers.forget(p)
-        # A process that is in no group needs no GBCAST, unless an answer to its request to join may be in flight.
+        # `drop_calls` comes first because it must always run. A process that is in no group needs no GBCAST, unless an
+        # answer to its request to join may be in flight.
         if self.drop_calls(p) or self.groups_of(p):
             self.announce(FailProcess(process=p))
 
@@ -237,13 +258,13 @@ class GroupsState:
         self.killing.pop(p, None)
 
     def refuse(self, p: Address, name: str, reason: str) -> list[GroupsEffect]:
-        """Tell a process why it cannot create or join the group of this name."""
+        """End a call to create or join the group of this name, forget the join, and tell the process why."""
         self.joining.pop((p, name), None)
         self.end_call(p)
         return [ForProcess(process=p, effect=Refuse(name=name, reason=reason))]
 
     def deny(self, p: Address, g: Address, reason: str) -> list[GroupsEffect]:
-        """Tell a process why its request concerning a group is refused."""
+        """Like ``refuse``, for the other calls: they name their group by its address, and have no join to forget."""
         self.end_call(p)
         name = self.directory[g].name if g in self.directory else str(g)
         return [ForProcess(process=p, effect=Refuse(name=name, reason=reason))]
@@ -256,8 +277,8 @@ class GroupsState:
     def snapshot(self) -> dict[str, Any]:
         """The variables of the site under their TLA+ names.
 
-        ``applied`` and ``proposed`` are left out: a reader of the trace counts the first from the steps, and a site
-        drops entries of the second when they become pointless.
+        The specification also has the variables ``applied`` and ``proposed``, which are left out: a reader of the trace
+        counts the first from the steps, and a site drops the changes that it has proposed when they become pointless.
         """
         informed = set(self.site_view.members) - self.uninformed if self.informed else set()
         return {

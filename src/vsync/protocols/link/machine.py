@@ -15,6 +15,11 @@ Over a *stream*, such as a TCP connection, nothing is lost while the connection 
 delay what is behind it. So once the peer has answered, fragments are sent again only when the caller reports a new
 connection.
 
+For example, A sends B a message of two fragments over a new link. ``accept`` appends them to A's ``queue``, and
+``transmit`` raises ``sent`` to 2. If fragment 2 arrives first, B keeps it in ``early``. When fragment 1 arrives,
+``assemble`` takes both, which raises ``taken`` to 2, and delivers the message. B's next datagram reports ``taken``, so
+``receive`` at A raises ``acknowledged`` to 2 and empties the queue.
+
 Spec: Link (``sender``, ``receiver``).
 """
 

@@ -12,6 +12,16 @@ with one more phase:
 A coordinator whose own proposal excludes a site that it trusts again starts over under its next ballot. A proposal that
 was made during a network outage therefore excludes no site that is reachable again.
 
+From ``ViewHistory`` come ``known``, the views that the site keeps, and ``current``, the last of them. ``_to`` and
+``_to_others`` send a message together with the views that its receiver may lack. A *ballot* numbers one attempt to
+decide the next view, and belongs to one site, its ``owner``. A proposal is *free* if its coordinator did not have to
+repeat an earlier one. The *voters* are the sites that count towards a majority.
+
+For example, A, B and C are in a view, and A suspects C. ``_suspect`` adds C's failure to ``wanted``. A owns the first
+ballot, so ``_propose`` stores a view without C in ``accepted``, and starts ``replies`` with A. B stores the proposal in
+its own ``accepted`` (``_acknowledge``), and its answer adds it to A's ``replies``. That is ``enough`` for ``_commit``,
+and ``_install`` resets the votes. Only phase 0 uses ``found``.
+
 Spec: SiteViews.
 Paper: Birman and Joseph 1987, sections 2.1, 2.4, 3.2; Ricciardi and Birman 1991.
 """

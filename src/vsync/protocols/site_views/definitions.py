@@ -1,4 +1,17 @@
-"""The operators of SiteViews that depend on no variable: changes, ballots, and the view that follows from changes."""
+"""The operators of SiteViews that depend on no variable: changes, ballots, and the view that follows from changes.
+
+A ``SiteView`` lists three things, and each has its own kinds of change:
+
+- ``sites`` are the running sites, oldest first (``join``, ``fail``). In the address of a site, the field ``site`` is
+  the number of its host, and ``incarnation`` grows when that host's node restarts.
+- ``nodes`` is the configured list of nodes, which says who votes (``relist``).
+- ``members`` are the processes of one built-in group, and ``group`` is the number of that group's view (``start``,
+  ``stop``). This is the simple case, for protocols that know a single group. A ``Site`` starts no process in it, and
+  keeps its named groups in ``vsync.protocols.groups``.
+
+For example, view 4 has the sites A, B and C. The ``successor`` for ``fail(B)`` and ``join(D)`` is view 5, with A, C and
+D.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +34,7 @@ def join(site: Address) -> Change:
 
 
 def start(process: Address) -> Change:
-    """The change that adds a process to the group."""
+    """The change that adds a process to the view's built-in group."""
     return Change(change="start", who=process)
 
 
@@ -37,7 +50,8 @@ def relist(site: Address, nodes: NodeList) -> Change:
 
 def follows_list(view: SiteView, nodes: NodeList) -> bool:
     """Whether a list is based on that of the view, and leaves it a voter.  Spec: SiteViewsNodes!FollowsList."""
-    # A request that is based on an older list would undo the change that has replaced that list.
+    # `NodeList.changes` is a version counter. A request that is based on an older list would undo the change that has
+    # replaced that list.
     return nodes.changes == (view.nodes.changes if view.nodes else 0) + 1 and bool(nodes.voters_among(view.sites))
 
 
@@ -64,7 +78,8 @@ def earlier(one: Address, other: Address) -> bool:
 def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address, ...]:
     """The given sites that are suspected, or that a joining later incarnation replaces.  Spec: SiteViews!Gone."""
     failed = set(whom(changes, "fail"))
-    # A new incarnation that asks to join proves that the earlier ones of its host have ended.
+    # A new incarnation that asks to join proves that the earlier ones of its host have ended. `latest` has the newest
+    # joiner of each host. A site whose host has no joiner is compared with itself, and so is not earlier.
     latest = {new.site: new for new in sorted(whom(changes, "join"))}
     return tuple([site for site in sites if site in failed or earlier(site, latest.get(site.site, site))])
 
@@ -86,7 +101,8 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
     joining = whom(changes, "join")
     removed = {*failed, *gone(joining, changes)}  # of two joining incarnations of one host, only the later one joins
     stay = tuple(x for x in view.members if x not in stopped and x.at not in failed)
-    # So two consecutive views that both have members always share one.
+    # `failing` says that the built-in group loses all its members. Nobody starts in such a view, since the new
+    # processes would seem to continue a group with which they have no member in common.
     failing = bool(view.members) and not stay
     started = () if failing else tuple(x for x in whom(changes, "start") if x.at not in failed)
     changed = bool(started) or stay != view.members
@@ -102,7 +118,10 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
 
 
 def later(a: Proposal | None, b: Proposal | None) -> Proposal | None:
-    """Return the proposal with the higher ballot, or the only one that is given.  Spec: SiteViews!Later."""
+    """Return the proposal with the higher ballot, or the only one that is given.  Spec: SiteViews!Later.
+
+    This is not the opposite of ``earlier``, which compares the incarnations of sites.
+    """
     if a is None or (b is not None and b.ballot > a.ballot):
         return b
     return a

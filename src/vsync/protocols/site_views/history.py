@@ -10,6 +10,14 @@ A site forgets a view when no remaining site can lack it, so it normally keeps t
 site lags behind. Of the sites in forgotten views it remembers one number per host, the latest incarnation, which is
 enough to reject earlier incarnations.
 
+For example, a site has views 3, 4 and 5 in ``known``, and ``shown_by`` says that B has view 4. A message to B then
+includes views 4 and 5 (``_needed_by``). When view 3 is forgotten, ``_forget`` notes its sites in ``incarnations`` and
+its processes in ``numbers``. A late request to join from one of those sites is then recognized by ``is_forgotten``.
+
+A *host* is the field ``site`` of an address: the number that all incarnations of one node share. The processes here are
+those of the view's built-in group (``definitions``). A change is *open* if the kept views show that it can still be
+made.
+
 Spec: SiteViews (``known``, Forget).
 """
 
@@ -40,7 +48,9 @@ class ViewHistory:
         self.known: list[SiteView] = [initial_view] if initial_view else []
         self.shown_by: dict[Address, int] = {}  # the last view that each site is known to have
         self.incarnations: dict[int, int] = {}  # for each host, its latest incarnation in forgotten views
-        self.numbers: dict[Address, int] = {}  # for each site, its latest process in forgotten views
+        # For each site, the greatest number of its processes in forgotten views. A site numbers its processes in rising
+        # order, so one number stands for all earlier ones.
+        self.numbers: dict[Address, int] = {}
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -70,7 +80,7 @@ class ViewHistory:
             case "start":
                 return c.who.at in self.current.sites and self._is_new(c.who)
             case "stop":
-                # A process may stop before any view has shown it. The views then show it starting and stopping in turn.
+                # A process may stop before any view has shown it. One view then adds it, and a later one removes it.
                 member = c.who in self.current.members
                 return c.who.at in self.current.sites and (member or self._is_new(c.who))
             case "relist":
@@ -79,9 +89,14 @@ class ViewHistory:
                 assert_never(c.change)
 
     def is_forgotten(self, c: Change) -> bool:
-        """Whether the site or process of a change was in a forgotten view, and is in no view that is kept."""
+        """Whether a change comes too late, to judge by the views that are forgotten.
+
+        A joining site is too late if a forgotten view had it, or a later incarnation of its host. A process is too late
+        if no kept view has it, and a forgotten view had it or a later process of its site.
+        """
         if c.change == "join":
             return c.who.incarnation <= self.incarnations.get(c.who.site, 0)
+        # A process that a kept view still has is left to `is_open`: it may be a member that has yet to stop.
         is_of_process = c.change in ("start", "stop")
         return is_of_process and self._is_new(c.who) and c.who.number <= self.numbers.get(c.who.at, 0)
 
@@ -97,9 +112,11 @@ class ViewHistory:
         return any(self.who in view.sites for view in message.views)
 
     def of_another_system(self, view: SiteView) -> bool:
-        """Whether a view with a higher number shares no host with this site's view, or has an earlier incarnation.
+        """Whether a view has a higher number than this site's view, but cannot be taken for a successor of it.
 
-        Such a view comes from a site that is left over after a system lost its majority and was bootstrapped again.
+        That is so if the two views share no host, or if the other view has an earlier incarnation of a host that they
+        share. Such a view comes from a site that is left over after a system lost its majority and was bootstrapped
+        again.
         """
         if not self.known or view.id <= self.current.id:
             return False
@@ -117,7 +134,8 @@ class ViewHistory:
         self.known = self.known[1:]
         for site in view.sites:
             self.incarnations[site.site] = max(site.incarnation, self.incarnations.get(site.site, 0))
-        # The union of two counters keeps the greater number for each site.
+        # Both steps keep the greatest number for each site: in sorted order it is written last, and the union of two
+        # counters takes the maximum.
         numbers = Counter({x.at: x.number for x in sorted(view.members)}) | Counter(self.numbers)
         # What is known of sites that have left is dropped, so that these tables do not grow forever.
         self.numbers = {site: number for site, number in numbers.items() if site in self.current.sites}

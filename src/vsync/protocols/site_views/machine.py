@@ -9,6 +9,29 @@ that it hears from (``heard``). A joiner gives up when those views show that non
 Leases only delay actions (``restrict``): a proposal that excludes the holder of a lease waits until the lease has
 expired, and so do later messages from the same sender.
 
+The class inherits the views from ``history``, and Paxos from ``agreement``. It uses these names of theirs:
+
+- ``known`` are the views that the site keeps, and ``current`` is the last. ``known`` is empty while the site joins, and
+  after it has shut down (``ceased``). An *outsider* is a site that is not in ``current``.
+- ``wanted`` are the changes that the site asks for. To suspect a site is to want its failure.
+- ``promised`` is the highest ballot that it has promised, and ``accepted`` is the last proposal that it has voted for.
+- ``replies`` are the sites that have answered it as the coordinator, in the present phase.
+- ``bound()`` is an earlier proposal that a new coordinator has found and must complete, since it may have been
+  committed.
+- A *witness* votes from the stored votes of a crashed site. An *evicted* site is one that an operator has declared
+  lost.
+
+For example, A, B and C are in view 1, and C crashes.
+
+1. At A, ``update_suspicions`` adds C's failure to ``wanted``. A is the oldest site, so ``_coordinate`` proposes view 2.
+2. At B, ``message_received`` finds no new view in the proposal, and ``_handle`` accepts it. If C may still hold a
+   lease, the proposal first waits in ``postponed`` until ``restrict`` names C as ``excludable``.
+3. B's answer completes a majority in A's ``replies``, so ``_coordinate`` commits view 2 and installs it.
+4. At B, ``_catch_up`` installs view 2 from A's ``Commitment``.
+
+If C is in fact running, the same commitment makes it shut down. So does a ``Dismissal``, which is the kind of
+``Commitment`` that ``heard`` sends to an outsider.
+
 Spec: SiteViews (Handle, Coordinate), Lease!MayExclude.
 """
 
@@ -61,9 +84,11 @@ class SiteViewsMachine(Agreement):
         if initial_view is not None and who not in initial_view.sites:
             raise LocalProtocolError(f"{who} is not among the initial sites {initial_view.sites}; let it join instead")
         super().__init__(who, initial_view, recording=recording)
-        self.contacts: tuple[Address, ...] = ()  # whom it asks to add it; after shutdown, whom its successor may ask
+        # The sites that this one asks to add it. After a shutdown they are the sites of the view that it was shown,
+        # which the next incarnation of its node can ask.
+        self.contacts: tuple[Address, ...] = ()
         self.dismissed: dict[int, Address] = {}  # for each host, the site that was dismissed in this view
-        # The sites that no lease keeps it from voting out of this view; None if there are no leases.
+        # The sites that this one may vote out of the view, as far as leases go; None if there are no leases.
         self.excludable: frozenset[Address] | None = None
         self.spared: frozenset[Address] = frozenset()  # whom it does not propose to exclude
         self.voters_min = 0  # how many voters must accept a change of the list of nodes
@@ -182,15 +207,17 @@ class SiteViewsMachine(Agreement):
 
     def summon(self) -> list[SiteViewsEffect]:
         """As the coordinator, ask the witnesses that have not replied. They have no links, so call this repeatedly."""
-        # `replies` is empty unless this site leads a phase.
+        # A coordinator counts itself in `replies` as soon as it interrogates or proposes. So if the set is empty, this
+        # site has no request in flight, and asks nobody.
         asked = self.witnesses.intersection(self.current.sites) - self.replies if self.replies else ()
         return [effect for q in sorted(asked) for effect in self._summon(q)]
 
     def view_installed(self, k: int) -> list[SiteViewsEffect]:
         """Note that the protocols above have installed view k, and forget the views before k - 1.
 
-        They install view k only when every site that continues from view k - 1 has it, so no remaining site lacks view
-        k - 1. It is kept nevertheless, because a site that joins in view k may need the view before its first.
+        Suppose that k is 5. Every surviving site of view 4 knows view 5 by now, so nobody needs view 3 or an earlier
+        one. View 4 is kept for the sites that join in view 5: a joiner installs its first view only from a message that
+        also has the one before.
         """
         assert not self.known or k <= self.current.id
         effects: list[SiteViewsEffect] = []
@@ -221,10 +248,11 @@ class SiteViewsMachine(Agreement):
             return []
         self.shown_by[q] = max(self.shown_by.get(q, 0), message.views[-1].id)
         effects = self._catch_up(q, message)
-        # A site that may still hold a lease must not be voted out: it would go on acting on a view that is over.
+        # From here on, `effects` is empty unless the message has made this site install a view or shut down. A site
+        # that may still hold a lease must not be voted out: it would go on acting on a view that is over.
         if self.known and not self.may_exclude(self.proposed_out(message)):
             self.postponed.append((q, message))
-        # A commitment has done its work once its views are installed.
+        # A commitment that brought a new view has done its work. Any other message still has to be handled.
         elif self.known and not (effects and isinstance(message, Commitment)):
             effects += self._handle(q, message)
         # A joiner drops a dismissal that says nothing about it. This only records the step.
@@ -257,7 +285,9 @@ class SiteViewsMachine(Agreement):
             case Response(ballot=ballot) | Accepted(ballot=ballot):
                 return q in view.sites and owner(view, ballot) == self.who
             case Commitment(views=views):
-                # A coordinator may have to commit a view that excludes itself, so the view before counts too.
+                # This case includes `Dismissal`. A coordinator may have to commit a view that excludes itself, so the
+                # view before counts too. `before` has that view, from the message or else from `known`. If neither has
+                # it, nothing shows that q was not in it, and the message passes.
                 before = views[-2:-1] or tuple(known for known in self.known if known.id == view.id - 1)
                 return q in view.sites or not before or q in before[0].sites
             case Report() | Refusal():
@@ -289,7 +319,8 @@ class SiteViewsMachine(Agreement):
         """Whether the message shows a joiner that nobody will add it.  Spec: a case of SiteViews!Foreign."""
         if self.known or not isinstance(message, Dismissal):
             return False
-        # A later incarnation answers for a contact, and no contact is in the view: the requests reach nobody.
+        # There are two signs. `past` says that this incarnation, or a later one, was in a view that q has forgotten. Or
+        # a later incarnation answers for a contact, and no contact is in the view: the requests reach nobody.
         replaced = any(earlier(contact, q) for contact in self.contacts)
         return message.past or (replaced and set(self.contacts).isdisjoint(message.views[-1].sites))
 
@@ -410,16 +441,21 @@ class SiteViewsMachine(Agreement):
         while self.known and (self.wanted or self.replies or self.evicted):  # otherwise none is enabled
             if self.accepted and self.may_commit() and self.may_relist(self.accepted.view):
                 # The coordinator installs the view in the same step, so the view is stored before the commitments go
-                # out. Otherwise its witness could make a committed proposal seem void.
+                # out. Otherwise it could crash in between, and its witness would answer the next coordinator from the
+                # old view. That one would conclude that the proposal was never committed (`void`), and could decide
+                # another view with the same number.
                 own = Commitment(views=(self.current, self.accepted.view))
                 effects += self._commit()
                 effects += self._catch_up(self.who, own)
+            # Its own proposal no longer fits its suspicions, so it starts over under a higher ballot.
             elif self.may_reconsider():
                 effects += self._reconsider()
             elif (view := self.to_propose()) is not None and self.may_propose(view):
                 effects += self._propose(view)
+            # It suspects the owner of the promised ballot, and is itself the oldest site that is left.
             elif self.may_take_over():
                 effects += self._take_over()
+            # It has no majority, but all sites that have not replied are both evicted and suspected.
             elif self.may_overrule():
                 effects += self._overrule()
             else:

@@ -1,7 +1,11 @@
-"""Witnesses: the persistent state of a crashed site votes in its place, and does nothing else.
+"""Witnesses: a restarted node votes in place of its crashed site, from the votes that this site had stored.
 
 A site stores its ``Votes`` before it sends anything that depends on them, and so does its witness. To the other sites,
 a witness therefore looks like a very slow site, and they can decide the next view with it.
+
+Suppose that B and C crash together and restart. A alone is no majority, so it could never admit their new sites. But
+each of the two nodes can run a ``WitnessMachine`` on its old site's votes (``vsync.node.site.quorum_recovery``).
+``summoned`` answers A's interrogation or proposal as the old site would have. A witness does nothing else.
 
 Spec: SiteViews (Testify).
 Paper: unlike Birman and Joseph 1987, section 2.1, where a minority always blocks.
@@ -21,7 +25,9 @@ from vsync.protocols.site_views.agreement import Agreement
 from vsync.protocols.site_views.definitions import FIRST_BALLOT, owner
 from vsync.types import Address, SiteView
 
-#: The labels of the trace marks that list the ``sites`` given to ``SiteViewsMachine.count_on``.
+#: When a node calls ``SiteViewsMachine.count_on``, it writes a note (a *mark*) into its trace, from which trace
+#: validation learns who the witnesses and the evicted sites were. These are the labels of the two notes. They appear in
+#: stored traces, so the second keeps its older wording.
 WITNESSES: Final = "counts on witnesses"
 EVICTED: Final = "writes off"
 
@@ -51,6 +57,7 @@ class WitnessMachine:
     def summoned(self, q: Address, message: object) -> list[SiteViewsEffect]:
         """Reply to coordinator q. Raises ``RemoteProtocolError`` if no correct coordinator sends this message."""
         if isinstance(message, Interrogation | ViewProposal):
+            # An interrogation has a ballot but no proposal; a proposal has its ballot inside.
             proposal = message.proposal if isinstance(message, ViewProposal) else None
             ballot = message.proposal.ballot if isinstance(message, ViewProposal) else message.ballot
             # Only the owner of a ballot may ask under it, and only about a view in which the crashed site had a vote.

@@ -23,9 +23,9 @@ WINDOW = 8
 BULK_BYTES_MIN = 1 << 20
 """The size in bytes from which a state is sent through a bulk channel."""
 PIECE_BYTES_MAX = 15 << 10
-"""The size in bytes of a piece that is sent over a link."""
+"""The greatest size in bytes of a piece that is sent over a link."""
 BULK_PIECE_BYTES_MAX = 1 << 20
-"""The size in bytes of a piece in a bulk channel."""
+"""The greatest size in bytes of a piece in a bulk channel."""
 STATE_BYTES_MAX = 1 << 32
 """The size in bytes of the largest state."""
 
@@ -86,8 +86,9 @@ class Snapshot:
 
     @firsts.default
     def _number(self) -> tuple[int, ...]:
-        """The number of pieces before each block, followed by the total."""
-        # -(-a // b) divides and rounds up. An empty block still needs a piece, or the joiner would not get it.
+        """Compute ``firsts``: the number of pieces before each block, followed by the total."""
+        # `sizes` counts the pieces of each block; -(-a // b) divides and rounds up. An empty block still needs a piece,
+        # or the joiner would not get it.
         sizes = (max(1, -(-len(block) // self.piece_bytes_max)) for block in self.blocks)
         return tuple(accumulate(sizes, initial=0))
 
@@ -108,7 +109,9 @@ class Snapshot:
 
     def piece(self, number: int) -> Piece:
         """The piece with this number, from 1.  Spec: StateTransfer!Cut."""
-        which = bisect_right(self.firsts, number - 1) - 1  # the index of the block that has this piece
+        # `number - 1` pieces come before this one. Its block is the last that has at most so many before it, which is
+        # the one to the left of the position that `bisect_right` returns.
+        which = bisect_right(self.firsts, number - 1) - 1
         block = self.blocks[which]
         begin = (number - 1 - self.firsts[which]) * self.piece_bytes_max
         end = begin + self.piece_bytes_max

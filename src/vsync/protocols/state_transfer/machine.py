@@ -18,6 +18,15 @@ The driver must carry out the effects in order. For ``TakeState``, it asks the p
 its events, and passes the blocks to ``state_taken``, even if the process has left the group in the meantime. For
 ``GiveState``, it gives the process its state. ``ForProcess`` is an event that was passed on.
 
+A joiner's *elders* are the members that were in the group before it, and its *donor* is the elder that it asks for the
+state. A *welcome* is an older member's confirmation of a join (``vsync.protocols.groups.newcomers``). A *bulk channel*
+carries a large state outside the links.
+
+When a local process joins with the state, ``_handle_view`` creates its machine in ``members``, and its entry in
+``inboxes``. ``_run`` then lets the machines of the group act until none can, so the joiner asks its donor. At the
+donor's site, ``_handle_packet`` passes that request to the donor's machine, or keeps it in ``early`` until the view has
+arrived there too.
+
 Spec: StateTransfer.
 """
 

@@ -4,6 +4,14 @@ A joiner asks its *elders*, the members that were in the group before it, for th
 *donor*. The methods are the actions of StateTransfer. ``StateTransferMachine`` has one machine for each local member,
 and decides when they act.
 
+The ``inbox`` buffers the events of a process while it waits for a state. A ``Snapshot`` is its state at one view. What
+this module counts as blocks are the *pieces* of a snapshot, each of which fits into a packet (``blocks``).
+
+For example, q joins p in view 2. At p, ``hear_view`` adds q to ``pending``, and asks the process for its state, which
+``state_taken`` puts into ``snapshots[2]``. At q, ``ask`` makes the first of ``sources`` the ``donor``. Then p keeps the
+request in ``asked``, and ``send_block`` sends the pieces, which q collects in ``blocks``. When q has ``total`` of them,
+``finish`` gives the process its state. At p, ``receive_done`` forgets q and the snapshot.
+
 Spec: StateTransfer.
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
 """
