@@ -104,14 +104,16 @@ Work ==
 
 (* One Reply. A call gets at most one reply, and at most one running member *)
 (* acts at a time. There may be several executions, one after the other.    *)
-OneReplyInv == Cardinality(Made("reply")) <= 1 /\ Cardinality(acting \ crashed) <= 1
+OneReplyInv ==
+    /\ Cardinality({i \in DOMAIN events : events[i].kind = "reply"}) <= 1
+    /\ Cardinality(acting \ crashed) <= 1
 
 (* The caller gets an error only if all participants have failed.           *)
 ErrorInv == Unanswered => Participant \subseteq crashed /\ Made("reply") = {}
 
 (* The Call Ends. When no work is left, the caller has a reply or an error. *)
 (* The amount of work is finite, so this is a state formula.                *)
-CallEndsInv == (~ ENABLED Work) => Answered \/ Unanswered
+CallEndsInv == (~ ENABLED <<Work>>_vars) => Answered \/ Unanswered
 
 (****************************************************************************)
 (* The specification                                                        *)

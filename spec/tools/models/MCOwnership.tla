@@ -46,6 +46,16 @@ SessionResumesInv ==
         \/ p \notin Patient /\ IsGone(p)
         \/ p \in Patient /\ doubt[p] = Ticks /\ (applied.holder # p \/ p \in reaps)
 
+(* Stays Over. A session without a timeout is over when its worker is       *)
+(* excluded. For another, the timeout must have passed too, and neither the *)
+(* members nor their logs may still grant it the job. No renewal and no     *)
+(* grant brings such a session back.                                        *)
+IsOver(p) ==
+    IF p \in Patient
+    THEN status[p] \in {"gone", "rejoined"} /\ doubt[p] = Ticks /\ p \notin {applied.holder, logged.holder}
+    ELSE IsGone(p)
+StaysOverProp == [][\A p \in Worker : IsOver(p) => IsOver(p)']_vars
+
 (* Without faults, and with workers that never give up, the job is done in  *)
 (* the end.                                                                 *)
 CalmNext ==

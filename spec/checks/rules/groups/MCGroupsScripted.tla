@@ -105,6 +105,14 @@ MemberKills == <<<<"kill", b, g, "bad">>, Settle, Try(<<"create", b, h>>), Settl
 (* again.                                                                   *)
 FailedIsAdded == <<<<"enrol", a, g, c>>, <<"fail", c>>, <<"agree", s2>>, Settle>>
 
+(* A group is not created for a process that has failed, or it would stay a *)
+(* member for ever.                                                         *)
+CreatorFails == <<<<"create", c, h>>, <<"fail", c>>, Settle>>
+
+(* An enrolment that s1 has begun ends with the view that removes s1.       *)
+EnrolmentOfRemoved ==
+    <<<<"enrol", a, g, c>>, <<"crash", s1>>, <<"remove">>, <<"apply", s2>>, Try(<<"agree", s1>>), Settle>>
+
 (* s1 has yet to add c, which has meanwhile been enrolled and has left. It  *)
 (* is removed again, although it waits for another group, or b waits for    *)
 (* this one.                                                                *)
@@ -133,6 +141,10 @@ NewcomerWaits ==
     Enrolled(g, c) \o
     <<<<"multicast", a, {g}>>, <<"receive", s2>>, <<"receive", s1>>, Try(<<"flush", a, 1>>),
       Try(<<"configure", c, g>>), Try(<<"multicast", c, {g}>>), Try(<<"receive", s1>>), Settle>>
+
+(* The flush of a newcomer does not return either: that event would show it *)
+(* the views from before it joined.                                         *)
+NewcomerFlushes == <<<<"multicast", c, {g}>>, Settle>> \o Enrolled(g, c) \o <<Try(<<"flush", c, 1>>), Settle>>
 
 (* The epoch ends before the welcome, which is then too late for it.        *)
 WelcomeTooLate ==
@@ -212,6 +224,13 @@ ChangeComesLater ==
     <<<<"exclude", s1>>, <<"configure", b, g>>, <<"agree", s2>>, <<"apply", s2>>, Try(<<"agree", s1>>), Settle>>
 CauseIsLost == CauseAndChange \o <<<<"crash", s1>>, <<"lose">>, Try(<<"agree", s1>>), Settle>>
 
+(* Nor is the change agreed on while s1 is an epoch behind, even if s3 is   *)
+(* not. The message may still be lost then.                                 *)
+SenderIsBehind ==
+    <<<<"admit", s3>>, Settle>> \o CauseAndChange \o
+    <<<<"configure", b, g>>, <<"agree", s2>>, <<"apply", s3>>, Try(<<"agree", s1>>), <<"exclude", s1>>,
+      <<"apply", s2>>, Settle>>
+
 (* Group g is on three sites, and s1 is excluded. s2 leaves the epoch       *)
 (* without a message of s1. Then s3 must neither wait for it nor deliver    *)
 (* it, even if s2 crashes.                                                  *)
@@ -251,7 +270,8 @@ Scripts ==
       AddedWhileOtherJoins, AsksNewSite, NewcomerWaits, WelcomeTooLate, NeverWelcomed, OthersAreKept,
       WaiterWelcomesNobody, EarlyCalls, ProposalStays, DirectoryFirst, WelcomeFirst, DirectoryTooLate, TwoViewsWait,
       AsksTooLate, TwoEpochs, ExcludedIsDeaf, ChangeEndsEpoch, ChangeComesLater, CauseIsLost, SentAfterChange,
-      SentBeforeCrash, SentAfterCrash, IdleCalls, SitesLag, OddViews>>
+      SentBeforeCrash, SentAfterCrash, IdleCalls, SitesLag, OddViews, CreatorFails, EnrolmentOfRemoved,
+      NewcomerFlushes, SenderIsBehind>>
 
 (****************************************************************************)
 (* Names. Here g and h have one name, and both have yet to be created.      *)
@@ -271,6 +291,13 @@ LateAddition ==
       React(Site), <<"create", b, g>>, <<"agree", s2>>, Settle>>
 
 NameScripts == <<TwoCreations, LateCreation, LateAddition>>
+
+(* No Late Call. Once a site view has reported the failure of a process, no *)
+(* call of that process takes effect.                                       *)
+NoLateCallInv ==
+    \A i \in DOMAIN agreed : \A z \in Range(agreed[i].changes) :
+        z.change \in {"create", "enrol", "configure"} =>
+            SiteOf[z.by] \in Members(agreed[Max({j \in 1..i : agreed[j].view # NoView})].view)
 
 scriptedVars == <<mcVars, script, played, taken>>
 

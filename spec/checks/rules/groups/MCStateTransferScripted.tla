@@ -14,6 +14,7 @@ Do(x) ==
       [] x[1] = "update"  -> OrderUpdate
       [] x[1] = "hear"    -> HearView(x[2]) \/ HearEnd(x[2])
       [] x[1] = "crash"   -> Crash(x[2])
+      [] x[1] = "notice"  -> Notice(x[2])
       [] x[1] = "forfeit" -> Forfeit(x[2], x[3])
       [] x[1] = "break"   -> Break(x[2], x[3])
       [] x[1] = "lose"    -> Lose(x[2], x[3])
@@ -43,6 +44,11 @@ EarlyDecline ==
 (* The request of p2 is lost with the crash of p1.                          *)
 DonorCrashes == <<NewView(<<p1, p2>>), Run({p2}), <<"crash", p1>>, NewView(<<p2>>), Run(Process)>>
 
+(* p1 crashes after it has left, so no view tells p2 to stop waiting for    *)
+(* it.                                                                      *)
+FormerMemberCrashes ==
+    <<NewView(<<p1, p2>>), NewView(<<p2>>), Run({p2}), <<"crash", p1>>, <<"notice", p1>>, Run(Process)>>
+
 (* The first block of p1 comes when p3 has turned to p2, which splits the   *)
 (* state differently.                                                       *)
 SecondDonor ==
@@ -67,6 +73,7 @@ Scripts ==
      FormerMemberServes |-> FormerMemberServes,
      EarlyDecline |-> EarlyDecline,
      DonorCrashes |-> DonorCrashes,
+     FormerMemberCrashes |-> FormerMemberCrashes,
      SecondDonor |-> SecondDonor,
      BreakKeeps |-> BreakKeeps,
      BreakRestarts |-> BreakRestarts,

@@ -135,6 +135,30 @@ EndedInv ==
         events[m] # <<>> /\ m[1] \notin Members(directory[Home(m)][m[2]]) =>
             m \notin Members(events[m][Len(events[m])].view) /\ events[m][Len(events[m])].update = 0
 
+(* Creations. Here h has yet to be created, and a site may try to announce  *)
+(* only the failures among its changes.                                     *)
+CreationDo(x) ==
+    IF x[1] = "announce failures"
+    THEN \E changes \in {SelectSeq(proposed[x[2]], LAMBDA z : z.change = "fail")} : Quietly(Announce(x[2], changes))
+    ELSE SystemDo(x)
+
+(* The creator stays, while b comes and goes. (The search for mutants takes *)
+(* no more steps than the longest script, and a mutant needs two GBCASTs    *)
+(* for the next one.)                                                       *)
+Creates ==
+    <<Asks(c, "create", h), NoTransfers, Asks(b, "join", h), NoTransfers, Asks(b, "leave", h), NoTransfers>>
+
+(* The failure of c does not overtake its creation of h. Otherwise nobody   *)
+(* would remove c from h.                                                   *)
+CreatorFails ==
+    <<Asks(c, "create", h), Asks(c, "fail", h), Try(<<"announce failures", s2>>),
+      Run(<<"react", "dispatch", "exchange">>), NoTransfers>>
+
+CreationScripts == <<Creates, CreatorFails>>
+
+(* In the end, the creator is the member of h, unless it has failed.        *)
+CreatorIsMember == \A s \in Range(FirstSites) : Members(directory[s][h]) = {c} \ failedProcesses
+
 scriptedVars == <<mcVars, script, played, taken>>
 
 ScriptedNext ==
