@@ -6,7 +6,7 @@
 (****************************************************************************)
 EXTENDS MCGbcastScripted, MCGbcastRandom, Situations
 
-LargeSituation(p) == script \in {"LargeView", "LargeEpoch", "EarlySettle", "HandsOverToOutsider"}
+LargeSituation(p) == script \in {"LargeView", "LargeEpoch", "EarlySettle", "HandsOverToOutsider", "TellsForever"}
 
 Gbcast(p, to) == <<<<"Cast", p, to, "gbcast">>>>
 
@@ -53,6 +53,28 @@ EarlySettle ==
     Gbcast(2, {1, 2}) \o <<<<"Hear", 1, 2>>, <<"Hear", 2, 1>>>> \o Flushes(1, 2) \o <<<<"End", 2>>, <<"InstallNext", 2>>>>
     \o Gbcast(2, {1, 2}) \o Exchange(1, 2) \o <<<<"Settle", 2>>, <<"Hear", 1, 2>>>>
 
+(* The epoch ends while a uniform ABCAST is noted, but not released.        *)
+HasNumber  == <<<<"Cast", 1, {1, 2}, "uniform">>>> \o Bids(2, <<1, 1>>) \o <<<<"Order", 1>>>>
+NotedAtEnd == Flushes(1, 2) \o Installs(1, 2) \o HasNumber \o Notes(2, <<1, 1>>) \o Gbcast(1, {1, 2})
+
+(* 2 forgets a GBCAST that is not for it, and misses the Settle of 3. So it *)
+(* installs the next view without ending the epoch.                         *)
+LeavesOpenEpoch ==
+    Gbcast(1, {1}) \o <<<<"Hear", 2, 1>>, <<"Hear", 3, 1>>, <<"Close", 2>>, <<"Close", 3>>>> \o Exchange(2, 3)
+    \o <<<<"Hear", 1, 2>>, <<"Hear", 1, 3>>, <<"Settle", 1>>, <<"Settle", 2>>, <<"Settle", 3>>, <<"Hear", 1, 2>>,
+         <<"Hear", 1, 3>>, <<"End", 1>>, <<"Cast", 1, {1}, "cbcast">>, <<"Acknowledge", 1>>, <<"Forget", 1>>,
+         <<"Hear", 2, 1>>, <<"Hear", 2, 1>>, <<"Forget", 2>>, <<"Crash", 3>>>> \o Flushes(1, 2)
+
+(* Fairness only makes a member take some step. So one that could repeat a  *)
+(* step without end might never do the rest. The protocol refuses these     *)
+(* repetitions.                                                             *)
+StepsMax      == 100
+Forever(step) == [i \in 1..StepsMax |-> step]
+NotesForever  == HasNumber \o <<<<"Hear", 2, 1>>>> \o Forever(<<"Note", 2, <<1, 1>>>>)
+TellsForever ==
+    <<<<"Cast", 1, {2}, "cbcast">>, <<"Hear", 2, 1>>, <<"Deliver", 2>>, <<"Tell", 2, 1>>, <<"IsTold", 1, 2>>,
+    <<"Forget", 1>>>> \o Forever(<<"Tell", 1, 3>>)
+
 (* The protocol refuses the last step, which would wait for a crashed       *)
 (* process.                                                                 *)
 HandsOverToOutsider ==
@@ -76,10 +98,16 @@ Situation ==
      EarlyViewBeforeEnd  |-> EarlyView(<<>>),
      EarlyViewAfterEnd   |-> EarlyView(<<<<"End", 2>>>>),
      EarlySettle         |-> EarlySettle,
+     NotedAtEnd          |-> NotedAtEnd,
+     LeavesOpenEpoch     |-> LeavesOpenEpoch,
+     NotesForever        |-> NotesForever,
+     TellsForever        |-> TellsForever,
      HandsOverToOutsider |-> HandsOverToOutsider]
 
 Act(x) ==
-    /\ Do(x)
+    /\ CASE x[1] = "Tell"   -> TellStability(x[2], x[3]) /\ UNCHANGED <<numbering, closure>>
+         [] x[1] = "IsTold" -> ReceiveStability(x[2], x[3]) /\ UNCHANGED <<numbering, closure>>
+         [] OTHER           -> Do(x)
     /\ lists' = IF x[1] = "Cast" THEN lists \cup {[id |-> <<x[2], NextCount(x[2])>>, to |-> x[3]]} ELSE lists
 
 SituationsNext ==
@@ -91,5 +119,10 @@ SituationsSpec == Init /\ ChooseScript(Situation) /\ [][SituationsNext]_<<all, s
 
 (* Quiescence. Without new multicasts and faults, the members stop sending. *)
 (* No correct run comes near this length.                                   *)
-QuiescenceInv == played < 100
+QuiescenceInv == played < StepsMax
+
+(* In the end they also keep no marks, so memory does not grow with the     *)
+(* number of GBCASTs or of views.                                           *)
+MarksFreedInv ==
+    IsIdle => \A p \in Members(LastView) : flushes[p] = {} /\ readies[p] = {} /\ closes[p] = {} /\ settles[p] = {}
 =============================================================================

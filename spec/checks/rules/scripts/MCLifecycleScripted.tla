@@ -228,6 +228,30 @@ AdmittedByVersion ==
 GuardIsOutdated ==
     AllStart \o AllBind \o <<<<"Guard", 1>>>> \o Repeats(2) \o Agrees(2, 3, {2}, FirstList) \o Restarts(1, 3)
 
+(* 1 makes itself the only node, and restarts the cluster. 3 gets a lease   *)
+(* from 2, which has voted for that.                                        *)
+LeaseAfterVote ==
+    AllStart \o Decides(1, {1}, List(0, 1, {1}, {}, {})) \o <<<<"Restart", 1>>, <<"Invite", 1, {1}>>>> \o Starts(1)
+    \o <<<<"Acquire", 3>>>>
+
+(* 2 is behind, and grants 3 the same incarnation again. 3 installs its     *)
+(* first view again, and so forgets that 1 may be alone.                    *)
+JoinsBySecond == <<<<"Restart", 3>>, <<"Grant", 2, 3>>, <<"Join", 3>>>>
+GrantsTwice ==
+    AllStart \o Decides(1, {1, 2}, FirstList) \o <<<<"Install", 2, 2>>>> \o JoinsBySecond
+    \o Decides(1, FirstVoters, FirstList) \o <<<<"Install", 3, 3>>>> \o Agrees(1, 3, {1}, FirstList) \o JoinsBySecond
+    \o <<<<"Install", 3, 3>>, <<"Install", 2, 3>>>> \o RestartWithoutFirst
+
+(* The witness 2 drops its vote for a view whose only voter is 1, without   *)
+(* taking that view.                                                        *)
+WithLearner == List(0, 1, FirstVoters, {4}, {})
+TestifiesWithoutView ==
+    AllStart \o Decides(1, FirstVoters, WithLearner) \o <<<<"Install", 2, 2>>, <<"Learn", 4, 1>>>> \o Admits(4)
+    \o Decides(1, Node, WithLearner) \o <<<<"Install", 2, 3>>, <<"Install", 3, 3>>, <<"Install", 4, 3>>>>
+    \o Decides(1, {1, 2}, List(0, 2, {1, 3, 4}, {2}, {}))
+    \o <<<<"Restart", 2>>, <<"Learn", 2, 1>>, <<"Testify", 2, 1>>, <<"Restart", 3>>, <<"Restart", 4>>,
+         <<"Invite", 2, {2, 3, 4}>>, <<"Pledge", 3>>, <<"Pledge", 4>>>> \o Starts(3) \o Starts(4)
+
 (* 2 keeps counting in the era of 1, with the generation that it has        *)
 (* reached in the earlier one.                                              *)
 OverruledCounts ==
@@ -267,6 +291,9 @@ Scripts ==
      ForgetsPledgedList |-> ForgetsPledgedList,
      AdmittedByVersion |-> AdmittedByVersion,
      GuardIsOutdated |-> GuardIsOutdated,
+     LeaseAfterVote |-> LeaseAfterVote,
+     GrantsTwice |-> GrantsTwice,
+     TestifiesWithoutView |-> TestifiesWithoutView,
      OverruledCounts |-> OverruledCounts]
 
 ScriptedSpec ==

@@ -46,6 +46,7 @@ Situation ==
      FounderIsBehind  |-> ToPair \o Stop(1) \o Lose(4) \o <<<<"Invite", 1, {1, 4}>>, <<"Pledge", 4>>>> \o Run({1, 4}),
      NeedsWitness     |-> Run({1, 2}) \o Stop(2) \o Run({1, 2}),
      WitnessIsBehind  |-> Three \o Stop(2) \o Agrees(1, 3, {1, 2}, FirstList) \o Run({1, 2}),
+     NobodyVotes      |-> Three \o Decides(1, FirstVoters, List(0, 1, {}, FirstVoters, {})) \o Three,
      HopelessInvite   |-> Run({1, 2}) \o Stop(2) \o <<<<"Invite", 2, {2}>>>> \o Stop(2) \o Run({1, 2}),
      JoinerCrashes    |-> Three \o ToFirst \o Stop(2) \o Admits(2) \o Alone({1, 2}, FirstList) \o Stop(2) \o Run({1, 2}),
      NewJoinerCrashes |-> <<<<"Invite", 3, {2, 3}>>>> \o Stop(2) \o Stop(3) \o Run({1, 2}) \o ToFirst \o Admits(3)

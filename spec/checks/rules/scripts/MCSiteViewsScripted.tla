@@ -147,6 +147,18 @@ VoidsRepeated ==
 TwoViewsBehind ==
     <<<<"Start", 1, 8>>>> \o SecondView \o <<<<"Join", 1, 4>>>> \o Decides(1, 2) \o <<<<"Install", 3, 1>>, <<"Install", 3, 1>>>>
 
+(* 1 has excluded 3 and forgotten view 2. Site 2 takes view 3 from it, and  *)
+(* must still have view 2 to show to 3.                                     *)
+DecidesWithJoiners ==
+    <<<<"Propose", 1>>>> \o GetsVote(1, 4) \o GetsVote(1, 5)
+    \o <<<<"Commit", 1>>, <<"Install", 1, 1>>, <<"Install", 4, 1>>, <<"Install", 5, 1>>>>
+ShowsForgottenView ==
+    <<<<"Join", 1, 4>>, <<"Join", 1, 5>>>> \o SecondView
+    \o <<<<"Install", 4, 1>>, <<"Install", 5, 1>>, <<"Start", 1, 8>>>>
+    \o DecidesWithJoiners \o <<<<"Suspect", 1, {3}>>>> \o DecidesWithJoiners
+    \o <<<<"Forget", 1>>, <<"Forget", 1>>, <<"Join", 1, 6>>, <<"Propose", 1>>, <<"Install", 2, 1>>>>
+    \o Usurps(2, {1}) \o <<<<"Install", 3, 2>>>>
+
 (* s asks the witness 3 for a promise, or for a vote.                       *)
 PollsWitness(s) ==
     <<<<"Summon", s, 3>>, <<"Testify", 3, s>>, <<"ReceiveResponse", s, 3>>>>
@@ -194,6 +206,7 @@ Scripts ==
      OldAcknowledgement |-> OldAcknowledgement,
      VoidsRepeated |-> VoidsRepeated,
      TwoViewsBehind |-> TwoViewsBehind,
+     ShowsForgottenView |-> ShowsForgottenView,
      WitnessForgetsVote |-> WitnessForgetsVote,
      WitnessBreaksPromise |-> WitnessBreaksPromise,
      WitnessAcceptsOld |-> WitnessAcceptsOld]

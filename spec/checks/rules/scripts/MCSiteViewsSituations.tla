@@ -27,7 +27,8 @@ Act(x) ==
       [] x[1] = "MayDiscard" -> Discard(x[2], x[3]) \/ UNCHANGED vars
       [] OTHER               -> Do(x)
 
-Crashes(s, unreached) == <<<<"Crash", s>>>> \o [i \in DOMAIN unreached |-> <<"Lose", s, unreached[i]>>]
+Loses(s, unreached)   == [i \in DOMAIN unreached |-> <<"Lose", s, unreached[i]>>]
+Crashes(s, unreached) == <<<<"Crash", s>>>> \o Loses(s, unreached)
 PollsTwo(s, q, r)     == Polls(s, q) \o Polls(s, r)
 DecidesWith(s, q, r)  == <<<<"Propose", s>>>> \o GetsVote(s, q) \o GetsVote(s, r) \o <<<<"Commit", s>>>>
 
@@ -77,6 +78,23 @@ RepeatsForWitness ==
     \o Usurps(s2, {s1}) \o Polls(s2, s3)
     \o <<<<"Summon", s2, s4>>, <<"Testify", s4, s2>>, <<"ReceiveResponse", s2, s4>>, <<"Propose", s2>>>>
 
+(* 4 misses its exclusion, and 2 takes its report without an answer, as it  *)
+(* is still in view 1.                                                      *)
+ExclusionIsLost ==
+    <<<<"Suspect", s1, {s4}>>>> \o DecidesWith(s1, s2, s3) \o Crashes(s1, <<s4, s4>>)
+    \o <<<<"Suspect", s4, {s1}>>, <<"ReceiveReport", s2, s4>>, <<"Install", s2, s1>>, <<"Install", s3, s1>>>>
+
+(* 2 commits its own exclusion as view 3. Only the Commit that 3 passes on  *)
+(* shows that view to 4, which also lacks view 2.                           *)
+LacksTwoViews ==
+    <<<<"Join", s1, s5>>>> \o DecidesWith(s1, s2, s3)
+    \o <<<<"Install", s1, s1>>, <<"Install", s2, s1>>, <<"Install", s3, s1>>, <<"Install", s5, s1>>,
+         <<"Suspect", s1, {s2}>>, <<"Propose", s1>>>> \o GetsVote(s1, s3)
+    \o Usurps(s2, {s1}) \o PollsTwo(s2, s3, s5) \o DecidesWith(s2, s3, s5)
+    \o <<<<"Cease", s2, s2>>>> \o Loses(s2, <<s1, s1, s1, s4, s4, s4, s5>>)
+    \o <<<<"Install", s3, s2>>, <<"Install", s4, s3>>, <<"Suspect", s4, {s2}>>, <<"ReceiveReport", s1, s4>>,
+         <<"Install", s1, s3>>>>
+
 (* The joiner is shown the view before its first.                           *)
 ShownOldView ==
     <<<<"Dismiss", s2, s5>>, <<"Join", s1, s5>>>> \o DecidesWith(s1, s2, s3) \o <<<<"Install", s5, s1>>>>
@@ -101,6 +119,8 @@ Situation ==
      JoinerIsOrphaned    |-> CommitsOwnExclusion \o <<<<"Cease", s2, s2>>, <<"Lose", s2, s5>>>>,
      ProposerCrashes     |-> <<<<"Start", s1, 9>>, <<"Propose", s1>>, <<"Acknowledge", s2, s1>>>> \o Crashes(s1, <<>>),
      CommitIsLost        |-> <<<<"Start", s1, 9>>>> \o DecidesWith(s1, s2, s3) \o Crashes(s1, <<s4>>),
+     ExclusionIsLost     |-> ExclusionIsLost,
+     LacksTwoViews       |-> LacksTwoViews,
      AsksWrongSite       |-> <<<<"Suspect", s3, {s1}>>, <<"Start", s3, 8>>>>,
      ShownOldView        |-> ShownOldView,
      Stranded            |-> Stranded,
