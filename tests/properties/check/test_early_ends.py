@@ -7,12 +7,14 @@ import os
 import shutil
 from pathlib import Path
 from random import Random
+from unittest.mock import patch
 
 import pytest
 
 from support.cut_logs import chatter, checked, cut, evidence, planted
 from support.short_logs import trace
 from vsync.check import check_file
+from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.results import TlcCheckResult
 from vsync.errors import InputError
 from vsync.modelcheck.validation.agreement import SpecCheckResult
@@ -232,6 +234,7 @@ def test_what_the_missing_end_may_explain(logs, header, verdict) -> None:
     assert result.verdict.startswith(verdict)
 
 
+@patch.dict(GUARANTEES)  # loading a guarantee registers it
 def test_a_custom_guarantee_sees_no_effect_without_its_cause() -> None:
     """It does see what is independent of the missing multicast."""
     Path("causes.py").write_text(
