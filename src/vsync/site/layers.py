@@ -167,7 +167,7 @@ class Layers:
     def views_message_received(self, source: Address, message: SiteMessage) -> list[SiteViewsEffect]:
         """Take a message about views. Without a failure detector, adopt the suspicions that another site reports."""
         effects = self.views.message_received(source, message)
-        # With a failure detector, the site judges for itself. A report about another view is out of date.
+        # With a failure detector, the site decides for itself. A report about another view is out of date.
         if self.detector or not isinstance(message, Report) or message.views[-1] != self.views.view:
             return effects
         suspected = [change.who for change in message.wanted if change.change == "fail" and change.who != self.who]
