@@ -31,11 +31,12 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     Attributes:
         address: Where the other nodes reach this one, as ``host:port``. Required unless ``socket`` is set.
-        cluster: Instead of ``join``, for nodes that keep no data: the addresses of all nodes, in any order, spelled the
-            same way at every node; or one host name that resolves to them. They create a cluster whenever they are
-            all empty. Once the list of nodes has been changed, it is only the first list.
-        machines: A name for the host of each node, in the order of ``cluster``; without such a list, for this node's
-            host alone. Defaults to the hosts in the addresses.
+        cluster: The addresses of all nodes, which create a cluster whenever they are all empty. Use it instead of
+            ``join`` for nodes that keep no data. The order does not matter, but the spelling must be the same at every
+            node. It may also be one host name that resolves to all of them. Nodes that are added later are not listed.
+        machines: A name for the host of each node, in the order of ``cluster``, so that the tools know which nodes
+            share a host. Without such a list, give only the name of this node's host. Defaults to the hosts in the
+            addresses.
         socket: The Unix socket of a daemon. An application that uses a daemon needs only this, and a
             ``directory`` if it has logs.
         directory: The data directory, where the node stores its views, votes and watermarks.
@@ -46,7 +47,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         new: This node has never run, so a majority of such nodes may bootstrap the cluster. Use it for the first start
             only: on a restart it can cause split brain.
         trace: A file in which to record views, multicasts and deliveries for ``vsync check``.
-        steps: Write to the trace, at once, the protocol steps that a replay of ``record`` derives. That is slow.
+        steps: Also write the steps of the protocols to the trace, for ``vsync check --spec``. That is slow: it is
+            cheaper to set ``record``, and to get the steps from a replay.
         journal: A file in which to record the application's inputs, for ``vsync replay`` and ``vsync.testing.replay``.
         rotate_bytes: The size after which a trace or journal continues in a new file. With 0, it never does.
         rotate_files: With ``rotate_bytes``: how many of the newest files are kept. With 0, all are.
@@ -63,7 +65,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         processes_max: How many processes a daemon serves at once. It refuses further ones.
         join: Nodes of the cluster, which this node asks to admit it. ``vsync member init`` creates a cluster of them.
             A host name stands for all its addresses.
-        voting: Whether a node that adds itself becomes a voter. Turn it off for a client.
+        voting: Whether a node that adds itself to a cluster becomes a voter. Turn it off for a node that only runs
+            clients, so that its absence does not count against the majority.
         services: The names of the services, or other groups, that this node should run. It is ready only while each has
             a member at this node that has its state. With a daemon, this is a setting of the daemon.
         prefer_availability: Keep a cluster with logged services working with fewer than half of its voters, as far as
