@@ -17,7 +17,7 @@ from vsync.errors import EngineError
 from vsync.modelcheck.catalog.bases import GeneratedConfig
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tlc.reached import Premise, reached_in
-from vsync.modelcheck.tlc.tlc import TlcRun, Verdict, run_class, scratch_for
+from vsync.modelcheck.tlc.tlc import TlcRun, TlcVerdict, run_class, scratch_for
 from vsync.modelcheck.tlc.tlc_output import result_of
 from vsync_dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
 
@@ -68,7 +68,7 @@ def _replay(model: Model, run: TlcRun, scratch: Path, missing: list[Premise]) ->
 
     with contextlib.suppress(_AllReached):
         done = run_class(run, scratch, ("tlc2.TLC", "-tool", *run.options, "-config", "model.cfg", run.root), read)
-        if (result := result_of(done, model.configuration.listed, 1, 0)).verdict is not Verdict.HOLDS:
+        if (result := result_of(done, model.configuration.listed, 1, 0)).verdict is not TlcVerdict.HOLDS:
             raise EngineError(f"TLC cannot evaluate the premises of {model.name}: {result.message}")
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 import attrs
 
 from vsync.check.guarantees.custom import custom_violation
-from vsync.check.guarantees.histories import Histories, Observation
+from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import (

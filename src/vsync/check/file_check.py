@@ -33,7 +33,7 @@ import attrs
 
 from vsync.check import gaps
 from vsync.check.checker import check_without, custom_finding
-from vsync.check.guarantees.histories import Histories
+from vsync.check.guarantees.past import Histories
 from vsync.check.guarantees.properties import GUARANTEES
 from vsync.check.normalized import NEED_ALL_INSTALLS, NormalizedTrace
 from vsync.check.origins import located, origin_of

@@ -16,7 +16,7 @@ VIOLATIONS_MAX: Final = 3
 """The maximum number of violations that are named in a verdict, or explained below it."""
 
 
-class Verdict(NamedTuple):
+class TraceVerdict(NamedTuple):
     """A verdict as an exit code, and in words."""
 
     code: int
@@ -42,7 +42,7 @@ class TlcOpinion(NamedTuple):
 WITHOUT_TLC: Final = TlcOpinion()
 
 
-def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> Verdict:
+def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdict:
     """Returns the verdict on a trace. The first of the conditions below that applies decides it."""
     remark = ""
     if tlc.has_failed:
@@ -52,24 +52,24 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> Verdict:
     if violations := result.violations:
         names = [*dict.fromkeys(violation.guarantee for violation in violations)]
         more = f" and {len(names) - VIOLATIONS_MAX} more" if len(names) > VIOLATIONS_MAX else ""
-        return Verdict(VIOLATED, f"violated: {', '.join(names[:VIOLATIONS_MAX])}{more}{remark}")
+        return TraceVerdict(VIOLATED, f"violated: {', '.join(names[:VIOLATIONS_MAX])}{more}{remark}")
     if (tlc.rejection or tlc.disagreement) and not tlc.has_failed:
-        return Verdict(VIOLATED, f"violated: {tlc.rejection or tlc.disagreement}")
+        return TraceVerdict(VIOLATED, f"violated: {tlc.rejection or tlc.disagreement}")
     if conflicts := result.conflicts:
         names = [*dict.fromkeys(conflict.guarantee for conflict in conflicts)]
-        return Verdict(NOT_CHECKED, f"undecided: {', '.join(names)}{remark}")
+        return TraceVerdict(NOT_CHECKED, f"undecided: {', '.join(names)}{remark}")
     if unmet := unmet_requirements(result):
         reasons = "; ".join(f"{name} is required, but {why}" for name, why in unmet.items())
-        return Verdict(NOT_CHECKED, f"not checked: {reasons}")
+        return TraceVerdict(NOT_CHECKED, f"not checked: {reasons}")
     if kind := missing_event(result):
-        return Verdict(NOT_CHECKED, f"not checked: there is no event named {kind}{remark}")
+        return TraceVerdict(NOT_CHECKED, f"not checked: there is no event named {kind}{remark}")
     if not result.with_status(Status.HELD) and not tlc.steps:
-        return Verdict(NOT_CHECKED, f"not checked: the trace exercises no guarantee{remark}")
+        return TraceVerdict(NOT_CHECKED, f"not checked: the trace exercises no guarantee{remark}")
     if unused := unexcused(result.unused, result.allowed):
-        return Verdict(NOT_CHECKED, f"undecided: {undecided_because(unused)}{remark}")
+        return TraceVerdict(NOT_CHECKED, f"undecided: {undecided_because(unused)}{remark}")
     if tlc.has_failed:
-        return Verdict(NOT_CHECKED, f"undecided: {_tally(result)}{remark}")
-    return Verdict(HOLDS, f"holds: {_tally(result)}")
+        return TraceVerdict(NOT_CHECKED, f"undecided: {_tally(result)}{remark}")
+    return TraceVerdict(HOLDS, f"holds: {_tally(result)}")
 
 
 def unmet_requirements(result: CheckResult) -> dict[str, str]:

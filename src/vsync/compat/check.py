@@ -20,6 +20,7 @@ MODULES: dict[str, str] = {
     "check.tlc": "engines.tlc",
     "check.tlc_output": "engines.tlc_output",
     "check.trace": "traces.format",
+    "check.guarantees.histories": "check.guarantees.past",
     "check.judge": "check.checker",
     "check.judgement": "check.results",
     "check.sieve.causes": "check.prefilter.causal_order",
@@ -73,4 +74,7 @@ NAMES: dict[str, dict[str, object]] = {
     "check.live": {"LiveJudge": "LiveChecker", "LiveChecker.judgement": "result"},
     "check.show.notebook": {"Trace.judgement": "check_result"},
     "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult", "Status.NOT_JUDGED": "NOT_CHECKED"},
+    "modelcheck.proofs.induction": {"Verdict": "ProofVerdict"},
+    "modelcheck.tlc.tlc": {"Verdict": "TlcVerdict"},
+    "modelcheck.tlc.tlc_output": {"Verdict": "TlcVerdict"},
 }

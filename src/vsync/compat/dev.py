@@ -37,6 +37,7 @@ MODULES: dict[str, str] = {
 
 NAMES: dict[str, dict[str, object]] = {
     "sim.campaign": {
+        "Verdict": "GuaranteeVerdict",
         "Report.broken_off": "aborted",
         "Report.struck": "runs_with_fault",
         "Run.judgement": "check_result",

@@ -24,7 +24,7 @@ from vsync.modelcheck.catalog.models import Model, load_models, select
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.twins import fixed
 from vsync.modelcheck.tla.values import read_state
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 
 SECONDS_MAX: Final = 60
 
@@ -49,7 +49,7 @@ def model_checked(rule: str, model_name: str, text: str, seconds: float | None =
             tlc = run_tlc(model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
         except EngineTimeout:
             return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
-        if tlc.verdict is Verdict.HOLDS:
+        if tlc.verdict is TlcVerdict.HOLDS:
             sentence = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
             return {"verdict": "holds", "sentence": f"{sentence} {_limits(model.config_text)}"}
         if not (tlc.violated and tlc.counterexample):

@@ -58,7 +58,7 @@ REAL_NODES = "real_nodes"
 
 
 @frozen(kw_only=True)
-class Verdict:
+class GuaranteeVerdict:
     """The verdict on a guarantee that no trace shows.
 
     ``cases`` is how often it was exercised; ``sentence`` says how it is violated, and is empty if it is not.
@@ -93,7 +93,7 @@ class Run:
     trace: Path | None = None
     replayed: str = ""
     twice: bool = False
-    progress: tuple[Verdict, ...] = ()
+    progress: tuple[GuaranteeVerdict, ...] = ()
     further: tuple[CheckResult, ...] = ()
     repeat: tuple[str, ...] = ()
 

@@ -21,7 +21,7 @@ from vsync.node.values.bodies import UNREADABLE, decoder_of
 from vsync.node.values.events import OWN
 from vsync.tools.data import map_data, queue_data
 from vsync.tools.locking import semaphores, session_entries, stores
-from vsync.tools.locking.sessions import ATTACH
+from vsync.tools.locking.attachments import ATTACH
 from vsync.tools.members import results
 from vsync.tools.rpc.client import SIGNAL
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask, is_envelope

@@ -17,7 +17,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.modelcheck.proofs.induction import Answer, Kind, Question, Report, Verdict, check_proof, refute
+from vsync.modelcheck.proofs.induction import Answer, Kind, ProofVerdict, Question, Report, check_proof, refute
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import MULTICASTS, NOT_PROVED, PROOFS, TRUSTED
 from vsync.modelcheck.proofs.questions import number_of_questions
@@ -28,7 +28,7 @@ from vsync_dev.commands.proof_descriptions import about, described, rests_on
 MORE_EFFORT = 4
 """The `--effort` that the command suggests if z3 has reached its bound."""
 
-_EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
+_EXITS = {ProofVerdict.HOLDS: Exit.HOLDS, ProofVerdict.REFUTED: Exit.VIOLATED, ProofVerdict.UNKNOWN: Exit.NOT_CHECKED}
 _WORDS = {Exit.HOLDS: "holds", Exit.VIOLATED: "violated", Exit.NOT_CHECKED: "undecided"}
 _STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_CHECKED: "yellow"}
 
@@ -111,8 +111,10 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
 def _summary_lines(reports: list[Report], columns: int, *, show_all: bool) -> Iterator[Text]:
     """Yields the summary: the verdict on each proof, what is wrong in words, what to type next."""
     lines = [*_summary(reports), *map(_verdict, reports), *_unestablished(reports), *_confirmations(reports)]
-    lines += [_conditions(each.proof) for each in reports if each.verdict is Verdict.HOLDS and each.proof.conditions]
-    wrong = [(r.proof, a) for r in reports for a in r.answers if a.verdict is not Verdict.HOLDS]
+    lines += [
+        _conditions(each.proof) for each in reports if each.verdict is ProofVerdict.HOLDS and each.proof.conditions
+    ]
+    wrong = [(r.proof, a) for r in reports for a in r.answers if a.verdict is not ProofVerdict.HOLDS]
     after = _next(reports, columns, show_all=show_all)
     free_rows = ROWS_MAX - sum(rows(text, columns) for text in (*lines, *after)) - (2 if len(wrong) > 1 else 0)
     yield from lines
@@ -132,7 +134,7 @@ def _summary_lines(reports: list[Report], columns: int, *, show_all: bool) -> It
 
 def _summary(reports: list[Report]) -> list[Text]:
     """Returns how many proofs hold; nothing if there is only one, whose verdict says more."""
-    holding = sum(report.verdict is Verdict.HOLDS for report in reports)
+    holding = sum(report.verdict is ProofVerdict.HOLDS for report in reports)
     if holding == len(reports):
         which = "The proof holds" if holding == 1 else f"All {holding} proofs hold"
         return [Text(f"{which}, for any number of processes.", style=_STYLES[Exit.HOLDS])]
@@ -155,7 +157,7 @@ def _conditions(proof: Proof) -> Text:
 
 def _unestablished(reports: list[Report]) -> list[Text]:
     """Returns a line about the earlier links that the holding ones rest on, unless all of these hold, too."""
-    holding = {report.proof.name for report in reports if report.verdict is Verdict.HOLDS}
+    holding = {report.proof.name for report in reports if report.verdict is ProofVerdict.HOLDS}
     needed = {name for report in reports if report.proof.name in holding for name in rests_on(report.proof)}
     missing = [name for name in PROOFS if name in needed - holding]
     return [Text(f"This rests on proofs that this run has not established: {', '.join(missing)}.")] if missing else []
@@ -179,7 +181,7 @@ def _problem(answer: Answer) -> str:
     whether, refuted = _in_words(answer.question)
     if answer.cvc5 is Opinion.CONTRADICTED:
         return f"z3 and cvc5 disagree on whether {whether}."
-    if answer.verdict is Verdict.REFUTED:
+    if answer.verdict is ProofVerdict.REFUTED:
         meaning = answer.question.invariant
         return f"{refuted}: {meaning.sentence}." if meaning else f"{refuted}."
     return f"z3 did not decide whether {whether}."
@@ -211,8 +213,8 @@ def _in_words(question: Question) -> tuple[str, str]:
 
 def _next(reports: list[Report], columns: int, *, show_all: bool) -> list[Text]:
     """Returns what to type next."""
-    refuted = [report.proof.name for report in reports if report.verdict is Verdict.REFUTED]
-    undecided = [r.proof.name for r in reports if any(a.verdict is Verdict.UNKNOWN for a in r.answers)]
+    refuted = [report.proof.name for report in reports if report.verdict is ProofVerdict.REFUTED]
+    undecided = [r.proof.name for r in reports if any(a.verdict is ProofVerdict.UNKNOWN for a in r.answers)]
     commands = {}
     if refuted and not show_all:
         commands[command("vsync", "dev", "prove", "--all", *refuted)] = "prints every counterexample"
@@ -221,7 +223,7 @@ def _next(reports: list[Report], columns: int, *, show_all: bool) -> list[Text]:
     elif undecided:
         again = command("vsync", "dev", "prove", "--effort", MORE_EFFORT, *undecided)
         commands[again] = f"lets z3 do {MORE_EFFORT} times as much"
-    if all(report.verdict is Verdict.HOLDS for report in reports):
+    if all(report.verdict is ProofVerdict.HOLDS for report in reports):
         commands["vsync dev prove --list"] = "says what each proof leaves out"
     return [Text(), suggested(commands, columns)] if commands else []
 
@@ -232,7 +234,7 @@ def _table(reports: list[Report]) -> Table:
         table.add_column(heading, justify="right")
     for report in reports:
         proof = report.proof
-        solved = sum(answer.verdict is Verdict.HOLDS and answer.steps > 0 for answer in report.answers)
+        solved = sum(answer.verdict is ProofVerdict.HOLDS and answer.steps > 0 for answer in report.answers)
         confirmed = sum(answer.cvc5 is Opinion.CONFIRMED for answer in report.answers)
         counts = (len(proof.assumes), len(proof.invariants), len(proof.actions), len(report.answers), solved, confirmed)
         table.add_row(proof.name, *map(str, counts), f"{report.seconds:.1f}")

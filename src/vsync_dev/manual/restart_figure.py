@@ -44,7 +44,7 @@ class Stock:
 def restarts_from_any_log(plant: Planting) -> None:
     """Whoever finds no group restarts it from the best log that is there, without regard to the watermark."""
     for module in (restarts, lobby):
-        plant.setattr(module, "verdict_on", lambda survey: restarts.Verdict(restarts.farthest_of(survey.marks)))
+        plant.setattr(module, "verdict_on", lambda survey: restarts.RestartVerdict(restarts.farthest_of(survey.marks)))
 
 
 def run_with(patch: Patch, seconds: float) -> list[Event]:

@@ -16,7 +16,7 @@ from attrs import frozen
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tla.values import Value
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
@@ -62,7 +62,7 @@ class PathModel:
                 dump=dump,
                 brief=True,
             )
-            if result.verdict is not Verdict.HOLDS:
+            if result.verdict is not TlcVerdict.HOLDS:
                 raise EngineError(f"the model {self.name} does not hold ({result.message}): correct the module")
             return read_graph(dump, self.as_held)
 

@@ -16,7 +16,7 @@ from vsync.node.durability.joins import Fate, fate_of
 from vsync.node.durability.list_changes import Copies, Risk, may_promote, removal_risk
 from vsync.node.durability.machine import DurabilityMachine, RaiseStarts, RaiseView
 from vsync.node.durability.marks import Known, KnownHolders, Mark, position
-from vsync.node.durability.restarts import BEHIND, SHORT, UNRECORDED, Survey, Verdict, verdict_on
+from vsync.node.durability.restarts import BEHIND, SHORT, UNRECORDED, RestartVerdict, Survey, verdict_on
 from vsync.node.values.eras import EPOCH_SECONDS
 from vsync.types import Address
 
@@ -39,7 +39,7 @@ def survey(known=TRUSTED, listing=ABC, *, running="", waited=False, forced=False
 
 
 def waits(missing="", doubt=""):
-    return Verdict(missing=frozenset(missing), doubt=doubt)
+    return RestartVerdict(missing=frozenset(missing), doubt=doubt)
 
 
 # -- Holders
@@ -73,28 +73,28 @@ def recorded(nodes, **fields):
 CHANGED = evolve(ABC, version=1)
 YOUNGER_FIRST = replace(LOG, nodes=tuple("cba"))
 VERDICTS = {
-    "the others are down": (survey(a=LOG), Verdict("a")),
+    "the others are down": (survey(a=LOG), RestartVerdict("a")),
     "another node runs": (survey(a=LOG, running="ab"), waits("bc")),
     "a minority has waited": (survey(a=LOG, running="ab", waited=True), waits("bc")),
     "a majority has not waited": (survey(a=LOG, b=LOG, running="abc"), waits("c")),
-    "a majority has waited": (survey(a=LOG, b=LOG, running="abc", waited=True), Verdict("a")),
-    "the oldest wins a tie": (survey(a=YOUNGER_FIRST, b=YOUNGER_FIRST, c=OLD), Verdict("b")),
+    "a majority has waited": (survey(a=LOG, b=LOG, running="abc", waited=True), RestartVerdict("a")),
+    "the oldest wins a tie": (survey(a=YOUNGER_FIRST, b=YOUNGER_FIRST, c=OLD), RestartVerdict("b")),
     "all logs are behind": (survey(a=OLD, b=OLD), waits("c", BEHIND)),
     "the latest log may be short": (survey(a=SHORTENED, b=OLD), waits("c", SHORT)),
-    "another log is whole": (survey(a=SHORTENED, b=LOG), Verdict("a")),
+    "another log is whole": (survey(a=SHORTENED, b=LOG), RestartVerdict("a")),
     "one of two logs is damaged": (survey(a=LOG, b=DAMAGED, waited=True), waits("c")),
-    "availability is preferred": (survey(listing=LENIENT, a=LOG, b=DAMAGED), Verdict("a")),
+    "availability is preferred": (survey(listing=LENIENT, a=LOG, b=DAMAGED), RestartVerdict("a")),
     "a majority is undamaged": (
         survey(listing=evolve(ABC, listed=frozenset("abcd")), a=LOG, b=LOG, d=DAMAGED),
-        Verdict("a"),
+        RestartVerdict("a"),
     ),
     "a restore waits for all nodes": (survey(a=RESTORED), waits("bc")),
-    "a doubt ends with a raise": (survey(evolve(TRUSTED, doubted=TRUSTED.view - 1), a=LOG), Verdict("a")),
-    "a watermark that was never raised": (survey(Known(starts=1), a=replace(LOG, nodes=("a",))), Verdict("a")),
+    "a doubt ends with a raise": (survey(evolve(TRUSTED, doubted=TRUSTED.view - 1), a=LOG), RestartVerdict("a")),
+    "a watermark that was never raised": (survey(Known(starts=1), a=replace(LOG, nodes=("a",))), RestartVerdict("a")),
     "a doubt needs the last view": (survey(DOUBTED, a=LOG, b=LOG), waits("c")),
     "a doubted watermark is a lower bound": (survey(DOUBTED, a=OLD, b=OLD, c=OLD), waits("", BEHIND)),
-    "a majority vouches": (survey(Known(), a=recorded("abc"), b=LOG, c=EMPTY), Verdict("a")),
-    "the records add up": (survey(Known(), a=recorded("ac"), b=recorded("bc"), c=EMPTY), Verdict("a")),
+    "a majority vouches": (survey(Known(), a=recorded("abc"), b=LOG, c=EMPTY), RestartVerdict("a")),
+    "the records add up": (survey(Known(), a=recorded("ac"), b=recorded("bc"), c=EMPTY), RestartVerdict("a")),
     "a holder is not known as one": (
         survey(Known(), a=recorded("ac"), b=recorded("ac"), c=EMPTY),
         waits("", "the latest log may be lost at c"),
@@ -103,7 +103,7 @@ VERDICTS = {
         survey(Known(), a=replace(recorded("abc"), nodes=("a",)), b=EMPTY),
         waits("c", "the latest log may be lost at b"),
     ),
-    "logs without records vouch together": (survey(Known(), a=LOG, b=LOG, c=LOG), Verdict("a")),
+    "logs without records vouch together": (survey(Known(), a=LOG, b=LOG, c=LOG), RestartVerdict("a")),
     "a record comes before them": (
         survey(Known(), evolve(ABC, listed=frozenset("abcd")), a=recorded("a"), b=LOG, c=LOG, d=EMPTY),
         waits("", "the latest log may be lost at d"),
@@ -111,8 +111,11 @@ VERDICTS = {
     "one of them is lost": (survey(Known(), a=LOG, b=LOG, c=EMPTY), waits("", UNRECORDED)),
     "one of them is absent": (survey(Known(), a=replace(LOG, nodes=("a", "b")), b=OLD), waits("c", UNRECORDED)),
     "the list has changed since": (survey(Known(), CHANGED, a=recorded("abc"), b=LOG, c=LOG), waits("", UNRECORDED)),
-    "that change is recorded": (survey(Known(), CHANGED, a=recorded("abc", version=1), b=LOG, c=EMPTY), Verdict("a")),
-    "the cluster keeps no list": (survey(Known(), a=recorded("abc", version=1), b=LOG, c=EMPTY), Verdict("a")),
+    "that change is recorded": (
+        survey(Known(), CHANGED, a=recorded("abc", version=1), b=LOG, c=EMPTY),
+        RestartVerdict("a"),
+    ),
+    "the cluster keeps no list": (survey(Known(), a=recorded("abc", version=1), b=LOG, c=EMPTY), RestartVerdict("a")),
     "a record of another era": (survey(Known(), a=LOG, b=recorded("abc", era=1), c=EMPTY), waits("", UNRECORDED)),
     "a lenient service needs the whole view": (
         survey(Known(), LENIENT, a=LOG, b=LOG, c=EMPTY),
@@ -122,8 +125,8 @@ VERDICTS = {
         survey(Known(), LENIENT, a=replace(LOG, nodes=("a", "b")), b=EMPTY),
         waits("", "the latest log may be lost at b"),
     ),
-    "a lenient service needs no more": (survey(Known(), LENIENT, a=replace(LOG, nodes=("a",))), Verdict("a")),
-    "a new service": (survey(Known(), a=EMPTY, b=EMPTY, c=DAMAGED), Verdict("a")),
+    "a lenient service needs no more": (survey(Known(), LENIENT, a=replace(LOG, nodes=("a",))), RestartVerdict("a")),
+    "a new service": (survey(Known(), a=EMPTY, b=EMPTY, c=DAMAGED), RestartVerdict("a")),
     "most empty logs were damaged": (
         survey(Known(), a=EMPTY, b=DAMAGED, c=DAMAGED),
         waits("", "the latest log may be lost at a and b and c"),
@@ -142,14 +145,17 @@ VERDICTS = {
     ),
     "a log from before a restore is foreign": (
         survey(evolve(TRUSTED, era=3), a=RESTORED, b=replace(LOG, view=6), c=EMPTY),
-        Verdict("a"),
+        RestartVerdict("a"),
     ),
-    "a log of this era counts": (survey(evolve(TRUSTED, era=2), a=EMPTY, b=LOG), Verdict("b")),
+    "a log of this era counts": (survey(evolve(TRUSTED, era=2), a=EMPTY, b=LOG), RestartVerdict("b")),
     "a forced start prefers this history": (
         survey(evolve(TRUSTED, era=3), a=replace(LOG, view=6), b=RESTORED, forced=True),
-        Verdict("b"),
+        RestartVerdict("b"),
     ),
-    "a forced start takes another history": (survey(evolve(TRUSTED, era=3), a=EMPTY, b=LOG, forced=True), Verdict("b")),
+    "a forced start takes another history": (
+        survey(evolve(TRUSTED, era=3), a=EMPTY, b=LOG, forced=True),
+        RestartVerdict("b"),
+    ),
 }
 
 

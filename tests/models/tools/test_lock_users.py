@@ -11,7 +11,7 @@ from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
 from vsync.node.host.log import Log
 from vsync.tools.locking import stores
-from vsync.tools.locking.sessions import ATTACH
+from vsync.tools.locking.attachments import ATTACH
 from vsync.tools.members.upgrades import CONFIRM
 
 ONE_WORLD = ("virtual",)

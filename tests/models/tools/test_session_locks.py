@@ -10,10 +10,10 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, as_released, services, serving
 from vsync import tools
 from vsync.tools.locking import grace_period, semaphores
+from vsync.tools.locking.attachments import ClientSessions
 from vsync.tools.locking.claims import UNKNOWN, Claim, SemaphoresMachine
 from vsync.tools.locking.session_entries import CLAIM
 from vsync.tools.locking.session_permits import SessionPermit
-from vsync.tools.locking.sessions import ClientSessions
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.caller import Caller

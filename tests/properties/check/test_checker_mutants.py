@@ -32,7 +32,7 @@ from vsync.check.guarantees import (
     properties,
     total_order,
 )
-from vsync.check.guarantees.histories import Delivery, Multicast
+from vsync.check.guarantees.past import Delivery, Multicast
 from vsync.locate import traces_directory
 from vsync.traces.format import Multicasted, ServiceEvent
 from vsync.traces.merge import merge
@@ -253,15 +253,15 @@ def clients_must_be_members(patch: pytest.MonkeyPatch) -> None:
 
 @bug("Causal")
 def causes_of_causes_are_forgotten(patch: pytest.MonkeyPatch) -> None:
-    from vsync.check.guarantees import histories
+    from vsync.check.guarantees import past
 
-    right = histories._include
+    right = past._include
 
     def include(process: Any, multicast: Multicast) -> None:
         own = {component: count for component, count in multicast.past.items() if component[0] == multicast.sender}
         right(process, attrs.evolve(multicast, news=own, previous=None))
 
-    patch.setattr(histories, "_include", include)
+    patch.setattr(past, "_include", include)
 
 
 @bug("CausalAcrossPrimitives")

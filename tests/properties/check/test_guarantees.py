@@ -20,7 +20,7 @@ from support.random_histories import (
     noise,
 )
 from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events, checker_for
-from vsync.check.guarantees.histories import Histories
+from vsync.check.guarantees.past import Histories
 from vsync.check.guarantees.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, Status, disagreement, lacking
 from vsync.locate import spec_file

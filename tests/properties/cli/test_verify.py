@@ -12,7 +12,7 @@ from support.promises import missing_keys
 from vsync.cli.modelcheck import verify, verify_proofs
 from vsync.cli.terminal import Terminal
 from vsync.locate import spec_directory, spec_file
-from vsync.modelcheck.proofs.induction import Verdict
+from vsync.modelcheck.proofs.induction import ProofVerdict
 from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import write
@@ -82,7 +82,7 @@ def test_the_full_check_runs_the_proofs(vsync: CommandLine, tmp_path: Path, monk
 
 def test_the_full_check_leaves_out_no_proof(monkeypatch: pytest.MonkeyPatch) -> None:
     """Most proofs have no module of their own in the specification. The solver is left out here, for its time."""
-    monkeypatch.setattr(verify_proofs, "check_proof", lambda proof: SimpleNamespace(verdict=Verdict.HOLDS))
+    monkeypatch.setattr(verify_proofs, "check_proof", lambda proof: SimpleNamespace(verdict=ProofVerdict.HOLDS))
     monkeypatch.setattr(verify_proofs, "refute", lambda proof, bug: "a counterexample")
     report = verify_proofs.check_proofs(spec_directory(), Terminal(json=False))
     assert [each["proof"] for each in report.proofs] == [*PROOFS]

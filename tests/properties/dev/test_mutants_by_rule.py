@@ -11,7 +11,7 @@ import pytest
 from support.command_line import CommandLine, as_process
 from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
@@ -253,7 +253,7 @@ LevelInv == level < 8 /\ (Low(level) => level = 0)
     assert kinds["Low: always n < 1"] == "rule"
     (tmp_path / "Tank.tla").write_bytes(ones[0].source())
     config = tank / "models" / "Tank" / "MCTank.cfg"
-    assert run_tlc(tmp_path / "Tank.tla", config, brief=True).verdict is Verdict.INVARIANT
+    assert run_tlc(tmp_path / "Tank.tla", config, brief=True).verdict is TlcVerdict.INVARIANT
 
 
 def test_a_guard_of_the_node_that_only_a_rule_kills_needs_a_reason(tank, tmp_path):
@@ -294,9 +294,9 @@ def test_only_a_violated_property_kills_and_tlc_agrees(tank, tmp_path):
     assert (code, findings(report["spec"])) == (1, FINDINGS)
     mutants = {mutant.key: mutant for mutant in spec_mutants(tank)}
     for key, model, verdict in (
-        ("Fill: always level < 2", "MCTank", Verdict.INVARIANT),
-        ("Open: drop open' = TRUE", "MCTankLive", Verdict.TEMPORAL),
-        ("Fill: drop Count", "MCTankLive", Verdict.HOLDS),
+        ("Fill: always level < 2", "MCTank", TlcVerdict.INVARIANT),
+        ("Open: drop open' = TRUE", "MCTankLive", TlcVerdict.TEMPORAL),
+        ("Fill: drop Count", "MCTankLive", TlcVerdict.HOLDS),
     ):
         (tmp_path / "Tank.tla").write_bytes(mutants[key].source())
         config = tank / "models" / "Tank" / f"{model}.cfg"

@@ -132,7 +132,7 @@ async def covers_nothing(self):
 
 
 def any_log_suffices(marks, survey):
-    return restarts.Verdict(max(marks))
+    return restarts.RestartVerdict(max(marks))
 
 
 def anything_goes(*_):

@@ -30,7 +30,7 @@ from vsync.modelcheck.catalog.running import (
 )
 from vsync.modelcheck.tlc.reached import reached_in, watching
 from vsync.modelcheck.tlc.shared_jvm import can_share
-from vsync.modelcheck.tlc.tlc import TlcResult, Verdict
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict
 
 COUNTER = r"""
 ---- MODULE MCCounter ----
@@ -86,7 +86,7 @@ def edited(spec: Path, old: str, new: str) -> Path:
     return path
 
 
-def tlc_result(verdict: Verdict, violated: str | None = None, **numbers: int) -> TlcResult:
+def tlc_result(verdict: TlcVerdict, violated: str | None = None, **numbers: int) -> TlcResult:
     """A result of TLC, for the tests."""
     return TlcResult(
         verdict=verdict,
@@ -191,16 +191,19 @@ def test_models_are_selected_by_name_by_module_and_by_tier(spec: Path) -> None:
 @pytest.mark.parametrize(
     ("tlc", "reasons"),
     [
-        (tlc_result(Verdict.HOLDS), ()),
-        (tlc_result(Verdict.HOLDS, distinct=5), ("TLC found 5 distinct states, but 4 are pinned",)),
-        (tlc_result(Verdict.HOLDS, depth=5), ("TLC reached depth 5, but 4 is pinned",)),
-        (tlc_result(Verdict.HOLDS, depth=5, workers=2), ()),
+        (tlc_result(TlcVerdict.HOLDS), ()),
+        (tlc_result(TlcVerdict.HOLDS, distinct=5), ("TLC found 5 distinct states, but 4 are pinned",)),
+        (tlc_result(TlcVerdict.HOLDS, depth=5), ("TLC reached depth 5, but 4 is pinned",)),
+        (tlc_result(TlcVerdict.HOLDS, depth=5, workers=2), ()),
         (
-            tlc_result(Verdict.INVARIANT, "Small"),
+            tlc_result(TlcVerdict.INVARIANT, "Small"),
             ("it should hold, but TLC reports invariant violated (Small): so says TLC",),
         ),
-        (tlc_result(Verdict.DEADLOCK, "Deadlock"), ("it should hold, but TLC reports deadlock reached: so says TLC",)),
-        (tlc_result(Verdict.CONFIG_ERROR), ("it should hold, but TLC reports configuration is wrong: so says TLC",)),
+        (
+            tlc_result(TlcVerdict.DEADLOCK, "Deadlock"),
+            ("it should hold, but TLC reports deadlock reached: so says TLC",),
+        ),
+        (tlc_result(TlcVerdict.CONFIG_ERROR), ("it should hold, but TLC reports configuration is wrong: so says TLC",)),
     ],
 )
 def test_a_model_that_must_hold_is_held_against_its_pins(spec: Path, tlc: TlcResult, reasons: tuple[str, ...]) -> None:
@@ -211,14 +214,14 @@ def test_a_model_that_must_hold_is_held_against_its_pins(spec: Path, tlc: TlcRes
 @pytest.mark.parametrize(
     ("tlc", "words"),
     [
-        (tlc_result(Verdict.INVARIANT, "Tiny"), None),
+        (tlc_result(TlcVerdict.INVARIANT, "Tiny"), None),
         (
-            tlc_result(Verdict.INVARIANT, "NeverThree"),
+            tlc_result(TlcVerdict.INVARIANT, "NeverThree"),
             "Tiny should be violated, but TLC reports a violation of NeverThree",
         ),
-        (tlc_result(Verdict.HOLDS), "the planted bug was not found"),
-        (tlc_result(Verdict.TEMPORAL), "a violation of an unnamed property"),
-        (tlc_result(Verdict.PARSE_ERROR), "reports module does not parse"),
+        (tlc_result(TlcVerdict.HOLDS), "the planted bug was not found"),
+        (tlc_result(TlcVerdict.TEMPORAL), "a violation of an unnamed property"),
+        (tlc_result(TlcVerdict.PARSE_ERROR), "reports module does not parse"),
     ],
 )
 def test_a_planted_bug_must_be_found_by_the_property_named(spec: Path, tlc: TlcResult, words: str | None) -> None:
@@ -242,7 +245,7 @@ def test_a_model_fails_if_it_does_not_reach_what_it_is_for(spec: Path) -> None:
     path = edited(spec, 'verdict = "holds"', f'verdict = "holds"\nreaches = {json.dumps(names)}')
     (result,) = run_models(load_models(path)[:1])
     assert result.tlc is not None
-    assert (result.tlc.verdict, result.tlc.distinct) == (Verdict.HOLDS, 4)
+    assert (result.tlc.verdict, result.tlc.distinct) == (TlcVerdict.HOLDS, 4)
     assert [reason.split()[0] for reason in result.reasons] == ["SometimesNineInv", "SometimesBackStep"]
 
 
@@ -410,8 +413,8 @@ def test_pins_are_rewritten_and_nothing_else(spec: Path) -> None:
     path = spec / "models.toml"
     holds, fails = load_models(path)
     results = [
-        ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=("44 states",)),
-        ModelResult(model=fails, tlc=tlc_result(Verdict.INVARIANT, "Tiny"), reasons=()),
+        ModelResult(model=holds, tlc=tlc_result(TlcVerdict.HOLDS, distinct=44), reasons=("44 states",)),
+        ModelResult(model=fails, tlc=tlc_result(TlcVerdict.INVARIANT, "Tiny"), reasons=()),
     ]
     assert update_pins(results) == ("MCCounter",)
     assert path.read_text() == GOOD.replace("states = 4 ", "states = 44 "), "no timing is written"
@@ -438,7 +441,7 @@ def test_missing_pins_are_added_to_their_own_table(spec: Path) -> None:
     """Counts of a new model are written after the last key of its table."""
     path = edited(spec, "states = 4          # 0 to 3\ndepth = 4\n", "")
     holds, _ = load_models(path)
-    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS), reasons=())])
+    update_pins([ModelResult(model=holds, tlc=tlc_result(TlcVerdict.HOLDS), reasons=())])
     assert "seconds = 2\nstates = 4\ndepth = 4\n\n[MCCounter_Tiny]" in path.read_text()
 
 
@@ -447,20 +450,22 @@ def test_what_was_not_expected_is_not_pinned(spec: Path) -> None:
     path = spec / "models.toml"
     holds, fails = load_models(path)
     wrong = [
-        ModelResult(model=holds, tlc=tlc_result(Verdict.INVARIANT, "Small"), reasons=("wrong",)),
-        ModelResult(model=fails, tlc=tlc_result(Verdict.HOLDS), reasons=("wrong",)),
+        ModelResult(model=holds, tlc=tlc_result(TlcVerdict.INVARIANT, "Small"), reasons=("wrong",)),
+        ModelResult(model=fails, tlc=tlc_result(TlcVerdict.HOLDS), reasons=("wrong",)),
         ModelResult(model=fails, tlc=None, reasons=("failed",)),
     ]
     assert update_pins(wrong) == ()
     assert path.read_text() == GOOD
-    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, depth=9, workers=2), reasons=())])
+    update_pins([ModelResult(model=holds, tlc=tlc_result(TlcVerdict.HOLDS, depth=9, workers=2), reasons=())])
     assert tomllib.loads(path.read_text())["MCCounter"]["depth"] == 4
 
 
 def test_a_depth_does_not_outlast_the_states_with_which_it_was_pinned(spec: Path) -> None:
     """Several workers cannot measure it, and no later run with as many would notice that it is wrong."""
     holds, _ = load_models(path := spec / "models.toml")
-    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=9, depth=9, workers=2), reasons=())])
+    update_pins(
+        [ModelResult(model=holds, tlc=tlc_result(TlcVerdict.HOLDS, distinct=9, depth=9, workers=2), reasons=())]
+    )
     holds, _ = load_models(path)
     assert (holds.states, holds.depth) == (9, None)
 
@@ -471,7 +476,7 @@ def test_a_list_in_another_layout_keeps_it(spec: Path) -> None:
     holds, _ = load_models(path)
     before = GOOD.replace("states = 4 ", "'states' = 4 ").replace("\n", "\r\n").encode()
     path.write_bytes(before)
-    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=())])
+    update_pins([ModelResult(model=holds, tlc=tlc_result(TlcVerdict.HOLDS, distinct=44), reasons=())])
     assert path.read_bytes() == before.replace(b"'states' = 4 ", b"'states' = 44 ")
 
 
@@ -527,8 +532,8 @@ def test_a_model_without_an_initial_state_is_refused_even_if_it_lists_no_propert
     config = tmp_path / "Empty.cfg"
     model = attrs.evolve(load_models(spec_directory())[0], config=config, deadlock=True)
     config.write_text("CONSTANT Limit = 2\n")
-    refuse_empty(model, tlc_result(Verdict.HOLDS, distinct=0))
+    refuse_empty(model, tlc_result(TlcVerdict.HOLDS, distinct=0))
     for text in ("SPECIFICATION Spec\n", "INIT Init\nNEXT Next\n"):
         config.write_text(text)
         with pytest.raises(InputError, match="has no initial state"):
-            refuse_empty(model, tlc_result(Verdict.HOLDS, distinct=0))
+            refuse_empty(model, tlc_result(TlcVerdict.HOLDS, distinct=0))

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from vsync.locate import module_folders
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 
 
 @pytest.mark.java
@@ -16,7 +16,7 @@ def test_the_step_that_closes_a_cycle_through_causes_is_refused(tmp_path: Path) 
     config = tmp_path / "ServiceScripts.cfg"
     config.write_text('CONSTANTS Process = {"p", "q", "r"} Founders <- Three\nINIT Begin\nNEXT Play\n')
     result = run_tlc(Path(__file__).with_name("ServiceScripts.tla"), config, library=module_folders(), brief=True)
-    assert result.verdict is Verdict.HOLDS, result.output[-3000:]
+    assert result.verdict is TlcVerdict.HOLDS, result.output[-3000:]
     steps_left = {name: int(left) for name, left in re.findall(r'<<"(\w+)", (\d+)>>', "\n".join(result.printed))}
     allowed = ("cbcasts_overtake", "excluded_overtakes")
     refused = ("abcasts_overtake", "uniforms_overtake", "gbcasts_overtake", "cut_of_excluded", "through_all_kinds")

@@ -11,7 +11,7 @@ from vsync.check.guarantees import GUARANTEES
 from vsync.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import Model, load_models
 from vsync.modelcheck.tla.tla_source import modules_used, read_module
-from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, find_jar, find_java, run_tlc
+from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, find_jar, find_java, run_tlc
 
 MODELS = {model.name: model for model in load_models(spec_directory())}
 SERVICES = {"Service", "GroupService", "Store"}
@@ -90,7 +90,7 @@ def test_a_model_takes_only_steps_of_its_module(tmp_path: Path, name: str) -> No
     (tmp_path / "Tied.cfg").write_text(f"{model.config_text}\nPROPERTY StepsProp\n")
     runs = RandomRuns(runs=10, steps=40, seed=1)
     result = run_tlc(tmp_path / "Tied.tla", tmp_path / "Tied.cfg", library=module_folders(), random=runs, brief=True)
-    assert result.verdict is Verdict.HOLDS, result
+    assert result.verdict is TlcVerdict.HOLDS, result
 
 
 def test_the_commands_of_the_readme_name_written_models_that_hold() -> None:

@@ -21,7 +21,7 @@ from vsync.modelcheck.tlc.tlc import (
     Listed,
     Progress,
     TlcResult,
-    Verdict,
+    TlcVerdict,
     find_jar,
     find_java,
     read_config,
@@ -128,7 +128,7 @@ def spec(tmp_path: Path) -> Path:
 def test_a_model_that_holds_is_reported_with_its_counts_and_what_it_prints(spec: Path, scratch: Path) -> None:
     """HOLDS comes with the counts and each printed value; nothing is left behind."""
     result = check(spec, "SPECIFICATION Spec\nINVARIANT Prints\nPROPERTY Arrives\n", workers=2)
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is TlcVerdict.HOLDS
     assert (result.distinct, result.generated, result.depth) == (4, 5, 4)
     assert result.printed == tuple(f'<<"x", {x}, "a ) bracket">>' for x in range(4))
     assert result.workers == 1, "a temporal property is checked with one worker only"
@@ -141,7 +141,7 @@ def test_a_model_that_holds_is_reported_with_its_counts_and_what_it_prints(spec:
 def test_an_invariant_is_named_with_the_behaviour_that_violates_it(spec: Path) -> None:
     """INVARIANT names the invariant; the counterexample names each state's action."""
     result = check(spec, "SPECIFICATION Spec\nINVARIANTS Prints Small\n", workers=2)
-    assert (result.verdict, result.violated) == (Verdict.INVARIANT, "Small")
+    assert (result.verdict, result.violated) == (TlcVerdict.INVARIANT, "Small")
     assert [state.action for state in result.counterexample] == ["Initial predicate", "Step", "Step", "Step"]
     assert [state.text for state in result.counterexample] == [f"x = {x}" for x in range(4)]
     assert result.loops_to is None
@@ -151,7 +151,7 @@ def test_an_invariant_is_named_with_the_behaviour_that_violates_it(spec: Path) -
 def test_an_invariant_may_fail_in_the_initial_state(spec: Path) -> None:
     """An initial state that violates an invariant is reported like any other state."""
     result = check(spec, "SPECIFICATION Spec\nINVARIANT Positive\n")
-    assert (result.verdict, result.violated) == (Verdict.INVARIANT, "Positive")
+    assert (result.verdict, result.violated) == (TlcVerdict.INVARIANT, "Positive")
     assert [state.text for state in result.counterexample] == ["x = 0"]
 
 
@@ -159,7 +159,7 @@ def test_an_invariant_may_fail_in_the_initial_state(spec: Path) -> None:
 def test_an_action_property_is_named(spec: Path) -> None:
     """A step that contradicts a property is an ACTION_PROPERTY violation, by name."""
     result = check(spec, "SPECIFICATION Spec\nPROPERTIES Grows Arrives\n")
-    assert (result.verdict, result.violated) == (Verdict.ACTION_PROPERTY, "Grows")
+    assert (result.verdict, result.violated) == (TlcVerdict.ACTION_PROPERTY, "Grows")
     assert result.counterexample[-1].action == "Reset"
 
 
@@ -167,7 +167,7 @@ def test_an_action_property_is_named(spec: Path) -> None:
 def test_a_refinement_is_named_although_tlc_gives_only_a_place(spec: Path) -> None:
     """If TLC gives only a place in another module, the only listed property is named."""
     result = check(spec, "SPECIFICATION Unfair\nPROPERTY Refines\n", COUNTER + REFINING)
-    assert (result.verdict, result.violated) == (Verdict.ACTION_PROPERTY, "Refines")
+    assert (result.verdict, result.violated) == (TlcVerdict.ACTION_PROPERTY, "Refines")
     assert "Steady" in result.message
 
 
@@ -178,7 +178,7 @@ def test_of_several_temporal_properties_the_violated_one_is_found(spec: Path) ->
     The counterexample is infinite.
     """
     result = check(spec, "SPECIFICATION Spec\nPROPERTIES Arrives Escapes\n", liveness=True)
-    assert (result.verdict, result.violated) == (Verdict.TEMPORAL, "Escapes")
+    assert (result.verdict, result.violated) == (TlcVerdict.TEMPORAL, "Escapes")
     assert result.candidates == ("Arrives", "Escapes")
     assert (len(result.counterexample), result.loops_to) == (4, 1)
 
@@ -187,7 +187,7 @@ def test_of_several_temporal_properties_the_violated_one_is_found(spec: Path) ->
 def test_a_behaviour_may_stutter_forever(spec: Path) -> None:
     """Without fairness, a counterexample may stay in its last state forever."""
     result = check(spec, "SPECIFICATION Unfair\nPROPERTY Returns\n")
-    assert (result.verdict, result.violated) == (Verdict.TEMPORAL, "Returns")
+    assert (result.verdict, result.violated) == (TlcVerdict.TEMPORAL, "Returns")
     assert (len(result.counterexample), result.loops_to) == (1, 1)
 
 
@@ -195,9 +195,9 @@ def test_a_behaviour_may_stutter_forever(spec: Path) -> None:
 def test_a_deadlock_is_an_error_only_on_request(spec: Path) -> None:
     """A state without successors is DEADLOCK if that is checked; the coverage shows what was never done."""
     stuck = check(spec, "SPECIFICATION Upwards\n", deadlock=True)
-    assert (stuck.verdict, stuck.violated, len(stuck.counterexample)) == (Verdict.DEADLOCK, "Deadlock", 4)
+    assert (stuck.verdict, stuck.violated, len(stuck.counterexample)) == (TlcVerdict.DEADLOCK, "Deadlock", 4)
     fine = check(spec, "SPECIFICATION Upwards\n", coverage=True)
-    assert fine.verdict is Verdict.HOLDS
+    assert fine.verdict is TlcVerdict.HOLDS
     assert [(action.action, action.distinct) for action in fine.coverage] == [("Init", 1), ("Step", 3)]
 
 
@@ -205,27 +205,27 @@ ERRORS = {
     "a false assumption": (
         "\n---- MODULE Assuming ----\nEXTENDS Counter\nASSUME 1 = 2\n====\n",
         "SPECIFICATION Spec\n",
-        Verdict.ASSUMPTION,
+        TlcVerdict.ASSUMPTION,
         "is false",
     ),
     "a module that does not parse": (
         "\n---- MODULE Halved ----\nEXTENDS Counter\nHalf == 1 +\n====\n",
         "SPECIFICATION Spec\n",
-        Verdict.PARSE_ERROR,
+        TlcVerdict.PARSE_ERROR,
         "Parse Error",
     ),
-    "a configuration that is not one": (COUNTER, "SPECIFICATIONS Spec\n", Verdict.CONFIG_ERROR, "line 1"),
-    "a configuration that names nothing": (COUNTER, "SPECIFICATION Nope\n", Verdict.CONFIG_ERROR, "Nope"),
+    "a configuration that is not one": (COUNTER, "SPECIFICATIONS Spec\n", TlcVerdict.CONFIG_ERROR, "line 1"),
+    "a configuration that names nothing": (COUNTER, "SPECIFICATION Nope\n", TlcVerdict.CONFIG_ERROR, "Nope"),
     "an invariant that makes no sense": (
         COUNTER,
         "SPECIFICATION Spec\nINVARIANT Broken\n",
-        Verdict.EVALUATION_ERROR,
+        TlcVerdict.EVALUATION_ERROR,
         "Evaluating invariant Broken failed",
     ),
     "an assertion in an action": (
         COUNTER,
         "SPECIFICATION Wrong\n",
-        Verdict.EVALUATION_ERROR,
+        TlcVerdict.EVALUATION_ERROR,
         "one is too many",
     ),
 }
@@ -253,7 +253,7 @@ def test_modules_are_found_beside_the_module_and_in_the_library(spec: Path, tmp_
     own.mkdir()
     generated = write(own, "\n---- MODULE Generated ----\nEXTENDS Counter\nFew == x < 9\n====\n")
     result = run_tlc(generated, config(own, "SPECIFICATION Spec\nINVARIANT Few\n"), library=[spec])
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is TlcVerdict.HOLDS
 
 
 @pytest.mark.java

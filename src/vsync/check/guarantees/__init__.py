@@ -3,9 +3,8 @@
 A checker sees one event at a time, together with everything that happened before, and returns a violation at the first
 event that makes its formula false. It uses no other checker and no code of the protocols, so a mistake there cannot
 hide itself. Begin with `properties`, which has the base class `Checker`, the `Violation` and the registry; then read
-`SelfInclusion` in `membership`, the simplest case. `histories` is the index of past events that all checkers read: the
-views and deliveries of each process, and the causal past of each multicast. (It has nothing to do with the client
-histories of `vsync.testing.histories`.)
+`SelfInclusion` in `membership`, the simplest case. `past` is the index of past events that all checkers read: the views
+and deliveries of each process, and the causal past of each multicast.
 
 - `membership`: views, their order, the ranks of members, the primary component, and the state at a join. `succession`
   tracks for it whether some member survives from each view to the next.

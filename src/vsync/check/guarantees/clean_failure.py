@@ -9,7 +9,7 @@ Spec: VSGroups!CleanFailureAcrossGroups. Paper: Birman and Joseph 1987, sections
 from collections import Counter, defaultdict
 from typing import NamedTuple
 
-from vsync.check.guarantees.histories import Delivery, Histories, Multicast, Observation, crash_in
+from vsync.check.guarantees.past import Delivery, Histories, Multicast, Observation, crash_in
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import Crashed, Installed, Left, ServiceEvent
 

@@ -12,7 +12,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from vsync.check.guarantees.histories import Histories, Observation
+from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
 from vsync.errors import InputError
 from vsync.traces.format import ServiceEvent

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from vsync.check.guarantees.histories import Histories, Observation
+from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import Checker, Violation, guarantee
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 

@@ -8,7 +8,7 @@ from bisect import bisect_right, insort
 from collections.abc import Sequence
 from functools import partial
 
-from vsync.check.guarantees.histories import Histories, Move, Observation, crash_in
+from vsync.check.guarantees.past import Histories, Move, Observation, crash_in
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.check.guarantees.succession import Succession
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, Stated, View

@@ -4,7 +4,7 @@ Spec: VSProperties, "Multicast". Paper: 2.4, 4; names of Chockler, Keidar, Viten
 Specifications, ACM Computing Surveys 33(4), 2001.
 """
 
-from vsync.check.guarantees.histories import Delivery, Histories, Multicast, Observation
+from vsync.check.guarantees.past import Delivery, Histories, Multicast, Observation
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import Installed, Left, ServiceEvent, Unsent, View
 

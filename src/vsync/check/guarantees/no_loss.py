@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 import attrs
 
-from vsync.check.guarantees.histories import (
+from vsync.check.guarantees.past import (
     Delivery,
     Histories,
     Message,

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from vsync.check.guarantees.histories import (
+from vsync.check.guarantees.past import (
     Delivery,
     Histories,
     Message,

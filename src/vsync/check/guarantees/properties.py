@@ -14,7 +14,7 @@ from typing import ClassVar, Final
 
 import attrs
 
-from vsync.check.guarantees.histories import Histories, Observation
+from vsync.check.guarantees.past import Histories, Observation
 from vsync.traces.format import DEFAULT_GROUP, ServiceEvent
 
 

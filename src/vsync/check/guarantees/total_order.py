@@ -17,7 +17,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from itertools import pairwise
 
-from vsync.check.guarantees.histories import ABCASTS, Delivery, Histories, Move, Observation
+from vsync.check.guarantees.past import ABCASTS, Delivery, Histories, Move, Observation
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import GBCAST, UNIFORM, Installed, Left, ServiceEvent
 from vsync.traces.groups import MessageKey

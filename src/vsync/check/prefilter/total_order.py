@@ -13,7 +13,7 @@ from itertools import pairwise
 from typing import Final
 
 from vsync.check.cycles import CycleFinder, only
-from vsync.check.guarantees.histories import ABCASTS
+from vsync.check.guarantees.past import ABCASTS
 from vsync.check.normalized import NormalizedTrace
 from vsync.check.prefilter.suspects import Suspects
 from vsync.traces.format import DEFAULT_GROUP, PRIMITIVES, UNIFORM, Installed

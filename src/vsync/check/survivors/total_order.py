@@ -16,7 +16,7 @@ from math import inf
 from typing import NamedTuple
 
 from vsync.check.cycles import only
-from vsync.check.guarantees.histories import ABCASTS
+from vsync.check.guarantees.past import ABCASTS
 from vsync.check.survivors.end import Conflict, End, LastView, Name, Words, mention, one_has_failed
 from vsync.traces.compact import Log
 from vsync.traces.format import DEFAULT_GROUP, GBCAST, UNIFORM, Installed

@@ -13,7 +13,7 @@ from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.unread import edited
 from vsync.modelcheck.catalog.verdicts import bounds_of, formulas_of, remark_on, verdict_of
-from vsync.modelcheck.tlc.tlc import Verdict
+from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 MODEL_LINES_MAX = 18
 """With more models than this, the report has a line for each module, so that it fits a screen."""
@@ -148,7 +148,7 @@ def skipped(models: Sequence[Model], selected: Sequence[Model], names: Sequence[
 
 
 def _holds(result: ModelResult) -> bool:
-    return result.tlc is not None and result.tlc.verdict is Verdict.HOLDS
+    return result.tlc is not None and result.tlc.verdict is TlcVerdict.HOLDS
 
 
 def _verdict(result: ModelResult) -> Text:

@@ -52,7 +52,7 @@ from vsync.modelcheck.catalog.running import (
     run_models,
 )
 from vsync.modelcheck.catalog.twins import including_twins
-from vsync.modelcheck.tlc.tlc import Verdict
+from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 LONG_RUN_MODELS = 100
 """With more models than this, a line is printed as each one finishes."""
@@ -268,7 +268,7 @@ def _how_distributed(results: Sequence[ModelResult]) -> str:
 def _exit(result: ModelResult) -> Exit:
     if result.as_expected:
         return Exit.HOLDS
-    has_verdict = result.tlc is not None and (result.tlc.verdict is Verdict.HOLDS or result.tlc.verdict.violated)
+    has_verdict = result.tlc is not None and (result.tlc.verdict is TlcVerdict.HOLDS or result.tlc.verdict.violated)
     return Exit.VIOLATED if has_verdict else Exit.NOT_CHECKED
 
 

@@ -28,7 +28,7 @@ from vsync.modelcheck.catalog.running import ModelResult, modules_of, refuse_emp
 from vsync.modelcheck.catalog.verdicts import verdict_of
 from vsync.modelcheck.tla.configurations import Configuration, refuse_ignored
 from vsync.modelcheck.tla.sources import Sources
-from vsync.modelcheck.tlc.tlc import TlcResult, Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import parsed_in, reason_of_failure
 
 HEAP_MB = 4096
@@ -129,7 +129,7 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
             premises=events,
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
         )
-    if tlc.verdict is not Verdict.HOLDS and not tlc.verdict.violated:
+    if tlc.verdict is not TlcVerdict.HOLDS and not tlc.verdict.violated:
         raise InputError(_failure_message(model, tlc))
     refuse_other_text(tlc, modules)
     refuse_unknown_constants(model, library)  # after TLC, which knows better if a module is missing
@@ -139,9 +139,9 @@ def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
 
 def _failure_message(model: Model, tlc: TlcResult) -> str:
     """Return why TLC could not check a model, and where to look."""
-    if tlc.verdict is Verdict.CONFIG_ERROR:
+    if tlc.verdict is TlcVerdict.CONFIG_ERROR:
         return f"{model.config}: {tlc.verdict.value}: {' '.join(tlc.message.split())}"
-    if tlc.verdict is not Verdict.PARSE_ERROR:
+    if tlc.verdict is not TlcVerdict.PARSE_ERROR:
         return f"{model.module}: {tlc.verdict.value}: {reason_of_failure(tlc.message)}"
     if missing := _MISSING.search(tlc.output):
         return (
@@ -175,4 +175,4 @@ def _describe(result: ModelResult) -> Text:
 
 
 def _exit(result: ModelResult) -> Exit:
-    return Exit.HOLDS if result.tlc is not None and result.tlc.verdict is Verdict.HOLDS else Exit.VIOLATED
+    return Exit.HOLDS if result.tlc is not None and result.tlc.verdict is TlcVerdict.HOLDS else Exit.VIOLATED

@@ -9,11 +9,11 @@ import attrs
 from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit
 from vsync.cli.terminal import Terminal
-from vsync.modelcheck.proofs.induction import Verdict, check_proof, refute
+from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.proofs import PROOFS, stored_system
 from vsync.modelcheck.proofs.tla import module_name, write
 
-_EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
+_EXITS = {ProofVerdict.HOLDS: Exit.HOLDS, ProofVerdict.REFUTED: Exit.VIOLATED, ProofVerdict.UNKNOWN: Exit.NOT_CHECKED}
 
 
 @attrs.frozen(kw_only=True)
@@ -45,12 +45,12 @@ def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
             refuted = [bug for bug in proof.planted if refute(proof, bug) is not None]
             missed = [bug for bug in proof.planted if bug not in refuted]
             proofs.append({"proof": proof.name, "verdict": verdict.value, "refuted": refuted, "not_refuted": missed})
-            if verdict is not Verdict.HOLDS:
+            if verdict is not ProofVerdict.HOLDS:
                 problems.append(f"proof {proof.name}: {verdict.value}; see vsync dev prove {proof.name}")
             problems += [f"proof {proof.name}: the planted mistake {bug} is not refuted" for bug in missed]
             exits += [_EXITS[verdict], Exit.NOT_CHECKED if missed else Exit.HOLDS]
             meter.advance(1, f"{proof.name}: {verdict.value}")
-    holding = sum(each["verdict"] == Verdict.HOLDS for each in proofs)
+    holding = sum(each["verdict"] == ProofVerdict.HOLDS for each in proofs)
     mistakes = counted(sum(len(each["refuted"]) for each in proofs), "planted mistake")
     line = f"{holding} of {len(proofs)} hold for any size; refuted: {mistakes}"
     return ProofsReport(line=line, proofs=proofs, problems=problems, exit=Exit.worst(exits))

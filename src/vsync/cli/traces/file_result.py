@@ -10,7 +10,7 @@ from vsync.check.file_check import FileCheck
 from vsync.check.many_files import CheckedTrace
 from vsync.check.results import CheckResult, TlcCheckResult
 from vsync.check.summary import ViewSummary
-from vsync.check.verdict import NOT_CHECKED, TlcOpinion, Verdict, missing_event, unmet_requirements, verdict_of
+from vsync.check.verdict import NOT_CHECKED, TlcOpinion, TraceVerdict, missing_event, unmet_requirements, verdict_of
 from vsync.cli.layout import counted
 from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
@@ -74,9 +74,9 @@ class FileResult(CheckedTrace):
         """The verdict in words."""
         return self._decide().words
 
-    def _decide(self) -> Verdict:
+    def _decide(self) -> TraceVerdict:
         if self.check_result is None:
-            return Verdict(NOT_CHECKED, f"not checked: {self.error.removeprefix(f'{self.file}: ')}")
+            return TraceVerdict(NOT_CHECKED, f"not checked: {self.error.removeprefix(f'{self.file}: ')}")
         tlc = TlcOpinion(
             has_failed=bool(self.error),
             rejection=self.spec.rejection if self.spec else "",

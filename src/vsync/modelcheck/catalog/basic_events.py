@@ -16,7 +16,7 @@ from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.tla.actions import Actions
 from vsync.modelcheck.tla.tla_source import Module, modules_used
 from vsync.modelcheck.tlc.reached import Premise, reached_in
-from vsync.modelcheck.tlc.tlc import TlcResult, Verdict
+from vsync.modelcheck.tlc.tlc import TlcResult, TlcVerdict
 
 _WORDS = {
     "AnyViewChange": "a view change",
@@ -57,7 +57,7 @@ def basic_events(model: Model, library: Sequence[Path]) -> tuple[Premise, ...]:
 
 def never_reached(watched: Sequence[Premise], tlc: TlcResult) -> tuple[str, ...] | None:
     """Returns the words for the events that a run has not reached; None if it watched none, or ended early."""
-    if not watched or tlc.verdict is not Verdict.HOLDS:
+    if not watched or tlc.verdict is not TlcVerdict.HOLDS:
         return None
     reached = set(reached_in(tlc.printed))
     return tuple(_WORDS[each.name] for each in watched if each.label not in reached)

@@ -10,7 +10,7 @@ from vsync.modelcheck.catalog.models import TWIN
 from vsync.modelcheck.catalog.results import MODELS, is_results, update_results
 from vsync.modelcheck.catalog.running import ModelResult
 from vsync.modelcheck.catalog.toml_files import update_tables
-from vsync.modelcheck.tlc.tlc import Verdict
+from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 
 def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
@@ -36,7 +36,7 @@ def _pins(result: ModelResult) -> dict[str, int | None]:
     if model.verdict != "holds" or model.random:
         return {"states": None, "depth": None}
     pins: dict[str, int | None] = {}
-    if tlc.verdict is Verdict.HOLDS:
+    if tlc.verdict is TlcVerdict.HOLDS:
         if tlc.distinct is not None:
             pins["states"] = tlc.distinct
         if tlc.depth is not None and tlc.workers == 1:

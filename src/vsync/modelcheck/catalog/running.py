@@ -25,7 +25,7 @@ from vsync.modelcheck.tla.tla_source import Module, read_module
 from vsync.modelcheck.tlc.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.modelcheck.tlc.reached import Premise, reached_in, runs_reaching, watched_modules
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
-from vsync.modelcheck.tlc.tlc import Progress, TlcResult, Verdict, find_jar, find_java, run_tlc
+from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc
 
 SHARING_MIN = 4
 """Fewer models than this do not repay the slower start of a shared JVM."""
@@ -159,7 +159,7 @@ def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
 def refuse_empty(model: Model, tlc: TlcResult) -> None:
     """Raises InputError if a model holds only because it has no state. One that checks only assumptions needs none."""
     needs_states = model.configuration.sections.keys() & {"SPECIFICATION", "INIT", "INVARIANTS", "PROPERTIES"}
-    if tlc.verdict is Verdict.HOLDS and tlc.distinct == 0 and needs_states:
+    if tlc.verdict is TlcVerdict.HOLDS and tlc.distinct == 0 and needs_states:
         raise InputError(
             f"{model.name} has no initial state, so nothing was checked: correct its constants or its initial predicate"
         )
@@ -169,8 +169,8 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from what `model` expects; empty if it does not."""
     if model.verdict == "violated":
         return _violation_differences(model, tlc)
-    if tlc.verdict is not Verdict.HOLDS:
-        found = f" ({_names(tlc)})" if tlc.verdict.violated and tlc.verdict is not Verdict.DEADLOCK else ""
+    if tlc.verdict is not TlcVerdict.HOLDS:
+        found = f" ({_names(tlc)})" if tlc.verdict.violated and tlc.verdict is not TlcVerdict.DEADLOCK else ""
         return (f"it should hold, but TLC reports {tlc.verdict.value}{found}: {tlc.message}",)
     reasons = []
     if model.states is not None and tlc.distinct != model.states:
@@ -188,7 +188,7 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 
 def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from the violation that `model` expects."""
-    if tlc.verdict is Verdict.HOLDS:
+    if tlc.verdict is TlcVerdict.HOLDS:
         what = {"planted bug": "the planted bug was not found", "reached": "the case was not reached"}
         return (f"{model.by} should be violated, but holds: {what.get(model.kind, 'nothing was violated')}",)
     if not tlc.verdict.violated:
@@ -201,7 +201,7 @@ def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 def _missed(premises: Sequence[Premise], tlc: TlcResult) -> tuple[Premise, ...]:
     """Returns the premises that a run has not reached, although it went on to its end."""
     reached = set(reached_in(tlc.printed))
-    return tuple(each for each in premises if tlc.verdict is Verdict.HOLDS and each.label not in reached)
+    return tuple(each for each in premises if tlc.verdict is TlcVerdict.HOLDS and each.label not in reached)
 
 
 def _vacuity(premise: Premise) -> str:
@@ -292,7 +292,7 @@ class _Runner:
             reasons=(*reasons, *map(_vacuity, missed)),
             distributed=distributed,
             missed=missed,
-            witnessed=digest if tlc.verdict is Verdict.HOLDS and not missed else None,
+            witnessed=digest if tlc.verdict is TlcVerdict.HOLDS and not missed else None,
             never_reached=never_reached(events, tlc),
         )
 

@@ -6,15 +6,15 @@ remark, which comes after it.
 
 from vsync.modelcheck.catalog.models import Model
 from vsync.modelcheck.catalog.running import ModelResult
-from vsync.modelcheck.tlc.tlc import Verdict
+from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 
 def verdict_of(result: ModelResult) -> str:
     """Returns what TLC has found, as it follows the name of the model: "holds in all 82 states"."""
     model, tlc = result.model, result.tlc
-    if tlc is None or not (tlc.verdict is Verdict.HOLDS or tlc.verdict.violated):
+    if tlc is None or not (tlc.verdict is TlcVerdict.HOLDS or tlc.verdict.violated):
         return "was not checked"
-    if tlc.verdict is Verdict.DEADLOCK:
+    if tlc.verdict is TlcVerdict.DEADLOCK:
         return "reaches a deadlock"
     if tlc.verdict.violated:
         return f"violates {tlc.violated or ' or '.join(tlc.candidates) or 'an unnamed property'}"

@@ -25,7 +25,7 @@ from vsync.modelcheck.proofs.second_solver import Opinion, second_opinion
 from vsync.modelcheck.proofs.small import constants_of, small_sorts
 
 __all__ = [
-    "Answer", "Kind", "Question", "Report", "Verdict", "check_proof", "questions", "refute", "unneeded", "vacuity",
+    "Answer", "Kind", "ProofVerdict", "Question", "Report", "check_proof", "questions", "refute", "unneeded", "vacuity",
 ]  # fmt: skip
 
 SIZES = (2, 3)
@@ -34,7 +34,7 @@ AT_LEAST = 3
 """The number of processes in the states that show that an action can be taken."""
 
 
-class Verdict(enum.StrEnum):
+class ProofVerdict(enum.StrEnum):
     """The result of a question or a proof."""
 
     HOLDS = "holds"
@@ -51,7 +51,7 @@ class Answer:
     """
 
     question: Question
-    verdict: Verdict
+    verdict: ProofVerdict
     seconds: float
     steps: int = 0
     picture: Picture | None = None
@@ -68,10 +68,10 @@ class Report:
     missing: int = 0
 
     @property
-    def verdict(self) -> Verdict:
+    def verdict(self) -> ProofVerdict:
         """Refuted if any answer is; otherwise unknown if any answer is unknown or missing; otherwise holds."""
-        found = {answer.verdict for answer in self.answers} | ({Verdict.UNKNOWN} if self.missing else set())
-        return next((v for v in (Verdict.REFUTED, Verdict.UNKNOWN) if v in found), Verdict.HOLDS)
+        found = {answer.verdict for answer in self.answers} | ({ProofVerdict.UNKNOWN} if self.missing else set())
+        return next((v for v in (ProofVerdict.REFUTED, ProofVerdict.UNKNOWN) if v in found), ProofVerdict.HOLDS)
 
     @property
     def seconds(self) -> float:
@@ -129,7 +129,7 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
             if picture := _within(proof, question, sizes, bound.renewed()):
                 return Answer(
                     question=question,
-                    verdict=Verdict.REFUTED,
+                    verdict=ProofVerdict.REFUTED,
                     picture=_shrunk(proof, question, sizes, picture, bound.renewed()),
                     seconds=time.monotonic() - started,
                     steps=bound.spent,
@@ -173,7 +173,7 @@ def vacuity(
 class _Result:
     """A verdict, with the counterexample; or, if it holds, with the formulas whose (un)satisfiability shows that."""
 
-    verdict: Verdict
+    verdict: ProofVerdict
     picture: Picture | None = None
     formulas: Sequence[Formula] = ()
 
@@ -182,7 +182,7 @@ def _answer(proof: Proof, question: Question, bound: Effort, *, confirm: bool = 
     started = time.monotonic()
     satisfiable = question.kind is Kind.VACUITY
     if not satisfiable and question.trivial:
-        result = _Result(Verdict.HOLDS)
+        result = _Result(ProofVerdict.HOLDS)
     else:
         result = (_taken if satisfiable else _proved)(question.within or proof, question, bound)
     opinion = None
@@ -190,11 +190,11 @@ def _answer(proof: Proof, question: Question, bound: Effort, *, confirm: bool = 
         opinion = second_opinion(result.formulas, satisfiable=satisfiable, effort=bound.times)
     return Answer(
         question=question,
-        verdict=Verdict.UNKNOWN if opinion is Opinion.CONTRADICTED else result.verdict,
+        verdict=ProofVerdict.UNKNOWN if opinion is Opinion.CONTRADICTED else result.verdict,
         picture=result.picture,
         seconds=time.monotonic() - started,
         steps=bound.spent,
-        timed_out=result.verdict is Verdict.UNKNOWN and bound.timed_out,
+        timed_out=result.verdict is ProofVerdict.UNKNOWN and bound.timed_out,
         cvc5=opinion,
     )
 
@@ -208,11 +208,11 @@ def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
     for attempts, states in ((EASY, [smallest]), (HARD, larger)):
         found, formulas = _decide(question, bound, attempts)
         if found == z3.unsat:
-            return _Result(Verdict.HOLDS, formulas=formulas)
+            return _Result(ProofVerdict.HOLDS, formulas=formulas)
         for sizes in states:
             if picture := _within(proof, question, sizes, bound):
-                return _Result(Verdict.REFUTED, _shrunk(proof, question, sizes, picture, bound))
-    return _Result(Verdict.REFUTED if found == z3.sat else Verdict.UNKNOWN)
+                return _Result(ProofVerdict.REFUTED, _shrunk(proof, question, sizes, picture, bound))
+    return _Result(ProofVerdict.REFUTED if found == z3.sat else ProofVerdict.UNKNOWN)
 
 
 def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:
@@ -223,8 +223,8 @@ def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:
         formulas = _spelled_out(proof, question.assumed, question, sizes)
         found.append(bound.model(formulas))
         if isinstance(found[-1], z3.ModelRef):
-            return _Result(Verdict.HOLDS, formulas=formulas)
-    return _Result(Verdict.UNKNOWN if z3.unknown in found else Verdict.REFUTED)
+            return _Result(ProofVerdict.HOLDS, formulas=formulas)
+    return _Result(ProofVerdict.UNKNOWN if z3.unknown in found else ProofVerdict.REFUTED)
 
 
 def _decide(

@@ -20,7 +20,7 @@ from vsync.modelcheck.tla.changes import describe_changes, describe_initial
 from vsync.modelcheck.tla.values import read_state
 from vsync.modelcheck.tlc.engine_process import scratch_directory
 from vsync.modelcheck.tlc.steps import Evaluation, Taken
-from vsync.modelcheck.tlc.tlc_output import TlcResult, Verdict
+from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 from vsync.traces.writer import TraceWriter
 
 FIRST = "at first"
@@ -132,7 +132,7 @@ class Counterexample:
         return Step(state=state, action=action, changes=tuple(changes), told=told, variables=variables)
 
     def _conclusion(self, evaluation: Evaluation, is_wanted: bool) -> Conclusion:
-        if self.tlc.verdict is Verdict.DEADLOCK:
+        if self.tlc.verdict is TlcVerdict.DEADLOCK:
             return DEADLOCK
         violated = self.tlc.violated or " or ".join(self.tlc.candidates)
         with scratch_directory("vsync-story-") as scratch:

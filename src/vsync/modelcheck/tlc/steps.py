@@ -29,7 +29,7 @@ from vsync.modelcheck.tla.values import texts_of_state
 from vsync.modelcheck.tlc.engine_process import EngineRun, execute, scratch_directory
 from vsync.modelcheck.tlc.facts import ANSWER, MODULE, QUESTION, Answer, Call, Fact, Question
 from vsync.modelcheck.tlc.tlc import TlcRun, embedding
-from vsync.modelcheck.tlc.tlc_output import State, TlcResult, Verdict
+from vsync.modelcheck.tlc.tlc_output import State, TlcResult, TlcVerdict
 
 ARGUMENTS_MAX: Final = 48
 """The largest length of the arguments of an action; further arguments are left out."""
@@ -99,7 +99,7 @@ def evaluated(module: Path, config: Path, tlc: TlcResult, *, library: Sequence[P
 
 def _ask(module: Path, config: Path, tlc: TlcResult, next_state: str, library: Sequence[Path]) -> Answer:
     """Runs the process that evaluates the formulas. Raises EngineError or OSError if it gives no answer."""
-    formula = None if tlc.verdict is Verdict.DEADLOCK else tlc.violated
+    formula = None if tlc.verdict is TlcVerdict.DEADLOCK else tlc.violated
     deadline = time.monotonic() + SECONDS_MAX
     run = TlcRun(
         module=module, config=config, options=(), heap_mb=1024, deadline=deadline, library=(), stop=None, brief=True
@@ -110,7 +110,7 @@ def _ask(module: Path, config: Path, tlc: TlcResult, next_state: str, library: S
         question = Question(
             folders=[str(folder.resolve()) for folder in (scratch, module.parent, *library)],
             loops_to=tlc.loops_to or len(tlc.counterexample),
-            is_invariant=tlc.verdict is Verdict.INVARIANT,
+            is_invariant=tlc.verdict is TlcVerdict.INVARIANT,
         )
         (scratch / QUESTION).write_bytes(msgspec.json.encode(question))
         process = (sys.executable, "-P", "-m", "vsync.modelcheck.tlc.evaluator_process")

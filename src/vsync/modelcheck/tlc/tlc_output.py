@@ -22,7 +22,7 @@ from vsync.modelcheck.tlc.unassigned import unassigned_variable
 # ------------------------------------------------------------------------------------------- the result of a run
 
 
-class Verdict(enum.StrEnum):
+class TlcVerdict(enum.StrEnum):
     """TLC's verdict on one model."""
 
     HOLDS = "holds"
@@ -38,7 +38,7 @@ class Verdict(enum.StrEnum):
     @property
     def violated(self) -> bool:
         """Whether TLC found a violation."""
-        return self in (Verdict.INVARIANT, Verdict.ACTION_PROPERTY, Verdict.TEMPORAL, Verdict.DEADLOCK)
+        return self in (TlcVerdict.INVARIANT, TlcVerdict.ACTION_PROPERTY, TlcVerdict.TEMPORAL, TlcVerdict.DEADLOCK)
 
 
 @attrs.frozen(kw_only=True)
@@ -96,7 +96,7 @@ class TlcResult:
     None. `files` are the modules that TLC parsed, without its standard modules and generated ones.
     """
 
-    verdict: Verdict
+    verdict: TlcVerdict
     violated: str | None
     candidates: tuple[str, ...]
     message: str
@@ -164,17 +164,17 @@ _PLACE = re.compile(
 _STATE, _STUTTERING, _BACK_TO_STATE, _PROGRESS_STATISTICS, _MODULE_PRINTS = 2217, 2218, 2122, 2200, 20000
 _BEHAVIOUR_FOLLOWS = (2121, 2264)
 _VERDICT_OF_CODE = {
-    2104: Verdict.ASSUMPTION,
-    2107: Verdict.INVARIANT,  # in an initial state
-    2110: Verdict.INVARIANT,
-    2108: Verdict.ACTION_PROPERTY,  # in an initial state
-    2112: Verdict.ACTION_PROPERTY,
-    2114: Verdict.DEADLOCK,
-    2116: Verdict.TEMPORAL,
-    2171: Verdict.PARSE_ERROR,
-    3002: Verdict.PARSE_ERROR,
-    **dict.fromkeys((*range(2222, 2246), 2257, 2281, *range(5001, 5007)), Verdict.CONFIG_ERROR),
-    2280: Verdict.EVALUATION_ERROR,  # a variable is read before it is assigned
+    2104: TlcVerdict.ASSUMPTION,
+    2107: TlcVerdict.INVARIANT,  # in an initial state
+    2110: TlcVerdict.INVARIANT,
+    2108: TlcVerdict.ACTION_PROPERTY,  # in an initial state
+    2112: TlcVerdict.ACTION_PROPERTY,
+    2114: TlcVerdict.DEADLOCK,
+    2116: TlcVerdict.TEMPORAL,
+    2171: TlcVerdict.PARSE_ERROR,
+    3002: TlcVerdict.PARSE_ERROR,
+    **dict.fromkeys((*range(2222, 2246), 2257, 2281, *range(5001, 5007)), TlcVerdict.CONFIG_ERROR),
+    2280: TlcVerdict.EVALUATION_ERROR,  # a variable is read before it is assigned
 }
 # fmt: off
 _TLC_ITSELF_FAILED = {
@@ -184,15 +184,15 @@ _TLC_ITSELF_FAILED = {
 }
 # fmt: on
 _EXIT_CODES = {
-    Verdict.HOLDS: (0,),
-    Verdict.ASSUMPTION: (10,),
-    Verdict.DEADLOCK: (11,),
-    Verdict.INVARIANT: (12,),
-    Verdict.ACTION_PROPERTY: (12, 13),
-    Verdict.TEMPORAL: (13,),
-    Verdict.PARSE_ERROR: (150, 255),
-    Verdict.CONFIG_ERROR: (151, 255),
-    Verdict.EVALUATION_ERROR: (1, 10, 12, 13, 14, 75, 76, 77, 151, 152, 255),
+    TlcVerdict.HOLDS: (0,),
+    TlcVerdict.ASSUMPTION: (10,),
+    TlcVerdict.DEADLOCK: (11,),
+    TlcVerdict.INVARIANT: (12,),
+    TlcVerdict.ACTION_PROPERTY: (12, 13),
+    TlcVerdict.TEMPORAL: (13,),
+    TlcVerdict.PARSE_ERROR: (150, 255),
+    TlcVerdict.CONFIG_ERROR: (151, 255),
+    TlcVerdict.EVALUATION_ERROR: (1, 10, 12, 13, 14, 75, 76, 77, 151, 152, 255),
 }
 
 
@@ -241,7 +241,7 @@ def result_of(done: Done, listed: Listed, workers: int, seconds: float) -> TlcRe
     generated, distinct, queue = map(_count, statistics.groups()) if statistics else (None, None, None)
     if simulated := re.search(r"([\d,]+) states generated", _last(messages, _SIMULATION_PROGRESS)):
         generated = _count(simulated[1])
-    elif verdict is Verdict.HOLDS and queue != 0:
+    elif verdict is TlcVerdict.HOLDS and queue != 0:
         raise EngineError(not_understood("TLC", done, "it reported success before every state was explored"))
     depth = re.search(r"(\d+)\.?\s*$", _last(messages, _DEPTH))
     return TlcResult(
@@ -311,7 +311,7 @@ def _printed_values(text: str) -> tuple[str, ...]:
     return tuple(values)
 
 
-def _verdict(done: Done, messages: Sequence[_Message], printed: Sequence[str]) -> tuple[Verdict, _Message]:
+def _verdict(done: Done, messages: Sequence[_Message], printed: Sequence[str]) -> tuple[TlcVerdict, _Message]:
     """Returns the verdict and its message. Raises EngineError if TLC reached no verdict."""
     crash = _CRASH.search(done.stderr) or next(filter(None, map(_JAVA_ERROR.match, printed)), None)
     failed = next((m for m in messages if m.code in _TLC_ITSELF_FAILED or m.severity == 2), None)
@@ -320,24 +320,24 @@ def _verdict(done: Done, messages: Sequence[_Message], printed: Sequence[str]) -
     errors = [message for message in messages if message.severity == 1 or message.code in _VERDICT_OF_CODE]
     if not errors:
         if simulated := [message for message in messages if message.code == _SIMULATION_PROGRESS]:
-            return Verdict.HOLDS, simulated[-1]  # a simulation reports no success; it ends with its count of states
+            return TlcVerdict.HOLDS, simulated[-1]  # a simulation reports no success; it ends with its count of states
         success = next((message for message in messages if message.code == _SUCCESS), None)
         if success is None or "No error has been found" not in success.text:
             raise EngineError(not_understood("TLC", done, "it reported neither an error nor success"))
-        return Verdict.HOLDS, success
+        return TlcVerdict.HOLDS, success
     decisive = next((message for message in errors if message.code in _VERDICT_OF_CODE), errors[0])
     if decisive.code not in _VERDICT_OF_CODE and _CRASH_IN_MESSAGE.search(decisive.text):
         raise EngineError(not_understood("TLC", done, "it had an internal error"))
-    return _VERDICT_OF_CODE.get(decisive.code, Verdict.EVALUATION_ERROR), decisive
+    return _VERDICT_OF_CODE.get(decisive.code, TlcVerdict.EVALUATION_ERROR), decisive
 
 
-def _violated(verdict: Verdict, decisive: _Message, listed: Listed) -> tuple[str | None, tuple[str, ...]]:
+def _violated(verdict: TlcVerdict, decisive: _Message, listed: Listed) -> tuple[str | None, tuple[str, ...]]:
     """Returns the name of the violated property, or None and the possible names.
 
     TLC names a property only if the whole formula is violated. For a conjunct of a refinement, it gives a place in a
     module, and for a temporal property, nothing.
     """
-    if verdict is Verdict.DEADLOCK:
+    if verdict is TlcVerdict.DEADLOCK:
         return "Deadlock", ("Deadlock",)
     if not verdict.violated:
         return None, ()
@@ -400,11 +400,11 @@ def _evaluated(messages: Sequence[_Message]) -> tuple[Evaluated, ...]:
     )
 
 
-def _explanation(verdict: Verdict, decisive: _Message, messages: Sequence[_Message], parsing: str) -> str:
+def _explanation(verdict: TlcVerdict, decisive: _Message, messages: Sequence[_Message], parsing: str) -> str:
     """Returns the text for the user: one line for a verdict, and all messages for an error."""
-    if verdict is Verdict.PARSE_ERROR:
+    if verdict is TlcVerdict.PARSE_ERROR:
         return sany_complaint(parsing) or parsing.strip()
-    if verdict in (Verdict.CONFIG_ERROR, Verdict.EVALUATION_ERROR):
+    if verdict in (TlcVerdict.CONFIG_ERROR, TlcVerdict.EVALUATION_ERROR):
         errors = [m for m in messages if m.severity == 1 and m.code not in _BEHAVIOUR_FOLLOWS]
         text = "\n".join(dict.fromkeys(message.text.strip() for message in errors))
         return unassigned_variable(text, _last(messages, _STATE)) or text

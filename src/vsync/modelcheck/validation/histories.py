@@ -21,7 +21,7 @@ import attrs
 
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_file
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 
 MODULE: Final = "TraceStore"
 WATCH: Final = "watch"
@@ -282,6 +282,6 @@ def _search(traces: Sequence[KeyTrace], states_max: int) -> str:
         module = Path(shutil.copy(spec_file(f"{MODULE}.tla"), scratch))  # so TLC finds the traces beside it
         is_brief = sum(len(trace.operations) for trace in traces) <= BRIEF_EVENTS_MAX
         result = run_tlc(module, config, library=module_folders(), brief=is_brief)
-    if result.verdict is not Verdict.HOLDS:
+    if result.verdict is not TlcVerdict.HOLDS:
         raise EngineError(f"TLC could not evaluate the histories: {result.verdict}: {result.message}")
     return "\n".join(result.printed)

@@ -31,7 +31,7 @@ from attrs import evolve, frozen
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_file
 from vsync.modelcheck.tlc.shared_jvm import SharedJvm
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.modelcheck.tlc.tlc_output import Evaluated, reason_of_failure
 from vsync.modelcheck.validation.recorded.cbcast import TRACE_CBCAST
 from vsync.modelcheck.validation.recorded.durability import TRACE_DURABILITY
@@ -249,12 +249,12 @@ def _run(
             brief=sum(len(recorded.lines) for recorded in batch) <= BRIEF_LINES_MAX,
             jvm=jvm,
         )
-    if result.verdict is Verdict.EVALUATION_ERROR:
+    if result.verdict is TlcVerdict.EVALUATION_ERROR:
         raise InputError(
             f"a step of {module.removeprefix('Trace')} has an argument or variable that is missing or "
             f"of the wrong type: {reason_of_failure(result.message)}"
         )
-    if result.verdict is not Verdict.HOLDS:
+    if result.verdict is not TlcVerdict.HOLDS:
         raise EngineError(f"TLC could not replay {len(batch)} traces on {module}: {result.verdict}: {result.message}")
     if on_evaluated is not None:
         on_evaluated(result.evaluated)

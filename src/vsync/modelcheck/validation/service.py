@@ -27,7 +27,7 @@ from vsync.check.profiles import CheckOptions
 from vsync.check.results import Ending, TlcCheckResult, lacking, selected
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
-from vsync.modelcheck.tlc.tlc import Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.modelcheck.validation.parts import Parts, whole_of
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
@@ -222,7 +222,7 @@ def _check_batch(
             stop=stop,
             brief=sum(len(sequence.events) for sequence in batch) <= BRIEF_EVENTS_MAX,
         )
-    if result.verdict is not Verdict.HOLDS:
+    if result.verdict is not TlcVerdict.HOLDS:
         raise EngineError(f"TLC could not evaluate {len(batch)} traces: {result.verdict}: {result.message}")
     return _verdicts("\n".join(result.printed), batch)
 

@@ -55,7 +55,7 @@ class Survey:
 
 
 @frozen
-class Verdict:
+class RestartVerdict:
     """The decision about a restart: who makes it, or else why it has to wait."""
 
     first: str = ""  # the node that restarts the group; empty if none may
@@ -66,30 +66,30 @@ class Verdict:
 # -- Whether a log suffices -------------------------------------------------------------------------
 
 
-def verdict_on(survey: Survey) -> Verdict:
+def verdict_on(survey: Survey) -> RestartVerdict:
     """Decide who restarts the group.  Spec: DurabilityDecisions!Restarts."""
     marks = usable(survey)
     if survey.forced:
         # A log of another history is better than none, if the operator insists.
-        return Verdict(farthest_of(marks if best_of(marks).starts else survey.marks))
+        return RestartVerdict(farthest_of(marks if best_of(marks).starts else survey.marks))
     if survey.known.is_trusted:
         return by_the_watermark(marks, survey)
     return by_the_logs(marks, survey.known, survey.listing)
 
 
-def by_the_watermark(marks: Marks, survey: Survey) -> Verdict:
+def by_the_watermark(marks: Marks, survey: Survey) -> RestartVerdict:
     """Decide while the watermarks are trusted: one whole log that reaches them suffices."""
     missing = missing_from(marks, survey.listing)
     reaching = [mark for mark in marks.values() if reaches(mark, survey.known)]
     # An update may have been acknowledged in a view that none of these logs has.
     if not reaching:
-        return Verdict(missing=missing, doubt=BEHIND)
+        return RestartVerdict(missing=missing, doubt=BEHIND)
     # A log that has lost its end may still reach the last view, but lack updates that were acknowledged in it.
     if all(mark.may_be_short for mark in reaching):
-        return Verdict(missing=missing, doubt=SHORT)
+        return RestartVerdict(missing=missing, doubt=SHORT)
     if awaited(marks, survey):
-        return Verdict(missing=missing)
-    return Verdict(last_to_fail(marks, survey.listing))
+        return RestartVerdict(missing=missing)
+    return RestartVerdict(last_to_fail(marks, survey.listing))
 
 
 def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
@@ -108,7 +108,7 @@ def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
     return missing & worth_it if best.nodes else missing  # after a restore, any node may have the best log
 
 
-def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
+def by_the_logs(marks: Marks, known: Known, listing: Listing) -> RestartVerdict:
     """Decide who restarts the group while the watermarks are lost or in doubt.
 
     Spec: DurabilityDecisions!SufficesByTheLogs.
@@ -116,13 +116,13 @@ def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
     best, first = best_of(marks), last_to_fail(marks, listing)
     # Without a watermark, only the members of the last logged view can tell whether a later view followed it.
     if missing := missing_from(marks, listing):
-        return Verdict(missing=missing)
+        return RestartVerdict(missing=missing)
     if not reaches(best, known):
-        return Verdict(doubt=BEHIND)
+        return RestartVerdict(doubt=BEHIND)
     holders = listing.counted(best) if listing.strict else frozenset()
     if is_new(marks, known):
         missing = holders.difference(marks)
-        return Verdict(missing=missing) if missing else Verdict(first)
+        return RestartVerdict(missing=missing) if missing else RestartVerdict(first)
     # An empty log proves nothing: its node may have got farther, and then lost its disk.
     intact = {node for node, mark in marks.items() if mark.starts and not mark.may_be_short}
     if holders:
@@ -130,17 +130,17 @@ def by_the_logs(marks: Marks, known: Known, listing: Listing) -> Verdict:
         if not sure and listing.version == 0 and intact >= holders:  # no view is covered yet, or the logs are older
             sure = holders
         if not sure:
-            return Verdict(missing=holders.difference(marks), doubt=UNRECORDED)
+            return RestartVerdict(missing=holders.difference(marks), doubt=UNRECORDED)
         # Each acknowledged update is at half of the holders. Any node without an intact log may have become one since.
         is_witnessed = is_majority(intact, sure | (listing.expected(marks) - intact))
     else:
         # An acknowledged update may be at just one member of the last view.
         is_witnessed = best.starts > 0 and intact.issuperset(best.nodes)
     if is_witnessed:
-        return Verdict(first)
+        return RestartVerdict(first)
     lost = " and ".join(sorted(marks.keys() - intact))
     missing = listing.expected(marks).difference(marks) if holders else frozenset()
-    return Verdict(missing=missing, doubt=f"the latest log may be lost at {lost}")
+    return RestartVerdict(missing=missing, doubt=f"the latest log may be lost at {lost}")
 
 
 def sure_holders(marks: Marks, listing: Listing) -> frozenset[str]:

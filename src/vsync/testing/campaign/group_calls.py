@@ -22,7 +22,7 @@ from attrs import define, field
 from vsync.errors import InputError
 from vsync.node import Configured, Excluded, Group, Message, Node, Refused, View
 from vsync.node.client.process import Process
-from vsync.sim.campaign import Verdict
+from vsync.sim.campaign import GuaranteeVerdict
 from vsync.testing.campaign.progress import Progress, now
 from vsync.types import Address
 from vsync.wire.parts import PART_BYTES
@@ -109,7 +109,7 @@ class GroupCalls:
         self.reconfigures_forever = False
         await self.progress.expect("DeliveryTermination", self._undelivered)
 
-    def verdicts(self) -> tuple[Verdict, ...]:
+    def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
         """None of its own: it reports to the liveness checker."""
         return ()
 

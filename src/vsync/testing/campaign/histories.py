@@ -13,7 +13,7 @@ from typing import Final
 
 from vsync.node import Node, Refused
 from vsync.node.values.events import LOBBY
-from vsync.sim.campaign import KIND, Verdict
+from vsync.sim.campaign import KIND, GuaranteeVerdict
 from vsync.testing import histories
 from vsync.testing.campaign.faults import Faults
 from vsync.testing.campaign.premises import RECOVERY_SECONDS
@@ -79,16 +79,16 @@ class RecordedClients:
             await self._force_recovery()
         self._is_complete.set()
 
-    def verdicts(self) -> tuple[Verdict, ...]:
+    def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
         """The verdicts on the history; only those on safety if the run has ended early."""
         checked = self.workload.check_safety() if self._checked is None else self._checked
         verdicts = tuple(
-            Verdict(guarantee=each.property, cases=int(each.status != "undecided"), sentence=_sentence(each))
+            GuaranteeVerdict(guarantee=each.property, cases=int(each.status != "undecided"), sentence=_sentence(each))
             for each in checked
         )
         return (*verdicts, self._check_pauses()) if self._calm and isinstance(self.workload, Durability) else verdicts
 
-    def _check_pauses(self) -> Verdict:
+    def _check_pauses(self) -> GuaranteeVerdict:
         """Check each pause between two acknowledged updates that begins during a step without a fault.
 
         It counts until that step ends, and those after it that have no fault either.
@@ -100,7 +100,9 @@ class RecordedClients:
         pauses = [(min(b, ended) - a, a) for a, b in pairwise(times) for began, ended in calm if began <= a < ended]
         seconds, at = max(pauses, default=(0, 0))
         sentence = f"from {at:.3f} s, no update is acknowledged for {seconds:.2f} s, although there is no fault"
-        return Verdict(guarantee="pauses", cases=len(pauses), sentence=sentence * (seconds > PAUSE_SECONDS_MAX))
+        return GuaranteeVerdict(
+            guarantee="pauses", cases=len(pauses), sentence=sentence * (seconds > PAUSE_SECONDS_MAX)
+        )
 
     async def _expect_client(self, number: int) -> None:
         """Wait a while for the clients of a node that has restarted, as an operator would before the next restart."""

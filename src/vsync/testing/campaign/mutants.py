@@ -127,9 +127,9 @@ def restarts_from_any_log(plant: Planting) -> None:
     plant.setattr(joins, "is_ahead", lambda *_: False)
 
 
-def _by_the_last_view(marks: restarts.Marks, listing: Listing) -> restarts.Verdict:
+def _by_the_last_view(marks: restarts.Marks, listing: Listing) -> restarts.RestartVerdict:
     missing = restarts.missing_from(marks, listing)
-    return restarts.Verdict("" if missing else restarts.last_to_fail(marks, listing), missing)
+    return restarts.RestartVerdict("" if missing else restarts.last_to_fail(marks, listing), missing)
 
 
 @_mutant("Order ends at the group", "delivery order")

@@ -20,7 +20,7 @@ from vsync.node.lifecycle.roster import numbers_of
 from vsync.node.server.embedded import Embedded
 from vsync.node.site.driver import Driver
 from vsync.protocols.link import QUEUE_MAX
-from vsync.sim.campaign import Verdict
+from vsync.sim.campaign import GuaranteeVerdict
 from vsync.testing.campaign.premises import RECOVERY_SECONDS, Premises
 from vsync.testing.campaign.site_memory import table_sizes
 from vsync.testing.cluster import Cluster
@@ -135,10 +135,11 @@ class Progress:
         if left:
             raise Stuck(self.broken[guarantee])
 
-    def verdicts(self) -> tuple[Verdict, ...]:
+    def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
         """The verdict on each guarantee."""
         return tuple(
-            Verdict(guarantee=name, cases=self.cases[name], sentence=self.broken.get(name, "")) for name in PROGRESS
+            GuaranteeVerdict(guarantee=name, cases=self.cases[name], sentence=self.broken.get(name, ""))
+            for name in PROGRESS
         )
 
     # -- Membership -----------------------------------------------------------------------------

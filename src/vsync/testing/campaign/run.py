@@ -25,7 +25,7 @@ from vsync.check.results import CheckResult, Counts
 from vsync.errors import VsyncError
 from vsync.node import Node
 from vsync.node.values.frames import VERSIONS
-from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, Run, Verdict
+from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, GuaranteeVerdict, Run
 from vsync.sim.replaying.replay import describe_error
 from vsync.sim.simulation import Outcome
 from vsync.testing.campaign.configuration import GROUPS, NodeConfiguration
@@ -59,7 +59,7 @@ class Workload(Protocol):
     async def finish(self) -> None:
         """Stop the load in a cluster that has recovered, and wait for what is in flight. Raises Stuck if that fails."""
 
-    def verdicts(self) -> tuple[Verdict, ...]:
+    def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
         """Check the results that the clients got."""
 
 

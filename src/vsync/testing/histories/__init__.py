@@ -24,8 +24,7 @@ a second later, and another client then reads 1. If the timeout were recorded as
 to return a value that nobody wrote. So such an operation is *unknown*: it may take effect at any time after its start,
 or never. Only an operation that certainly had no effect is *failed*.
 
-Traces of multicasts and views are checked by ``vsync.check``, whose module ``guarantees.histories`` is unrelated to
-this package. ``vsync.testing.campaign.histories`` is a user of it.
+``vsync.testing.campaign.histories`` uses this package. Traces of multicasts and views are checked by ``vsync.check``.
 """
 
 from vsync.testing.histories.durability import check_durable

@@ -12,7 +12,7 @@ from itertools import count
 from typing import Final
 
 from vsync.node.durability.marks import Mark
-from vsync.node.durability.restarts import Survey, Verdict, verdict_on
+from vsync.node.durability.restarts import RestartVerdict, Survey, verdict_on
 from vsync.node.values.events import LOBBY
 from vsync.node.values.watermark_names import forced_start
 from vsync.tools.durability.driver import MachineDriver
@@ -78,7 +78,7 @@ class Lobby:
         sick = [each for each in status.get("sick_members", ()) if each["service"] == self._name]
         return frozenset(status["sites"].values()) - {each["node"] for each in sick if each["cause"] == "slow_disk"}
 
-    def _report(self, verdict: Verdict, survey: Survey) -> None:
+    def _report(self, verdict: RestartVerdict, survey: Survey) -> None:
         if verdict.missing:
             self._log.warning("waits for the logs of others", group=self._name, nodes=sorted(verdict.missing))
         else:

@@ -4,7 +4,7 @@ There is no lock server. Each request for a lock, and each release, is multicast
 order. Each member feeds it to the same state machine, so all compute the same grants and the same deadlocks. A member
 finds the outcome of its own request in its replica. A client first *attaches*, and then the members send it its
 outcomes. The failure of a holder is one more input in that order. Semaphores and transactions have a machine each, and
-neither sees the waits of the other. Begin with ``sessions``, then read ``semaphores`` and ``claims``.
+neither sees the waits of the other. Begin with ``attachments``, then read ``semaphores`` and ``claims``.
 
 Semaphores:
 
@@ -31,7 +31,7 @@ Transactions:
 
 Both:
 
-- ``sessions``: attaching a client, detaching it when its process has failed, and telling it that its locks are lost
+- ``attachments``: attaching a client, detaching it when its process has failed, and telling it that its locks are lost
   when all members that knew of them are gone.
 - ``refusals``: ``Deadlock`` and ``Abandoned``.
 - ``wait_graph``: reachability in a graph of waits.

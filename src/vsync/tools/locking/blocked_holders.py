@@ -18,7 +18,7 @@ from weakref import WeakKeyDictionary
 
 from vsync.errors import VsyncError
 from vsync.tools.locking.actors import ActorNumbers, Releases
-from vsync.tools.locking.sessions import Session
+from vsync.tools.locking.attachments import Session
 from vsync.tools.locking.task_graph import Future, held_up_by
 from vsync.tools.rpc.envelopes import OWN
 

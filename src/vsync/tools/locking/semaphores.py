@@ -27,6 +27,7 @@ from vsync.node.host.log import Log
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.actors import ActorNumbers, Releases, creators, current_actor, note_as_creator, number_of
+from vsync.tools.locking.attachments import Attachments, ClientSessions, Session
 from vsync.tools.locking.blocked_holders import BLOCK, BlockedHolders
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
 from vsync.tools.locking.refusals import Abandoned as Abandoned
@@ -34,7 +35,6 @@ from vsync.tools.locking.refusals import Deadlock as Deadlock
 from vsync.tools.locking.refusals import error_of
 from vsync.tools.locking.session_entries import HOLDER, SessionClaim, SessionEntries
 from vsync.tools.locking.session_permits import SessionPermit, SessionPermits
-from vsync.tools.locking.sessions import Attachments, ClientSessions, Session
 from vsync.tools.members import sessions
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member

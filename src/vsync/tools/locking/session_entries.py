@@ -17,8 +17,8 @@ from msgspec import Meta, Struct
 
 from vsync.tools.data.hosted import POLL_SECONDS
 from vsync.tools.locking import grace_period
+from vsync.tools.locking.attachments import Attachments
 from vsync.tools.locking.claims import Claim, Outcomes, Refusal, SemaphoresMachine
-from vsync.tools.locking.sessions import Attachments
 from vsync.tools.members.member import Member
 from vsync.tools.members.presence import timeout_of
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry

@@ -18,9 +18,9 @@ from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.data.boards import Table, check_change, replicated_table
 from vsync.tools.data.replicated import Replicated
+from vsync.tools.locking.attachments import Attachments
 from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
-from vsync.tools.locking.sessions import Attachments
 from vsync.tools.members.member import Member
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.space_alarm import SpaceAlarm

@@ -23,11 +23,11 @@ from vsync.node.values.bodies import BODY_BYTES_MAX, checked_decoder_of, encoded
 from vsync.node.values.events import T
 from vsync.tools.data.boards import stored, value_of
 from vsync.tools.data.prefixes import keys_with
+from vsync.tools.locking.attachments import Session
 from vsync.tools.locking.interruptions import as_interruption
 from vsync.tools.locking.lock_table import Path
 from vsync.tools.locking.retries import Retries, Retry
 from vsync.tools.locking.semaphores import Deadlock
-from vsync.tools.locking.sessions import Session
 from vsync.tools.locking.stores import (
     COMMIT,
     GRANTED,

@@ -16,7 +16,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 
 from vsync.node.host.waiters import Waiters
-from vsync.tools.locking.sessions import Session
+from vsync.tools.locking.attachments import Session
 from vsync.tools.locking.stores import WITHDRAW, Withdrawal
 from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.replies import ALL, CallFailed

@@ -6,7 +6,7 @@ import z3
 
 from vsync.cli import main
 from vsync.modelcheck.proofs.chain import assume, link, without_ghosts
-from vsync.modelcheck.proofs.induction import Kind, Verdict, check_proof
+from vsync.modelcheck.proofs.induction import Kind, ProofVerdict, check_proof
 from vsync.modelcheck.proofs.language import (
     Acyclic,
     Assumption,
@@ -69,7 +69,9 @@ SECOND = link(
 
 
 def failed(proof):
-    return [(a.question.kind, a.question.about) for a in check_proof(proof).answers if a.verdict is not Verdict.HOLDS]
+    return [
+        (a.question.kind, a.question.about) for a in check_proof(proof).answers if a.verdict is not ProofVerdict.HOLDS
+    ]
 
 
 def test_a_link_holds_by_its_assumption_and_not_without() -> None:

@@ -10,7 +10,7 @@ import z3
 from support.promises import missing_keys
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
-from vsync.modelcheck.proofs.induction import Kind, Verdict, check_proof, questions, refute, unneeded, vacuity
+from vsync.modelcheck.proofs.induction import Kind, ProofVerdict, check_proof, questions, refute, unneeded, vacuity
 from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
 from vsync.modelcheck.proofs.proofs import PROOFS
 
@@ -56,7 +56,7 @@ TOY = Proof(
 def test_a_proof_holds_only_if_every_pair_does() -> None:
     """Initiation, each pair of action and invariant, the guarantee, and that each action can be taken."""
     report = check_proof(TOY)
-    assert report.verdict is Verdict.HOLDS
+    assert report.verdict is ProofVerdict.HOLDS
     assert [report.count(kind) for kind in Kind] == [2, 2, 1, 1, 0]
 
 
@@ -76,7 +76,7 @@ def test_a_mistake_is_shown_by_the_smallest_state() -> None:
 
 def test_a_proof_with_a_mistake_is_refuted() -> None:
     """The verdict on the whole is that of its worst answer."""
-    assert check_proof(TOY.with_bug("ForgetsToCount")).verdict is Verdict.REFUTED
+    assert check_proof(TOY.with_bug("ForgetsToCount")).verdict is ProofVerdict.REFUTED
 
 
 def test_an_invariant_that_the_proof_does_without_is_reported() -> None:
@@ -88,24 +88,24 @@ def test_an_action_that_can_never_be_taken_is_no_proof() -> None:
     """Whatever is kept by an action that no state allows says nothing."""
     never = action("Toy!Mark", "never", t=THING)(lambda s, t: Step(guards=[z3.BoolVal(False)], changes=[]))
     report = check_proof(attrs.evolve(TOY, actions=(never,)))
-    assert report.verdict is Verdict.REFUTED
+    assert report.verdict is ProofVerdict.REFUTED
 
 
 @pytest.mark.slow
 def test_a_lemma_has_to_follow_from_the_invariants() -> None:
     """And so has what is said to follow from the guards of an action: else it could be used to prove anything."""
     wrong = Invariant("AllMarked", "all is marked", lambda s: forall(THING)(lambda t: s.marked(t)))
-    assert check_proof(attrs.evolve(TOY, lemmas=(wrong,))).verdict is Verdict.REFUTED
+    assert check_proof(attrs.evolve(TOY, lemmas=(wrong,))).verdict is ProofVerdict.REFUTED
     hasty = action("Toy!Mark", "t is marked, as all is", t=THING)(
         lambda s, t: Step(guards=[], changes=[put("marked", t)], therefore=[wrong])
     )
-    assert check_proof(attrs.evolve(TOY, actions=(hasty,))).verdict is Verdict.REFUTED
+    assert check_proof(attrs.evolve(TOY, actions=(hasty,))).verdict is ProofVerdict.REFUTED
 
 
 def test_contradicting_axioms_are_no_proof() -> None:
     """From a contradiction all would follow."""
     contradicting = attrs.evolve(TOY, axioms={"nonsense": z3.BoolVal(False)})
-    assert check_proof(contradicting).verdict is Verdict.REFUTED
+    assert check_proof(contradicting).verdict is ProofVerdict.REFUTED
 
 
 def test_a_bound_variable_is_never_taken_for_a_parameter() -> None:
@@ -194,8 +194,8 @@ def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pyte
 def test_the_clock_bounds_a_question_only_if_asked_to() -> None:
     """The answer tells that it was the clock: with more time it may be another."""
     report = check_proof(TOY, timeout_seconds=1e-9)
-    assert report.verdict is Verdict.UNKNOWN
-    assert all(answer.timed_out for answer in report.answers if answer.verdict is Verdict.UNKNOWN)
+    assert report.verdict is ProofVerdict.UNKNOWN
+    assert all(answer.timed_out for answer in report.answers if answer.verdict is ProofVerdict.UNKNOWN)
 
 
 @pytest.mark.slow
@@ -209,4 +209,4 @@ def test_z3_takes_as_many_steps_each_time() -> None:
 def test_one_action_can_be_asked_about() -> None:
     """By the function as it was released."""
     s = TOY.state()
-    assert vacuity(TOY, mark, s, [], timeout_seconds=20).verdict is Verdict.HOLDS
+    assert vacuity(TOY, mark, s, [], timeout_seconds=20).verdict is ProofVerdict.HOLDS

@@ -12,7 +12,7 @@ from vsync.modelcheck.proofs.language import symbols
 from vsync.modelcheck.proofs.multicasts.service import FACTS, PROOF
 from vsync.modelcheck.proofs.multicasts.system import SYSTEM
 from vsync.modelcheck.proofs.tla import write
-from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 
 NAMES = {each.name for each in PROOF.guarantees}
 
@@ -39,7 +39,7 @@ def test_each_guarantee_has_the_value_of_its_original(tmp_path: Path) -> None:
         'CONSTANTS Process = {"p", "q", "r", "s"} Founders <- Three\nINIT Init\nNEXT AnyStep\nINVARIANT SameInv\n'
     )
     result = run_tlc(module, config, library=module_folders(), random=RandomRuns(runs=30, steps=20, seed=1), brief=True)
-    assert result.verdict is Verdict.HOLDS, result.output[-3000:]
+    assert result.verdict is TlcVerdict.HOLDS, result.output[-3000:]
     assert {line.strip('"') for line in result.printed} == NAMES
 
 

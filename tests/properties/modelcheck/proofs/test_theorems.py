@@ -9,7 +9,7 @@ from vsync.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tlc.reached import reached_in
-from vsync.modelcheck.tlc.tlc import RandomRuns, Verdict, run_tlc
+from vsync.modelcheck.tlc.tlc import RandomRuns, TlcVerdict, run_tlc
 
 TEXT = spec_file("Theorems.tla").read_text(encoding="utf-8")
 THEOREM = re.compile(r"^THEOREM (\w+?)(?:Holds)? +== \w+ => \[\](\w+) +\\\* (\w+)$", re.MULTILINE)
@@ -67,7 +67,7 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
         random=RandomRuns(runs=5, steps=150, seed=1),
         brief=True,
     )
-    assert result.verdict is (Verdict.INVARIANT if bug else Verdict.HOLDS), result
+    assert result.verdict is (TlcVerdict.INVARIANT if bug else TlcVerdict.HOLDS), result
     assert not bug or result.violated == "MappedCausalOrder"
 
 
@@ -95,5 +95,5 @@ def test_the_formulas_of_durability_hold_in_the_runs_of_the_tie(tmp_path: Path) 
         reaches=["SometimesSurvivesInv"],
         brief=True,
     )
-    assert result.verdict is Verdict.HOLDS, result
+    assert result.verdict is TlcVerdict.HOLDS, result
     assert set(reached_in(result.printed)) == {"SometimesSurvivesInv"}
