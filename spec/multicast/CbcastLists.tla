@@ -40,7 +40,7 @@
 (* Singhal, An adaptive causal ordering algorithm suited to mobile          *)
 (* computing environments, 1997 (causal barriers).                          *)
 (* Refines: Service. Builds on: Flush.                                      *)
-(* Python: src/vsync/protocols/cbcast_lists.py                              *)
+(* Python: src/vsync/protocols/cbcast_lists/                                *)
 (****************************************************************************)
 EXTENDS Flush
 

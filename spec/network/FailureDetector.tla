@@ -68,7 +68,7 @@
 (* Unreliable Failure Detectors for Reliable Distributed Systems, 1996;     *)
 (* Jacobson, Congestion Avoidance and Control, 1988.                        *)
 (* Refines: nothing; it provides what SiteViews assumes.                    *)
-(* Python: src/vsync/protocols/failure_detector.py                          *)
+(* Python: src/vsync/protocols/failure_detector/                            *)
 (****************************************************************************)
 EXTENDS VSTypes
 

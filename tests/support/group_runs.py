@@ -246,7 +246,8 @@ class GroupRun:
                 continue
             assert site.machine.directory == directory.groups
             assert site.machine.revision > revision
-            assert all(site.machine.before.get(x.address) == directory.before.get(x.address) for x in changed)
+            previous = site.machine.previous_groups
+            assert all(previous.get(x.address) == directory.before.get(x.address) for x in changed)
             site.unwelcomed, site.left = set(directory.unwelcomed), set()
             due = self.due_at_change(s, changes, changed)
             is_told = [each for each in taken if not isinstance(getattr(each, "effect", None), effects.Refuse)]

@@ -77,9 +77,21 @@ NAMES: dict[str, dict[str, object]] = {
     "requests": {"Multicasting.__attrs_attrs__": ATTRS_FIELDS},
     "protocols.cbcast_lists": {"CbcastListsMachine.settle": "take_due_actions"},
     "protocols.gbcast": {"GbcastMachine.go_on": "allow_close"},
+    "protocols.groups.changes": {"notice": "report_change"},
     "protocols.groups.directory": {"bereft": "without_failed_sites", "in_vain": "name_already_taken"},
-    "protocols.groups.machine": {"GroupsMachine.found": "bootstrap", "GroupsMachine.multicast": with_old_arguments},
-    "site.linked_site": {"LinkedSite.under_way": "has_in_flight"},
+    "protocols.groups.machine": {
+        "GroupsMachine.before": "previous_groups",
+        "GroupsMachine.found": "bootstrap",
+        "GroupsMachine.multicast": with_old_arguments,
+    },
+    "site.linked_site": {
+        "LinkedSite.under_way": "has_in_flight",
+        "LinkedSite.had": property(lambda self: self.sizes.had),
+        "LinkedSite.parts": property(lambda self: self.sizes.parts),
+        "LinkedSite.said": "last_data",
+        "NOTED_MAX": "site.packet_sizes:NOTED_MAX",
+        "PROBE": "site.link_heartbeats:PROBE",
+    },
     "site.site": {
         "Site.calls": property(lambda self: self._layers.flush_calls.made),
         "Site.found": "bootstrap",

@@ -136,6 +136,7 @@ NAMES: dict[str, dict[str, object]] = {
     },
     "protocols.site_views.witness": {"WRITTEN_OFF": "EVICTED"},
     "protocols.state_transfer.member": {
+        "Request": "protocols.state_transfer.donor:Request",
         "MemberMachine.buffered": property(_buffered),
         "MemberMachine.keep": _keep,
         "MemberMachine.large": _large,

@@ -1,16 +1,22 @@
 """ABCAST: all destinations deliver these multicasts in one order, also where destination lists overlap.
 
-1. The sender multicasts the message, and each destination proposes a number above all that it has seen.
-2. The sender takes the greatest proposal as the message's number, and tells the destinations.
-3. Only for a uniform ABCAST: each destination *notes* that it has the number and has delivered the message's causes.
+If A and B multicast at the same time, C may receive A's message first, and D that of B. Replicas that applied the two
+in the order of arrival would diverge. So the destinations agree on a *number* for each message:
+
+1. The sender multicasts the message, and each destination *proposes* a number above all that it has seen.
+2. The sender takes the greatest proposal as the message's number, and tells the destinations (``order``).
+3. Only for a *uniform* ABCAST: each destination *notes* that it has the number and has delivered the message's causes.
    When all have, the sender *releases* the message. So if anyone delivers it, even just before a crash, all do.
+
+For example, A multicasts m to A, B and C, whose ``clock`` is 0, 4 and 0. They propose 1, 5 and 2, so m gets the number
+5.
 
 A destination delivers in the order of the numbers. A message without a number stands in the queue at the number that
 was proposed here, and blocks those behind it. Its final number cannot be smaller, so it never belongs before a message
 that was already delivered.
 
-If the sender fails, the flush of the next view completes its ABCASTs: first those that have a number, in the order of
-the numbers; then the rest, in the order of their senders' clocks.
+If the sender fails, the flush of the next view gives all survivors the same messages, and every number that any of them
+knew. Then they deliver the *rest*: first the messages that have a number, and then the others by their senders' clocks.
 
 The class inherits these names from ``flush`` and ``cbcast_lists``:
 
@@ -22,17 +28,8 @@ The class inherits these names from ``flush`` and ``cbcast_lists``:
 - ``m.stamp.after`` names the *predecessors* of m, its direct causes. ``deliverable(m)`` says that m is for this member,
   is not delivered yet, and waits for none of them. ``begin`` sends a message, and ``complete`` delivers one.
 
-``m.id.number`` only counts the multicasts of m's sender. The number in the total order is ``m.stamp.number``, which is
-0 until this copy of m has it. ``number(m.id)`` also finds it in the stamp of a later message that has m as a
-predecessor.
-
-For example, A multicasts m to A, B and C, whose ``clock`` is 0, 4 and 0. In ``begin_in_order``, A proposes 1. B and C
-``propose`` 5 and 2, which A collects in ``proposals``. Then ``order`` gives m the number 5, and ``receive_order``
-stores it at B and C. Each delivers m when ``next_by_number`` finds it at the head of its queue.
-
-Suppose instead that A crashes when only B has the number. B and C are told of the next view, and are frozen. B's
-``Flush`` carries the numbered copy of m, which ``hold`` puts in place of C's copy. When the flush is complete,
-``next_of_rest`` has C deliver m by the same number as B.
+The number in the total order is ``m.stamp.number``, which is 0 until this copy of m has it. ``m.id.number`` is
+something else: it counts the multicasts of m's sender.
 
 Spec: Abcast (over CbcastLists and Flush).
 Paper: Birman and Joseph 1987, sections 3.1 and 3.4; Birman and Joseph, Reliable Communication in the Presence of
@@ -244,7 +241,8 @@ class AbcastMachine(CbcastListsMachine):
         if not isinstance(packet, NumberPacket):
             return super().may_send(q, packet)
         if isinstance(packet, (NumberProposed, NumberNoted)):
-            return packet.id.sender == self.who and ((m := self.received.get(packet.id)) is None or q in m.to)
+            m = self.received.get(packet.id)  # None if it is forgotten by now, and then its destinations are unknown
+            return packet.id.sender == self.who and (m is None or q in m.to)
         return packet.id.sender == q
 
     # -- Actions --------------------------------------------------------------------------------

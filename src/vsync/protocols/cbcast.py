@@ -1,12 +1,19 @@
 """CBCAST: a multicast that is delivered after everything that may have caused it, and otherwise at once.
 
-Each message carries a vector: for each rank, how many multicasts its sender had delivered. A receiver holds the message
-back until it has delivered as many. Multicasting is asynchronous: the sender delivers its own message at once and
-continues. Members tell each other what they have delivered. What all members have delivered is stable and is forgotten;
+Suppose that A multicasts a question, and B multicasts the answer. The answer may reach C first, and C must not deliver
+it before the question.
+
+So each message carries a *vector timestamp*: for each member, how many of its multicasts the sender had delivered,
+counting this message. A member's position in the vector is its *rank* in the view. The question has (1, 0, 0), and the
+answer has (1, 1, 0). C, whose own vector is still (0, 0, 0), sees that the answer follows a message of A that it lacks,
+and holds the answer back (``deliverable``). A sender never waits: it delivers its own message at once.
+
+Members also tell each other what they have delivered. What all have delivered is *stable*, and is forgotten. The call
 ``flush`` waits for that.
 
-A change of view waits for no missing cause. The flush protocol below has brought to all survivors whatever any of them
-had. A cause that is still missing then is missing everywhere, and no survivor delivers the message.
+The flush *protocol*, in ``self.below``, is another thing: at a change of view, it brings to all survivors whatever any
+of them had. A cause that is still missing then is missing everywhere, so no survivor delivers the message, and the
+change of view need not wait for it.
 
 Sites do not run this protocol, which knows only one group. They run ``cbcast_lists``. Read this one first.
 

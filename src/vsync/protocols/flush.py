@@ -1,6 +1,11 @@
 """Flush: bring all survivors to the same set of messages, then install the next view.
 
-The site tells a process of the agreed views one after the other. When a process is told of view k, it
+A multicast is one packet to each member, and its sender may crash halfway. Suppose that D multicasts m and crashes, and
+m reaches only A. If A, B and C simply installed the view without D, only A would have delivered m. Virtual synchrony
+requires that all who go into the next view together have delivered the same messages.
+
+So each process keeps its messages until they are known to be everywhere. When it is *told* that view k has been agreed
+(``vsync.protocols.site_views``), it
 
 1. stops multicasting and sends ``Flush(k)`` with every message that it holds of earlier views;
 2. sends ``Ready(k)`` when it has ``Flush(k)`` from every member that continues from view k - 1 into k;
@@ -12,9 +17,9 @@ Why the second round? After step 1 alone, A might have every Flush while its own
 message m that only it holds, and install k. If A were then excluded by view k + 1, the others would ignore its Flush,
 and pass through view k without m. A's peers send ``Ready(k)`` only when they have its Flush, and so have m.
 
-The class holds the part of a process's state that the flush needs. The protocol above it decides what is delivered,
-and calls ``advance`` to install the next view. In a site that protocol is ``cbcast_lists``, with ``abcast`` and
-``gbcast`` on top of it. ``cbcast`` is the simpler protocol for a single group, which sites do not run.
+The class holds the part of a process's state that the flush needs. The protocol above it decides what is delivered, and
+calls ``advance`` to install the next view. In a site that protocol is ``cbcast_lists``, with ``abcast`` and ``gbcast``
+on top of it. ``cbcast`` is the simpler protocol for a single group, which sites do not run.
 
 Spec: Flush.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.1; Birman, Schiper, Stephenson 1991.

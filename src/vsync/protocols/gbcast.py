@@ -1,19 +1,23 @@
 """GBCAST: a multicast that is ordered relative to every other multicast.
 
-A view is divided into epochs, and a GBCAST ends one. The steps are those of a flush, without a change of view:
+Suppose that A announces "q has joined the group" while B multicasts m to that group. All members must agree on whether
+m came before the join, and so whether q gets it. ABCAST cannot ensure that, because m may be a CBCAST, which has no
+place in the total order.
 
-1. *Close.* The sender stops multicasting, and sends the other members every message that it holds. Each of them does
-   the same.
-2. *Settle.* A member that has heard from all announces that it has everything.
+So a view is divided into *epochs*, and a GBCAST ends one. Each message belongs to the epoch in which it was multicast,
+and is delivered before that epoch's GBCASTs. The steps are those of a flush, without a change of view:
+
+1. *Close.* The sender stops multicasting, and sends the other members every message that it holds. Each member that
+   gets this does the same. ``closes`` records who has.
+2. *Settle.* A member that has heard from all announces that it has everything. ``settles`` records who has.
 3. *End.* A member that has this announcement from all delivers the remaining messages of the epoch, then the GBCASTs,
    and begins the next epoch.
 
 If a member fails meanwhile, the flush of the next view completes the epoch.
 
-In a large view, only the GBCAST itself goes to all. Each other member *hands over* its messages just to those to whom
-it has sent something in the epoch. When they have acknowledged that, it settles, and tells only the oldest member, the
-*gatherer*. The gatherer tells everyone when all have settled. So the work of a member for a GBCAST depends on whom it
-talks to, and not on the size of the view.
+In a ``large`` view, all-to-all packets would cost too much, so only the GBCAST itself goes to all. Each other member
+*hands over* its messages just to those to whom it has sent something in the epoch. When they have acknowledged that, it
+settles, and tells only the oldest member, the *gatherer*. The gatherer tells everyone when all have settled.
 
 The class inherits these names from ``flush``, ``cbcast_lists`` and ``abcast``:
 
@@ -24,11 +28,6 @@ The class inherits these names from ``flush``, ``cbcast_lists`` and ``abcast``:
 - ``ready()`` lists the CBCASTs that can be delivered now. ``next_of_rest()`` is the next of the ABCASTs that are left
   over.
 - ``time`` says what the member has delivered, and ``heard`` what each member has acknowledged.
-
-For example, A sends a GBCAST in a small view. ``begin_alone`` sends ``Close``, which puts A's mark into ``closes``
-everywhere. The others find that they have ``to_close``, and ``close`` too. A member whose ``closes`` has all marks
-calls ``settle_epoch``, which puts its mark into ``settles`` everywhere. When that set is complete, ``deliver_rest``
-delivers the leftover ABCASTs, and ``end`` the GBCAST.
 
 Spec: Gbcast (over Abcast, CbcastLists and Flush).
 Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of Failures, 1987.
@@ -68,7 +67,8 @@ class GbcastMachine(AbcastMachine):
         self.settles: set[Mark] = set()  # who is known to have settled an epoch
         self.awaited: set[Address] = set()  # in a large view: who has yet to acknowledge this member's handover
         self.is_kept_open = False  # whether the layer above has a multicast to begin before the epoch closes
-        self._marks: frozenset[Mark] = frozenset()  # the marks of all members for this epoch.  Spec: Gbcast!Mark
+        # The marks of all members for this epoch: `closes >= _marks` says that all have closed it.  Spec: Gbcast!Mark
+        self._marks: frozenset[Mark] = frozenset()
         self._own: Mark = (who, 0, 0)  # this member's own mark for this epoch
 
     # -- Inputs ---------------------------------------------------------------------------------

@@ -1,23 +1,23 @@
 """Heartbeats over links: as few as the failure detectors need.
 
-A detector asks for a heartbeat to each site of its view once per period. This module decides what is actually sent.
+Once per *period*, a failure detector asks for a heartbeat to each other site. Among 50 sites, that would be 2,450
+packets per period. So ``sign`` chooses the cheapest sign of life that will do for each peer:
 
-- Every datagram shows that its sender is running, so a busy link needs no heartbeat. On an idle link, the heartbeat is
-  a bare acknowledgement, which is not answered. If data may be lost, its oldest fragment is retransmitted.
-- In a large view, each site exchanges heartbeats only with the oldest site, which vouches for the others.
-- A site that was neither heard nor vouched for recently gets a probe: a packet that its link must acknowledge. Nothing
-  therefore depends on the oldest site, or on both sites having the same view.
-- A site ignores a vouch for a peer whose acknowledgement it is waiting for, because the two may be partitioned.
-- Only an answer shows that another site hears this one. To detect one-way partitions, each site probes the others in
-  turn, and immediately probes any site that is reported to it as failed, since it may have to exclude that site.
+- *Nothing*, if the link has just carried a datagram anyway.
+- A *beat*: the link repeats an acknowledgement or unacknowledged data. It needs no answer.
+- A *vouch*. In a large view, each site exchanges heartbeats only with the oldest one. That site tells all others whom
+  it has heard recently, and they count those sites as heard.
+- A *probe*: a packet that the peer's link must acknowledge.
 
-A *vouch* is a packet in which the oldest site says whom it has heard recently. A *period* is the time between two
-heartbeats of the detector, whose ``records`` have an entry for each other site of the view. A link's ``queue`` is its
-unacknowledged data.
+For example, the oldest site A vouches for B and C, which therefore send each other nothing. If A crashes, B hears no
+more of C, and would suspect it wrongly. So B probes each site that was neither heard nor vouched for ``lately``.
 
-Once per period, ``LinkedSite`` calls ``period_over``, which finds the ``stalled`` peers. It then asks ``sign`` which
-sign of life each peer gets. If that is a vouch, ``vouched`` builds it, and ``believed`` tells its receiver which sites
-count as heard.
+Only an answer shows that the peer hears *this* site. So to detect one-way partitions, each site also probes the others
+in turn, and any site that is reported to it as failed (``doubt``). A peer is *stalled* if it has left data
+unacknowledged for a whole period.
+
+The detector has an entry in ``records`` for each other site of the view. A link's ``queue`` is its unacknowledged data.
+``vsync.site.link_heartbeats`` sends what is chosen here.
 
 Spec: Heartbeats.
 Paper: Birman and Joseph 1987, section 2.1.
@@ -82,7 +82,7 @@ class Heartbeats:
     def sign(self, to: Address, link: LinkMachine | None) -> Sign:
         """Decide what the peer ``to`` gets in the current period, over this link.  Spec: Heartbeats!Round."""
         detector = self.detector
-        if to not in detector.records:
+        if to not in detector.records:  # a site outside the view, which no vouch covers
             return "beat"
         is_doubted = to in self.doubted
         self.doubted.discard(to)

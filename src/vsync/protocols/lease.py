@@ -1,22 +1,22 @@
 """Leases: a site acts for its processes only while no view without it can have been committed.
 
-A site asks all sites of its view, itself included, for a lease. A grant is a promise neither to propose nor to accept a
-view without the requester for that long. With grants from a majority, the site holds a lease, which it counts from its
-own requests. Every majority that could exclude it contains a site that has to wait until that lease has expired.
+A site may be excluded while it is running. Suppose that C is partitioned from A and B, which install a view without it.
+C cannot know that, and would continue to answer reads from its old state, or to use a lock that A has taken over.
 
-A lease outlasts the view in which it was granted, and the majorities of later views need not meet the one that granted
-it. So a site grants nothing once it has accepted a proposal, which makes every lease of a view older than the next
-view, and a site that installs a view makes the same promise to all sites in it.
+So C acts only while it holds a *lease*. It asks all sites of its view for one, itself included, and keeps asking
+(``renew``). A *grant* is a promise neither to propose nor to accept a view without C for that long. With grants from a
+majority, C holds a lease. Every majority that could exclude C contains one of those grantors, which has to wait. When B
+comes to suspect C, it grants no more, and once its promise has run out, C is ``excludable`` there.
 
-In a cluster with a logged service, a lease also needs half of the listed voters, however small the view is.
+A lease outlasts the view in which it was granted, and the majorities of later views need not overlap with the one that
+granted it. Two rules cover that. A site grants nothing once it has accepted a proposal, so every lease begins before
+the next view is committed. And a site that installs a view makes the same promise to all sites in it.
 
-Two assumptions: the rates of two clocks differ by at most ``DRIFT``, and ``site_ended`` is called only for a site that
-has really ended.
+Only *voters* count towards a majority. In a cluster that logs a service to disk, a lease also needs ``voters_min`` of
+them, half of those that are configured, however small the view is.
 
-For example, A calls ``renew``. B keeps the request in ``waiting`` until it may grant it, and then notes in ``promises``
-how long A must stay. A collects the answers in ``grants``, and with a majority it moves ``ends_ms`` forward. If B comes
-to suspect A, then A is ``unwanted`` there and gets no further grant. When the promise has run out, ``review`` adds A to
-``excludable``.
+There are two assumptions: the rates of two clocks differ by at most ``DRIFT``, and ``site_ended`` is called only for a
+site that has really ended.
 
 Spec: Lease.
 Paper: Gray and Cheriton 1989, Leases. Birman and Joseph 1987 let an excluded site work until it learns of that.
@@ -39,6 +39,7 @@ DRIFT: Final = 0.05
 
 def promise_ms(lease_ms: int) -> int:
     """How long the promise for a lease of this length lasts, on the grantor's clock."""
+    # The promise must not end before the lease does, even if the grantor's clock is the faster one.
     return math.ceil(lease_ms * (1 + DRIFT)) + 1  # clocks are read in whole milliseconds
 
 
@@ -94,7 +95,7 @@ class LeaseMachine:
         self.grants: dict[Address, int] = {}  # for each grantor in this view, when the granted request was made
         self.promises: dict[Address, int] = {}  # until when each site must stay; none for a site that has ended
         self.waiting: dict[Address, Request] = {}  # the latest request of each site, until it is granted
-        self.observe(0)
+        self.observe(0)  # sets `now_ms`, `has_accepted`, `unwanted` and `voters_min`
 
     # -- Inputs ---------------------------------------------------------------------------------
 

@@ -1,15 +1,18 @@
-"""Watermarks: named, monotonic counters that all nodes share, and that survive every group.
+"""Watermarks: named counters that all nodes share, that only grow, and that survive every group.
 
-Each node announces its values, adopts the greatest that it hears of, and stores a value before announcing it. A raise
-is complete when all sites of the view announce it. From then on no site can show a smaller value: not in this view or a
-later one, nor after a restart of the cluster if one of these nodes has a data directory. In a cluster with a logged
-service, the view also needs half of the listed voters, so that any majority includes such a node.
+Some numbers must never go back, even if all processes that knew them crash. Suppose that a lock service has handed out
+fencing token 7, and then loses all its members. Its successor must not hand out 7 again. So the service first *raises*
+a watermark to at least 7, and a successor starts above the watermark.
 
-Fencing tokens build on this, and so does the recovery manager, to tell whether a log is the latest one.
+The rule is gossip. Each node announces its values with its view, and adopts the greatest that it hears of, storing a
+value before it announces it (``offered``). A raise is *complete* when all sites of the view have announced the value in
+that view (``raise_awaited``). From then on no site can show a smaller value: not in this view or a later one, nor after
+a restart of the cluster if one of these nodes has a data directory.
 
-For example, A raises a watermark to 7. ``offered`` puts that into ``values``, and returns ``StoreValues``. The node
-stores the value and announces it, which leads to ``offered`` at the other nodes. A's node passes their announcements to
-``raise_awaited``, which returns ``ReportComplete`` once all of them show at least 7 in A's view.
+A service that logs to disk uses a watermark too, to tell after a restart whether a log is the latest one. In such a
+cluster, the view must also have half of the configured voters, so that any majority includes a node with the value.
+
+``vsync.node.site.watermarks`` drives this machine, and sends the announcements.
 
 Spec: Watermarks.
 """
@@ -98,11 +101,9 @@ class WatermarksMachine:
         """
         assert self.view is not None
         others = [site for site in self.view.sites if site != self.who and site not in old]
-        # A majority is not enough, since any one site of the view may be the only one that goes on. And an announcement
-        # counts only for this view. Otherwise a site that is a view behind could complete the raise without a joiner.
+        # A majority is not enough, since any one site of the view may be the only one that continues.
         is_everywhere = self.values.get(name, 0) >= value and all(
-            site in announced and announced[site][0] == self.view.id and announced[site][1].get(name, 0) >= value
-            for site in others
+            site in announced and _shows(announced[site], self.view.id, name, value) for site in others
         )
         # With fewer voters, a majority that restarts the cluster might include none that has the value.
         has_enough = len(self.view.voters) >= voters_min
@@ -141,3 +142,10 @@ class WatermarksMachine:
 def gains(offered: Mapping[str, int], own: Mapping[str, int]) -> dict[str, int]:
     """Return the offered values that are greater than those in ``own``."""
     return {name: value for name, value in offered.items() if value > own.get(name, 0)}
+
+
+def _shows(announcement: tuple[int, Mapping[str, int]], view: int, name: str, value: int) -> bool:
+    """Whether an announcement was made in this view, and has at least this value for the watermark."""
+    its_view, its_values = announcement
+    # If another view counted, a site that is a view behind could complete a raise without waiting for a joiner.
+    return its_view == view and its_values.get(name, 0) >= value

@@ -29,8 +29,9 @@ Begin with ``site``, and then read ``layers``.
 - ``monitors``: turns view changes into notifications that a site or a process has joined, left or failed.
 - ``indexed_multicast``, ``indexed_groups``: subclasses of the protocols that answer their scans from an index. They
   override no action, so the rules stay in ``vsync.protocols``.
-- ``linked_site``: wraps a ``Site`` with its links. It encodes packets, queues them while a link is full, and sends the
-  heartbeats.
+- ``linked_site``: wraps a ``Site`` with its links. It encodes packets, and queues them while a link is full.
+- ``packet_sizes``: leaves out of a packet the contents that its receiver has had, and rejoins packets from their parts.
+- ``link_heartbeats``: sends the heartbeats of a linked site.
 
 A request is addressed only at the moment when the multicast protocols can begin it. Suppose that p multicasts to a
 group while the sites are closing the epoch that adds q, at a site where the group had no member. If the site chose the

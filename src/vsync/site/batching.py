@@ -1,22 +1,22 @@
 """Batching: multicasts of one kind to the same destinations are ordered together, as one message.
 
-While an ABCAST is in flight, further ones like it are held back, and begin as one batch when it has been delivered. So
-the first message is not delayed, and batches grow with the load. After a batch, the next one also waits for the
-concurrent ABCASTs of other sites, behind which it would be delivered anyway. What the senders multicast in the meantime
-joins it, which saves busy sites a third of their batches.
+An ABCAST costs a round trip to all its destinations, however small it is. To wait a fixed time for more messages would
+save round trips, but add latency when the system is idle. So a site batches only while it is waiting anyway, like
+Nagle's algorithm in TCP.
 
-CBCASTs have no round trip to wait for: they form a batch when backpressure has queued them, or when the caller says
-that ``more`` follow.
+For example, a process makes three small ABCASTs to one group. The first begins at once. While it is in flight,
+``is_held`` keeps the second in the queue, with the third behind it. When the first has been delivered, the second
+begins, and ``take_batch`` adds the third to it. So the first message is not delayed, and batches grow with the load.
 
-Nothing is held back when there is enough for a full batch, and a large message is never part of one. Nor is anything
-held back when it could be lost by that: before the epoch or the view ends, and before its sender stops.
+After a batch, the next one also waits for the concurrent ABCASTs of other sites, behind which it would be delivered
+anyway. CBCASTs have no round trip to wait for: they form a batch when backpressure has queued them, or when the caller
+says that ``more`` follow.
 
-Groups!Multicast says which multicasts may form a batch, but not when.
+Nothing is held back if a batch is full, or if waiting could lose the message: before a GBCAST or a view change stops
+all multicasts, and before the sender stops.
 
 From ``RequestQueue`` come ``queues``, with one queue for each process, whose ``entries`` are (arrival number, request,
-size). For example, a process makes three small ABCASTs to one group. The first begins at once, and ``began`` notes it
-in ``_latest``. While it is in flight, ``is_held`` keeps the second in the queue, with the third behind it. Then the
-groups take the second, and ``take_batch`` adds the third to it.
+size). Groups!Multicast says which multicasts may form a batch, but not when.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class BatchingQueue(RequestQueue):
 
     def __init__(self, multicasts: GbcastMachine) -> None:
         super().__init__()
-        self.is_flushing = False  # while this is set, nothing is held back
+        self.is_draining = False  # while this is set, nothing is held back
         # The calls to kill a group that are in flight. Nothing is held back meanwhile: a sender may be a member, and
         # its queued multicasts would be dropped when it is killed.
         self.kills: set[MessageId] = set()
@@ -65,8 +65,8 @@ class BatchingQueue(RequestQueue):
         queue = self.queues.get(process)
         return queue is not None and (queue.bytes >= BATCH_BYTES_MAX or len(queue.entries) >= BATCH_MESSAGES_MAX)
 
-    def has_news_of(self, process: Address) -> bool:
-        """Whether the multicast that a process has just queued may change what begins next. Most do not."""
+    def may_enable(self, process: Address) -> bool:
+        """Whether the multicast that a process has just queued may let something begin. Most do not."""
         expected, self.expects_more = self.expects_more, False
         # A multicast behind others of its process changes nothing, unless it fills the batch or ends an announced
         # series. Skipping the rest saves a pass through all layers for each message.
@@ -79,13 +79,13 @@ class BatchingQueue(RequestQueue):
         latest = self._latest.get((first.kind, first.to))
         if latest is None:
             return False
-        return (
-            (self._is_in_flight(latest) or self._is_round_open(latest))
-            # A large message goes by itself, so it gains nothing by waiting.
-            and first.payload.weight < LARGE_BYTES_MIN
-            # Nor does a full batch. In the other three cases, the sender or the epoch may be about to end.
-            and not (self.is_full(first.process) or self.is_flushing or self.kills or self._multicasts.to_close())
-        )
+        if not self._is_in_flight(latest) and not self._is_round_open(latest):
+            return False
+        # A large message goes by itself, and a full batch cannot grow, so neither gains anything by waiting.
+        has_room = first.payload.weight < LARGE_BYTES_MIN and not self.is_full(first.process)
+        # The sender may be about to stop, or another site's GBCAST is about to stop all multicasts.
+        is_urgent = self.is_draining or bool(self.kills) or self._multicasts.to_close()
+        return has_room and not is_urgent
 
     def take_batch(self, first: Multicasting, is_free: Callable[[Address], bool]) -> list[Multicasting]:
         """Remove the multicasts like ``first`` that are next in the queues of processes which may begin a call."""
@@ -119,7 +119,7 @@ class BatchingQueue(RequestQueue):
         content = m.payload
         if type(content) is KillGroup and self._multicasts.who in m.to:
             self.kills.add(m.id)
-        elif ordered(m) and (
+        elif ordered(m) and (  # an ABCAST of processes, unless it is a single large message
             type(content) is MessageBatch
             or (type(content) is ProcessMessage and content.payload.weight < LARGE_BYTES_MIN)
         ):

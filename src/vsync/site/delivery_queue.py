@@ -1,20 +1,18 @@
-"""The delivery queue: keeps the events of each process in order during a state transfer.
+"""The delivery queue: keeps all that a process sees consistent while it waits for the state of a group.
 
-A process waits when it has joined a group, and has not got the state or the welcome yet. Meanwhile all its events are
-queued: deliveries, views, changes of configuration, refusals, notifications of monitors, the end of a call of
-``flush``, and a kill. It gets them afterwards, in the order in which they reached the site. A kill is the last event of
-a process, which stops only then. Its lookups show the groups as of the last event that it got.
+A process that has joined a group is *waiting* until it has the group's state, and an older member's confirmation of the
+join. Meanwhile its events, such as deliveries and views, are queued in an *inbox* of the state transfers, and the site
+moves on without it. The process could notice that in two other ways, which this class closes:
 
-A monitor may belong to a process, or to the site. A notification to the site about a group comes when the local members
-of the group have got everything before it.
+- **Lookups.** Suppose that p waits for the state of g when its other group h gets a new view. A lookup of h must not
+  show p that view before p has got it as an event. So the old h is kept in ``shown``, and ``as_shown`` returns that.
+- **Notifications.** A monitor (``monitors``) may report "r has left h". That must not overtake r's last messages, which
+  p has yet to get. So the notification is ``held`` until each process concerned has reached it in its inbox.
 
-The events themselves are in the *inboxes* of the state transfers: ``pass_on`` adds one, and ``waiting()`` names the
-processes that wait. A *welcome* is an older member's confirmation of a join.
+A kill waits in the inbox like any event. It is the last event of its process, which stops only then.
 
-For example, p waits for the state of group g when its other group h gets a new view. ``put`` queues the view, and keeps
-the old h in ``shown``, so that p's lookups still find that (``as_shown``). A notification about the view stays in
-``held``. When the state arrives, ``from_transfers`` releases the queued events, and the notification at its place among
-them.
+``transfers.pass_on`` adds an event to an inbox, or returns it if the process is not waiting. ``transfers.waiting()``
+names the processes that wait.
 
 Spec: StateTransfer (``buffered``), Groups (``waiting``), Groups!Kill.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
@@ -126,13 +124,18 @@ class DeliveryQueue:
         """Forget a process that has stopped. Notifications do not wait for it any more."""
         self._forget(process)
         released = self.from_transfers(self.transfers.process_crashed(process))
+        # Otherwise a notification would wait forever for a process that reads its inbox no more.
         return released + [notice for held in list(self.held) for notice in self._caught_up(held, process)]
 
     def as_shown(self, group: Group, processes: Collection[Address]) -> Group:
         """Return the group as the first of these processes last saw it, or its present state if one is up to date."""
         waiting = self.transfers.waiting()
-        shown = [self.shown.get((p, group.address), group) if p in waiting else group for p in processes]
-        return group if not shown or group in shown else shown[0]
+        copies = []
+        for p in processes:
+            copies.append(self.shown.get((p, group.address), group) if p in waiting else group)
+        if not copies or group in copies:
+            return group
+        return copies[0]
 
     def messages_for(self, process: Address) -> list[ProcessMessage]:
         """The messages that are queued for a process."""

@@ -1,15 +1,22 @@
 """Calls of ``flush``: each returns when everybody has delivered what the process has multicast before it.
 
-It is not enough that the multicasts are stable, which only says that the *sites* have delivered them. A process that
-waits for the state of another group delivers later than its site. And a site forgets its messages at the end of an
-epoch, although others may still have to deliver them. So a call takes three steps:
+A multicast returns at once, and a crash can still lose it. Suppose that p multicasts "order 7 is shipped", and then
+tells the customer so. If p's site crashes right then, the group may never learn of it. So p calls ``flush`` before it
+acts on the outside world. (The flush before a view change is another thing: ``vsync.protocols.flush``.)
+
+The multicast protocols know when a message is *stable*: when all destination *sites* have delivered it. That is not
+enough here, because a process that waits for the state of a group delivers later than its site. So a call takes three
+steps:
 
 1. The caller's site asks all sites to which the multicasts went. Channels are FIFO, so a site that is asked has
    received them.
-2. Each site answers when its processes have delivered them, and its groups have excluded those that failed before they
-   could. Sites that are excluded are not waited for.
-3. The call returns when all have answered and the multicasts are stable. If the caller's site is closing an epoch, the
-   call waits for the next one. An answer may have come from there, and rely on a view that excludes a failed process.
+2. Each site answers when its processes have delivered them, or have failed and been removed from their groups. Sites
+   that are excluded are not waited for.
+3. The call returns when all have answered and the multicasts are stable.
+
+An *epoch* is the part of a view between two GBCASTs, and groups change only when one ends. If the caller's site is just
+closing an epoch in step 3, the call waits for the next one. An answer may have come from there, and rely on the removal
+of a failed process that the caller has not seen yet.
 
 Spec: Groups (``Flushed``, ``ReturnFlush``).
 Paper: Birman and Joseph 1987, section 3.4.
@@ -29,6 +36,8 @@ from vsync.types import Address, Kind
 Lacks = Callable[[Address, int], bool]
 """``lacks(sender, n)``: whether a local process has still to deliver one of the sender's first n multicasts."""
 
+_NO_EPOCH = (0, 0)  # a (view, epoch) that does not exist, since views are numbered from 1
+
 
 @define(kw_only=True)
 class _Call:
@@ -36,12 +45,12 @@ class _Call:
 
     process: Address  # the caller
     ticket: int  # the caller's own number for the call
-    # This site's ticket for the call in the multicast protocols; None once the multicasts are stable.
-    of_site: int | None
+    site_ticket: int  # the site's number for the call, under which the multicast protocols report stability
+    is_stable: bool = False  # whether they have done so
     number: int  # how many multicasts the process had made before the call
     awaited: set[Address]  # the sites that have not confirmed their delivery
-    # None until all have answered. Then the (view, epoch) that this site was closing, or (0, 0) if it was closing none.
-    closed: tuple[int, int] | None = None
+    # None before step 3. Then the (view, epoch) whose end the call waits for, or `_NO_EPOCH` if it need not wait.
+    waits_out: tuple[int, int] | None = None
 
 
 @frozen(kw_only=True)
@@ -60,7 +69,9 @@ class FlushCalls:
         self.who = who  # the address of this site
         self.reached: dict[Address, set[Address]] = {}  # by process: where its multicasts since its last call went
         self.calls: list[_Call] = []  # the calls that have not returned, oldest first
-        self.is_waited_for = False  # whether another site has asked since the last acknowledgement of deliveries
+        # Whether another site has asked since this one last acknowledged its deliveries. That site's call also waits
+        # for the acknowledgement, so the driver may send it early.
+        self.is_waited_for = False
         self.made = 0  # how many calls there have been
         # The questions of other sites that it cannot answer yet: (site, process, number of multicasts).
         self.asked: set[tuple[Address, Address, int]] = set()
@@ -84,7 +95,7 @@ class FlushCalls:
         # The call covers the multicasts before earlier calls too. Without their sites, it could return before they do.
         earlier = [call.awaited for call in self.calls if call.process == process]
         awaited = self.reached.pop(process, set()).union(*earlier)
-        self.calls.append(_Call(process=process, ticket=ticket, of_site=self.made, number=number, awaited=awaited))
+        self.calls.append(_Call(process=process, ticket=ticket, site_ticket=self.made, number=number, awaited=awaited))
         asked = DeliveryAsked(process=process, number=number)
         return [SendToSite(to=site, payload=asked) for site in sorted(awaited) if site != self.who]
 
@@ -94,11 +105,11 @@ class FlushCalls:
         if packet.process.at != at or packet.process.kind is not Kind.PROCESS:
             raise RemoteProtocolError(f"{site} sent {packet}, which is not about a process of {at}: drop it")
 
-    def stable(self, of_site: int) -> None:
-        """Note that all multicasts before this call of the site are stable."""
+    def stable(self, site_ticket: int) -> None:
+        """Note that all multicasts before the call with this number are stable."""
         for call in self.calls:
-            if call.of_site == of_site:
-                call.of_site = None
+            if call.site_ticket == site_ticket:
+                call.is_stable = True
 
     def packet_received(self, site: Address, packet: FlushPacket) -> None:
         """Take a question of another site, or its answer."""
@@ -125,7 +136,7 @@ class FlushCalls:
         """
         for sites in (*self.reached.values(), *(call.awaited for call in self.calls)):
             sites.intersection_update(members)
-        self.asked = {asked for asked in self.asked if asked[0] in expected}
+        self.asked = {(site, process, number) for site, process, number in self.asked if site in expected}
 
     def take_finished(self, lacks: Lacks, epoch: tuple[int, int], *, closing: bool) -> list[SendToSite | Returned]:
         """Answer the questions that can be answered now, and return from the calls that are done.
@@ -138,14 +149,15 @@ class FlushCalls:
                 self.asked.remove((site, process, number))
                 answers.append(SendToSite(to=site, payload=DeliveryConfirmed(process=process, number=number)))
         # This site sends itself no question, so it checks its own processes once the others have answered.
-        for call in [call for call in self.calls if call.awaited == {self.who}]:
-            if not lacks(call.process, call.number):
+        for call in self.calls:
+            if call.awaited == {self.who} and not lacks(call.process, call.number):
                 call.awaited.clear()
-        answered = [call for call in self.calls if not call.awaited and call.of_site is None]
-        # The epoch is noted once. If each new closing counted, back-to-back GBCASTs could delay the call forever.
+        answered = [call for call in self.calls if call.is_stable and not call.awaited]
         for call in answered:
-            call.closed = call.closed or (epoch if closing else (0, 0))
-        done = [call for call in answered if call.closed != epoch]
+            # The epoch is noted once. If each new closing counted, back-to-back GBCASTs could delay the call forever.
+            if call.waits_out is None:
+                call.waits_out = epoch if closing else _NO_EPOCH
+        done = [call for call in answered if call.waits_out != epoch]
         self.calls = [call for call in self.calls if call not in done]
         return answers + [Returned(process=call.process, ticket=call.ticket, number=call.number) for call in done]
 

@@ -1,8 +1,14 @@
 """The process groups as a site runs them: ``GroupsMachine`` with an index of the directory.
 
-A site knows all groups, but its work must not grow with their number. This class finds a group by its name, and the
-groups of a process or a site, without a scan, and it caches whom a list of destinations reaches. It overrides only
-these lookups, and the four methods that change what they depend on.
+Every site has the *directory* of all groups. The plain ``GroupsMachine`` scans it, as the specification does. With ten
+thousand groups, a lookup by name or the crash of one process would then examine ten thousand entries.
+
+This subclass gives the same answers from tables: the group of each name, the groups of each process, and a cache of
+whom a list of destinations reaches. The rule is that it overrides no action. It overrides the lookups, and the four
+methods that change what they depend on, in which it updates the tables. For example, when q joins g, ``enter`` adds g
+to the groups of q, and empties the cache, since a multicast to g now reaches q too.
+
+``tests/models/site/test_indexed_groups.py`` compares the lookups of both classes.
 """
 
 from __future__ import annotations
@@ -25,7 +31,8 @@ class IndexedGroups(GroupsMachine):
 
     def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
         super().__init__(who, recording=recording, requests=requests)
-        # The local processes whose groups have changed since this was emptied, each with those that it is still in.
+        # For the driver, which empties it (`Site.take_changed_groups`): the local processes whose groups have changed,
+        # each with the changed groups that it is still in.
         self.regrouped: dict[Address, dict[Address, Group]] = {}
         self._by_name: dict[str, Address] = {}  # the address of each group of the directory, by name
         # The groups of each process, by its site and then by process; no entry is empty.
@@ -37,14 +44,17 @@ class IndexedGroups(GroupsMachine):
     # -- Updates --------------------------------------------------------------------------------
 
     def bootstrap(self, view: View) -> list[GroupsEffect]:
+        """Start the system. This sets the view of the sites, on which the cache depends."""
         self._reached.clear()
         return super().bootstrap(view)
 
     def start(self, process: Address) -> list[GroupsEffect]:
+        """Register a new local process, which a cached list of destinations may name."""
         self._reached.clear()
         return super().start(process)
 
     def remove_process(self, p: Address) -> None:
+        """Forget a local process, which must get no more deliveries from a cached entry."""
         self._reached.clear()
         self.regrouped.pop(p, None)
         super().remove_process(p)
@@ -74,16 +84,20 @@ class IndexedGroups(GroupsMachine):
     # -- Lookups --------------------------------------------------------------------------------
 
     def lookup(self, name: str) -> Group | None:
+        """The group of this name, if there is one."""
         return self.directory[self._by_name[name]] if name in self._by_name else None
 
     def groups_of(self, process: Address) -> list[Group]:
+        """The groups that a process is in, ordered by address."""
         return [self.directory[g] for g in sorted(self._by_member.get(process.at, {}).get(process, ()))]
 
     def with_members_outside(self, sites: Collection[Address]) -> Directory:
+        """The groups that have a member at another site than these."""
         outside = self._by_member.keys() - sites
         return {g: self.directory[g] for site in outside for groups in self._by_member[site].values() for g in groups}
 
     def reached(self, to: tuple[Address, ...]) -> tuple[frozenset[Address], tuple[Address, ...]]:
+        """The sites to which a multicast to these groups and processes goes, and the local processes that get it."""
         if (found := self._reached.get(to)) is None:
             # Without a bound, a process that multicasts to ever new lists would fill the memory.
             if len(self._reached) >= REACHED_MAX:

@@ -1,26 +1,24 @@
 """The multicast protocols as a site runs them: ``GbcastMachine`` with an index of the messages that it holds.
 
-A member holds up to 64 unstable messages of each sender, and looks for enabled actions after every packet. The plain
-machine scans all of them for each decision, as the specification does. This class finds the same answers in small sets
-of identifiers, which halves the processor time of an ABCAST.
+A member holds up to 64 messages of each sender, and after every packet it asks: can one be delivered, or forgotten? The
+plain machine scans all of them for each such question, as the specification does. This subclass keeps the candidates
+for each answer in a ``MessageIndex``, which halves the processor time of an ABCAST.
 
-It overrides no action and no guard, and no action knows of the index. The interface has three parts:
+For example, a CBCAST for this member arrives, and enters the index's ``cbcasts``, where ``ready`` looks. Once
+delivered, it is filed under one destination that has not acknowledged it, and is not examined again until that one is
+heard from. When all have delivered it, it is *stable*, and is dropped.
 
-- *Updates* (``store``, ``drop``, ``count_delivery``, ``hear``) are how the plain machine changes what it holds or knows
-  to be delivered within an epoch. Here they also maintain the index. ``keep`` rebuilds it for each epoch.
-- *Scans* (``cbcasts``, ``own``, ``number``, ``queue``, ``forgettable`` and the like) are answered from the index.
-- *Shortcuts*: ``next_action`` skips what cannot be enabled, and ``context_after_*`` compute the context in one pass.
+The rule is that this class changes no behaviour. It overrides no action and no guard, but only:
+
+- *Updates*: the methods by which the plain machine changes ``received`` (the messages held), ``time`` (what it has
+  delivered) and ``heard`` (what others have delivered). Here they also maintain the index.
+- *Scans*: the same answers, from the index.
 
 ``tests/models/site/test_indexed_multicast.py`` runs both classes in lockstep, and compares every effect and variable.
 
-The overridden methods are documented in ``cbcast_lists`` and ``abcast``, and ``store``, ``drop`` and ``keep`` in
-``flush``. ``received`` are the held messages, ``time`` is what this member has delivered, and ``heard`` is what the
-others have acknowledged.
-
-For example, a CBCAST for this member arrives. ``store`` enters it in the index's ``cbcasts``, where ``ready`` finds it.
-On delivery, ``count_delivery`` moves it to ``awaiting_ack_from``, under a destination that has not acknowledged it.
-When that one is heard from, ``hear`` moves it to ``maybe_stable``. If all have delivered it by then, ``forgettable``
-moves it to ``stable``, and ``drop`` removes it.
+Read ``vsync.protocols.cbcast_lists`` and ``vsync.protocols.abcast`` first. In short: a message *names* its direct
+causes in ``stamp.after``. An ABCAST gets a *number*, its position in the total order, from the proposals of its
+destinations. Its *place* in the queue is that number, or until then this member's proposal.
 """
 
 from __future__ import annotations
@@ -38,6 +36,7 @@ from vsync.types import Address, MessageId
 from vsync.wire.sizes import weight
 
 _NOTHING: dict[Address, int] = {}  # the delivery counts of a member that has acknowledged nothing; never changed
+_HAS_POSITION = 1  # the first item of a `Place` if the message has a proposal or a number
 
 
 class MessageIndex:
@@ -81,6 +80,7 @@ class IndexedMulticast(GbcastMachine):
     # -- Updates --------------------------------------------------------------------------------
 
     def store(self, message: Message) -> None:
+        """Hold a message, in place of an earlier copy, and index it."""
         is_new = message.id not in self.received
         self.received[message.id] = message
         if is_new:
@@ -89,6 +89,7 @@ class IndexedMulticast(GbcastMachine):
             self._add_number(message)
 
     def drop(self, ids: Iterable[MessageId]) -> None:
+        """Forget these stable messages."""
         index = self._index
         for id in ids:
             del self.received[id]
@@ -100,12 +101,14 @@ class IndexedMulticast(GbcastMachine):
         index.stable = set()
 
     def keep(self, messages: Iterable[Message]) -> None:
+        """Drop every held message except these, and build the index again. This happens once per epoch."""
         kept = list(messages)
         self.received, self._index = {}, MessageIndex()
         for message in kept:
             self.store(message)
 
     def count_delivery(self, m: Message) -> None:
+        """Note a delivery here. From now on, the message only waits to become stable."""
         index, id = self._index, m.id
         self.time[id.sender] = id.number
         if index.abcasts.pop(id, None):
@@ -120,6 +123,7 @@ class IndexedMulticast(GbcastMachine):
             index.awaiting_ack_from[q].add(id)
 
     def hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
+        """Note what q has delivered. The messages that were filed under q may be stable now."""
         super().hear(q, time)
         self._index.maybe_stable.update(self._index.awaiting_ack_from.pop(q, ()))
 
@@ -127,9 +131,10 @@ class IndexedMulticast(GbcastMachine):
 
     def next_action(self) -> list[ProcessEffect] | None:
         """Take one enabled action, as the plain machine would, but look only where the index has candidates."""
-        # The shortcut covers only the actions on messages. A GBCAST, a queued multicast or a view change needs the
-        # rest.
-        if self.closes or self.settles or self.outgoing or not 0 < self.current == self.known:
+        # The shortcut covers only the actions on messages. A GBCAST (`closes`, `settles`), a queued multicast or a view
+        # change enables others, which it would miss.
+        is_in_last_view = 0 < self.current == self.known
+        if self.closes or self.settles or self.outgoing or not is_in_last_view:
             return super().next_action()
         index = self._index
         if index.cbcasts and (ready := self.ready()):
@@ -141,15 +146,19 @@ class IndexedMulticast(GbcastMachine):
         return self.forget() if index.maybe_stable and self.forgettable() else None
 
     def cbcasts(self) -> Iterable[Message]:
+        """The CBCASTs for this member that it has not delivered."""
         return self._index.cbcasts.values()
 
     def own(self) -> Collection[MessageId]:
+        """The identifiers of this member's own multicasts that it still holds."""
         return self._index.own
 
     def own_bytes(self) -> int:
+        """The approximate size of those multicasts, in bytes."""
         return self._index.own_bytes
 
     def carried(self, to: frozenset[Address]) -> tuple[Message, ...]:
+        """The messages that are piggybacked on a multicast to these destinations."""
         index = self._index
         # If every held message goes to all these destinations, nothing is carried, and no scan is needed.
         if not self.received or to <= index.common:
@@ -163,10 +172,11 @@ class IndexedMulticast(GbcastMachine):
         index = self._index
         candidates, index.maybe_stable = index.maybe_stable, set()
         for m in filter(None, map(self.received.get, candidates)):
-            if m.view != self.current:
+            if m.view != self.current:  # it has come before its view
                 index.maybe_stable.add(m.id)
             elif (q := self.unacknowledged_by(m)) is not None:
                 index.awaiting_ack_from[q].add(m.id)
+            # It is stable, but may be the only source here for the number of another message.
             elif m.id in index.naming_numbers and self.names_number(m):
                 index.maybe_stable.add(m.id)
             # A message that was delivered here names none that is pending, since its causes came first.
@@ -177,6 +187,7 @@ class IndexedMulticast(GbcastMachine):
         return index.stable
 
     def number(self, id: MessageId) -> int:
+        """The number of an ABCAST, from its own stamp or from that of a message that names it; 0 if it is unknown."""
         if (m := self.received.get(id)) is not None and m.stamp.number:
             return m.stamp.number
         naming = self._index.naming_numbers
@@ -185,6 +196,7 @@ class IndexedMulticast(GbcastMachine):
         return max([y.number for x in naming.values() for y in x.stamp.after if y.id == id], default=0)
 
     def queue(self) -> list[Message]:
+        """The ABCASTs that this member has yet to deliver."""
         return in_order(filter(self.present, self._index.abcasts.values()))
 
     def first_in_queue(self) -> Message | None:
@@ -195,13 +207,15 @@ class IndexedMulticast(GbcastMachine):
         if len(abcasts) == 1 and not places:
             (m,) = abcasts.values()
             return m if self.present(m) else None
-        # A message enters the heap once it has a proposal or a number (phase 1). From then on its place only grows.
+        # A message enters the heap once it has a proposal or a number. From then on its place only grows.
         for id in [*index.unplaced]:
             if id not in abcasts:
                 index.unplaced.remove(id)
-            elif self.present(abcasts[id]) and (place := self.own_place(abcasts[id]))[0] == 1:
-                index.unplaced.remove(id)
-                heappush(places, (place, id))
+            elif self.present(abcasts[id]):
+                place = self.own_place(abcasts[id])
+                if place[0] == _HAS_POSITION:
+                    index.unplaced.remove(id)
+                    heappush(places, (place, id))
         # Entries are corrected only when they reach the top: delivered ones are dropped, and moved ones sink.
         while places:
             pushed, id = places[0]
@@ -211,10 +225,11 @@ class IndexedMulticast(GbcastMachine):
                 heapreplace(places, (place, id))
             else:
                 return abcasts[id]
-        # All that are left have no place of phase 1 yet, or belong to a later epoch.
+        # All that are left have neither a proposal nor a number yet, or belong to a later epoch.
         return super().first_in_queue() if abcasts else None
 
     def unordered(self) -> list[Message]:
+        """The ABCASTs of this member that have no number yet, the oldest first."""
         unordered = self._index.unordered
         return in_order([m for m in unordered.values() if self._is_unordered(m)]) if unordered else []
 
@@ -261,7 +276,7 @@ class IndexedMulticast(GbcastMachine):
         """Index a message that was not held before."""
         index, id, kind = self._index, m.id, m.stamp.kind
         is_own = id.sender == self.who
-        is_pending = self.who in m.to and not self.has_delivered(id)
+        is_pending = self.who in m.to and not self.has_delivered(id)  # it has yet to be delivered here
         if is_own:
             index.own[id] = size = weight(m.payload)
             index.own_bytes += size
@@ -281,9 +296,11 @@ class IndexedMulticast(GbcastMachine):
             index.common = m.to
         elif not index.common <= m.to:
             index.common &= m.to
-        for x in m.stamp.after:
-            if x.number and ((named := self.received.get(x.id)) is None or not named.stamp.number):
-                index.naming_numbers[id] = m
+        for cause in m.stamp.after:
+            if cause.number:
+                held = self.received.get(cause.id)
+                if held is None or not held.stamp.number:  # so m tells a number that this member may lack
+                    index.naming_numbers[id] = m
 
     def _add_number(self, m: Message) -> None:
         """Index the copy of an ABCAST that has its number."""
@@ -319,7 +336,7 @@ class IndexedMulticast(GbcastMachine):
 
 
 def _merge(context: dict[MessageId, Predecessor], id: MessageId, to: frozenset[Address], number: int) -> None:
-    """Merge one entry into a context, as ``cbcast_lists.merged`` does for all."""
+    """Merge one entry into a context, as ``cbcast_lists.context.merged`` does for all."""
     if known := context.pop(id, None):
         to, number = to & known.to, number or known.number
     if to:

@@ -1,20 +1,23 @@
 """The layers of a site: its state machines, and how the effects of each become the inputs of the next.
 
-An agreed view goes to the multicast protocols. What these deliver, and the views that they install, go to the groups.
-What the groups report goes to the processes, through the ``DeliveryQueue``. What a process has requested begins as soon
-as the multicast protocols accept it.
+No protocol calls another. Each is a state machine that returns *effects*, such as "send this" or "deliver that". Some
+effects are for the driver, which does the I/O, but most are for a neighbouring protocol. This class is the wiring::
 
-``run`` is the one way through. It dispatches effects depth first: what follows from an effect comes before the next.
+    failure detector --suspicions--> site views --agreed view--> multicast protocols
+    multicast protocols --deliveries, installed views--> groups --events--> delivery queue --> processes
+    processes --calls--> request queue --> groups --multicasts to sites--> multicast protocols
 
-The multicast protocols divide a view into *epochs*, each of which ends with a GBCAST. They are ``frozen`` while an
-epoch or a view is ending, and ``held_back`` while too many of this site's messages are unstable. A process is *waiting*
-while it lacks the state of a group that it has joined, or an older member's *welcome*. In all methods, ``out`` collects
-the effects for the driver.
+``run`` is the way in, and ``_dispatch`` is the table of where each effect goes. It works depth first: what follows from
+an effect comes before the next. In all methods, ``out`` collects the effects for the driver.
 
 For example, a process multicasts to its group. ``_begin_next`` lets the groups take up the request, and they return
-``MulticastToSites``. ``_dispatch`` gives that to the multicast protocols, whose ``Send`` becomes a ``SendToSite`` for
-each other destination. There, the protocols return ``Deliver``, and ``_delivered`` has the groups turn it into a
-``ForProcess`` for each local member. That goes to ``out``, unless the process is waiting.
+``MulticastToSites``. That goes to the multicast protocols, whose ``Send`` goes out to the other sites. There, the
+protocols return ``Deliver``, which the groups turn into a ``ForProcess`` for each local member.
+
+The multicast protocols divide a view into *epochs*, each of which ends with a GBCAST. They are ``frozen`` while an
+epoch or a view is ending, and ``held_back`` while too many of this site's messages are unacknowledged. A process is
+*waiting* while it lacks the state of a group that it has joined, or an older member's confirmation of the join, its
+*welcome*. The *directory* is the table of all groups, which a new site gets from an older one.
 
 Spec: System, SystemGroups and SystemSites, which connect the modules in the same way.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
@@ -106,11 +109,12 @@ class Layers:
             out = []
         self._drain(effects, out)
         detector, views = self.detector, self.views
-        # A site that is considered gone for another reason than silence, such as a restart, is passed to the failure
-        # detector as well. `has_news` only saves that call when neither the suspects nor the time can have changed.
-        has_news = detector and (views.wanted or detector.now_ms != self.now_ms) and views.known
-        if detector and has_news and (doubts := detector.doubt(views.suspects, self.now_ms)):
-            self._drain(self.detected(doubts), out)
+        # The views may consider a site gone for another reason than silence, such as its restart. The detector is told
+        # of that too. The last test only saves the call when neither the suspects nor the time can have changed.
+        if detector and views.known and (views.wanted or detector.now_ms != self.now_ms):
+            doubts = detector.doubt(views.suspects, self.now_ms)
+            if doubts:
+                self._drain(self.detected(doubts), out)
         if self.flush_calls.calls or self.flush_calls.asked:
             self._return_flushes(out)
         return out
@@ -128,19 +132,19 @@ class Layers:
             self._dispatch(effects, out)
         return out
 
-    def flush_batches(self) -> list[SiteEffect]:
+    def send_batches(self) -> list[SiteEffect]:
         """Begin the multicasts that are held back only for batching."""
         out: list[SiteEffect] = []
         if self.requests.length:
-            was_flushing, self.requests.is_flushing = self.requests.is_flushing, True
+            was_draining, self.requests.is_draining = self.requests.is_draining, True
             self._drain((), out)
-            self.requests.is_flushing = was_flushing
+            self.requests.is_draining = was_draining
         return out
 
     def kill_received(self, kill: Message) -> list[SiteEffect]:
         """Hold nothing back until this call to kill a group is delivered, since local senders may be members."""
         # A killed process loses its queued requests, so what it has already multicast must go out first.
-        out = self.flush_batches()
+        out = self.send_batches()
         if self.who in kill.to and not self.multicasts.has_delivered(kill.id):
             self.requests.kills.add(kill.id)
         return out
@@ -148,7 +152,7 @@ class Layers:
     def process_crashed(self, process: Address) -> list[SiteEffect]:
         """Send what a crashed process has multicast, and remove it from all layers."""
         # This comes first, because the groups drop the queued requests of a crashed process.
-        out = self.flush_batches() if self.requests.of(process) else []
+        out = self.send_batches() if self.requests.of(process) else []
         noticed = self.groups.process_crashed(process)
         self.flush_calls.process_crashed(process)
         self.monitors.process_gone(process)
@@ -185,7 +189,9 @@ class Layers:
             else:
                 others.append(effect)
         # One at a time, the site could propose a view without the first suspect before it learns of the second.
-        return [*others, *self.views.update_suspicions(suspected, trusted)] if suspected or trusted else others
+        if suspected or trusted:
+            others += self.views.update_suspicions(suspected, trusted)
+        return others
 
     def current_and_joining(self, view: View) -> frozenset[Address]:
         """Return the sites of this view, and those of the latest one that has been agreed."""
@@ -224,20 +230,21 @@ class Layers:
                     out.append(effect)
                 case ForProcess():
                     if effect.process in self.groups.running:  # it may have been killed in this step
-                        self._dispatch(self._release(self.deliveries.put(effect, self.groups.before), out), out)
+                        released = self.deliveries.put(effect, self.groups.previous_groups)
+                        self._dispatch(self._release(released, out), out)
                 case BeginEpoch():
                     # The changes of the GBCASTs take effect here, after all other messages of the epoch.
                     self._dispatch(self.groups.epoch_over(), out)
-                case CallFlush(process=process, ticket=ticket):
+                case CallFlush(process=process, ticket=ticket):  # a process waits for its multicasts to be delivered
                     asked = self.flush_calls.call(process, ticket, self.groups.running[process])
                     self._dispatch([*asked, *self.multicasts.flush(self.flush_calls.made)], out)
                 case CompleteFlush():
                     self.flush_calls.stable(effect.ticket)
-                case InstallSiteView():
+                case InstallSiteView():  # the view is agreed, and its flush begins
                     # The multicast protocols stop when they are told of the view, so what is held back begins first.
-                    out += self.flush_batches()
+                    out += self.send_batches()
                     self._dispatch(self.view_agreed(effect.view, effect.previous.sites), out)
-                case InstallView():
+                case InstallView():  # its flush is complete
                     self._dispatch(self._site_view_installed(effect.view, out), out)
                     # Replies that name this view come after its failures have been reported.
                     self._dispatch(self.replies.site_view_installed(effect.view.id), out)
@@ -249,7 +256,7 @@ class Layers:
                     self._transferred(self.transfers.never_joined(effect.process, effect.group, effect.lost), out)
                 case GroupViewInstalled():
                     self._group_view_installed(effect, out)
-                case Cease():
+                case Cease():  # this site has been excluded
                     self.ceased = True
                     out.append(effect)
                 case _:
@@ -273,8 +280,9 @@ class Layers:
         if multicasts.frozen:
             multicasts.keep_epoch_open(not is_idle and groups.has_to_begin(waiting, self._as_shown))
             return None
-        # In the last two cases the multicast would be queued below, with destinations that may be stale by then.
-        if not (is_idle or multicasts.outgoing or multicasts.held_back()):
+        # While the multicast protocols have a queue or are held back, a new multicast would wait there, with
+        # destinations that may be stale by the time it is sent.
+        if not is_idle and not multicasts.outgoing and not multicasts.held_back():
             begun = groups.take_up(may_begin=multicasts.may_begin, waiting=waiting, as_told=self._as_shown)
             if begun is not None:
                 return begun
@@ -303,18 +311,18 @@ class Layers:
 
     def lacks(self, sender: Address, number: int) -> bool:
         """Whether a local process has still to deliver one of the sender's multicasts up to this number."""
-        undelivered = (
-            m for m in self.multicasts.received.values() if self.who in m.to and not self.multicasts.has_delivered(m.id)
-        )
-        ids = (each.id for m in undelivered for each in multicasts_in(m.payload))
-        return (
-            # A process that has failed will never deliver them. Until its groups have excluded it, the caller of
-            # `flush` would take it for a member that has them.
-            bool(self.groups.failed_here)
-            # The site may have delivered them, while a process that waits for a state has not.
-            or self.deliveries.holds(sender, number)
-            or any(id.sender == sender and id.number <= number for id in ids)
-        )
+        # A process that has failed will never deliver them. Until its groups have excluded it, the caller of `flush`
+        # would take it for a member that has them.
+        if self.groups.failed_here:
+            return True
+        # The site may have delivered them, while a process that waits for a state has not.
+        if self.deliveries.holds(sender, number):
+            return True
+        multicasts = self.multicasts
+        for_site = [m for m in multicasts.received.values() if self.who in m.to]
+        undelivered = [m for m in for_site if not multicasts.has_delivered(m.id)]
+        ids = (each.id for m in undelivered for each in multicasts_in(m.payload))  # a batch has several
+        return any(id.sender == sender and id.number <= number for id in ids)
 
     # -- Up: what processes are told ------------------------------------------------------------
 
@@ -327,7 +335,7 @@ class Layers:
         if type(message.payload) in (ProcessMessage, MessageBatch) and self.deliveries.is_empty():
             out += self.deliveries.pass_through(effects)
         else:
-            self.requests.kills.discard(message.id)
+            self.requests.kills.discard(message.id)  # if it is a call to kill a group, that is no longer in flight
             self._dispatch(effects, out)
 
     def _transferred(self, effects: Iterable[TransferEffect], out: list[SiteEffect]) -> None:
@@ -399,4 +407,5 @@ def as_view(view: SiteView) -> View:
 
 
 def _as_site_view(view: View) -> SiteView:
+    """A view of the multicast protocols, in the form that the monitors use."""
     return SiteView(id=view.id, sites=view.members)

@@ -1,40 +1,23 @@
 """A linked site: a site together with its links to the other sites, over datagrams.
 
-Packets of the site are encoded and handed to the links at once; a packet to several sites is encoded once. If a link is
-full, its packets are queued here, in order. Packets that arrive over a link are decoded and handed to the site. The
-class does no I/O: its driver, a simulator or a node, passes in datagrams and timers, and carries out the effects.
+A ``Site`` assumes reliable FIFO channels, but a network loses and reorders datagrams. This class puts a *link*
+(``vsync.protocols.link``) between the two. It does no I/O: its driver, a simulator or a node, passes in datagrams and
+timers, and carries out the effects. For example, A sends a packet to B:
 
-Some packets, such as a flush, forward messages that others have multicast. A message that the receiver has already had
-is forwarded without its content. Large packets are split into parts (``vsync.wire.parts``).
+1. At A, ``outgoing`` gets the site's effect ``SendToSite``. ``_pass_on`` encodes the packet, and gives it to the link,
+   which returns datagrams. If the link is full, the packet is ``waiting`` here until it has room.
+2. At B, ``datagram_received`` gives each datagram to the link. When that has a whole packet, ``_hand_over`` decodes it
+   and gives it to the site. What the site answers goes to ``_pass_on``, as in step 1.
 
-Any datagram of a link shows that its sender is running, so few heartbeats are needed. Once per period, ``_beat`` asks
-``vsync.protocols.heartbeats`` which *sign* of life each peer gets, if any:
+Two modules help: ``packet_sizes`` shortens packets and restores them, and ``link_heartbeats`` sends the heartbeats.
 
-- A *beat* needs no new data. The link repeats its oldest unacknowledged fragment (``remind``), or else its last
-  acknowledgement (``greet``).
-- A *probe* is a packet that the peer's link must acknowledge, which shows that the peer hears this site.
-- A *vouch* is a packet in which the oldest site of a large view says whom it has heard, so that the others need not all
-  send each other heartbeats. A peer is *stalled* if it has left data unacknowledged for a whole period.
+A site may be excluded while it is running, and must still learn of that. So a link is not closed when its peer is
+excluded, but only when the peer's node has restarted, as a new *incarnation*. That costs at most one link for each
+node.
 
-A site may be excluded while it is running. It must still learn of that: from the commitment of the view that excludes
-it, or from the answer to its own packets, which are based on an old view. So the link with an excluded site is kept
-until a newer incarnation of it is in a view or sends a datagram. This costs at most one link for each site, with the
-data that the link has accepted, and one retransmission per timeout, which backs off to eight seconds
-(``link.TIMEOUT_MS_MAX``). Packets that are still queued here for such a site are dropped, except those about views.
-
-Suppose that C was excluded, and that A and B have both restarted since. C still sends its heartbeats, or its requests
-to join, to their old incarnations. The new ones must see these datagrams to tell C that it is out, which is called a
-*dismissal*. So a driver sends each datagram to the node of its destination, whichever incarnation runs there.
-
-This is the way of one packet from A to B:
-
-1. At A, ``outgoing`` gives the site's effects to ``_pass_on``, which encodes the packet. ``_send`` hands it to the
-   link, or it stays in ``waiting`` until ``_resume`` does so. ``_linked`` takes the link's effects, and returns the
-   datagrams among them.
-2. At B, ``datagram_received`` gives the link's effects to ``_linked`` too. This time a packet is among them.
-   ``_hand_over`` decodes it, lets ``_whole`` restore what was split or left out, and gives it to the site.
-3. What the site answers goes to ``_pass_on``, as in step 1. The calls end there, since sending on a link delivers
-   nothing.
+Suppose that C was excluded, and all other nodes have restarted since. C knows only their old incarnations. So a driver
+must send each datagram to the node of its destination, whichever incarnation runs there. That one drops the datagram,
+but tells C that it is out.
 
 Spec: Link, which refines the FIFO channels that System assumes.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
@@ -61,28 +44,18 @@ from vsync.effects import (
     SetTimerFor,
     SiteEffect,
 )
-from vsync.messages import (
-    WITH_MESSAGES,
-    Heartbeat,
-    JoinRequest,
-    Message,
-    Packet,
-    Part,
-    Payload,
-    Report,
-    SiteMessage,
-    Vouch,
-    is_packet,
-)
+from vsync.messages import WITH_MESSAGES, Heartbeat, JoinRequest, Part, Report, SiteMessage, Vouch
 from vsync.protocols.failure_detector import BEAT
 from vsync.protocols.heartbeats import Heartbeats
 from vsync.protocols.link import LIGHT_BYTES_MAX, QUEUE_MAX, WINDOW, Links
 from vsync.protocols.site_views import whom
 from vsync.site import Site
+from vsync.site.link_heartbeats import send_heartbeats
+from vsync.site.packet_sizes import PacketSizes
 from vsync.types import Address, MessageId, View
 from vsync.wire.bundles import unbundled
 from vsync.wire.codec import PACKET_BYTES_MAX, encode
-from vsync.wire.parts import Parts, abridged, completed, held_in, in_parts
+from vsync.wire.parts import abridged, held_in, in_parts
 
 LinkedEffect = SiteEffect | SendDatagram
 """An effect of a linked site: one of its site, or a datagram to send."""
@@ -90,16 +63,9 @@ LinkedEffect = SiteEffect | SendDatagram
 #: The prefix of the names of the links' timers.
 LINK = "link "
 
-#: ``LinkedSite.had`` notes which messages each peer has had. This is the slack before such a set is pruned, so that a
-#: site which holds few messages does not prune it for every packet.
-NOTED_MAX = 16
-
 _ABOUT_VIEWS = frozenset(get_args(SiteMessage))  # the types of the packets of the agreement on views
-
-_INCOMPLETE = WITH_MESSAGES | {Part}  # the types of the packets that `_whole` may have to complete
+_INCOMPLETE = WITH_MESSAGES | {Part}  # the types of the packets that `PacketSizes` may have to restore
 _NONE = frozenset[MessageId]()
-
-PROBE = encode(Heartbeat())  # a heartbeat that goes through the link, so that it must be acknowledged
 
 
 class LinkedSite:
@@ -131,16 +97,13 @@ class LinkedSite:
         self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide, stream=stream)
         # For each full link: its queued packets, each with whether it is about views; no entry is empty.
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}
-        # By peer: the messages that it has had, because they were forwarded to it or by it. They are forwarded to it
-        # again only without their content.
-        self.had: dict[Address, set[MessageId]] = {}
         # By peer: the number of the last fragment given to its link that is not a heartbeat. Once the peer has
         # acknowledged that number, only heartbeats can be in flight.
-        self.said: dict[Address, int] = {}
-        self._has_heard = False  # whether the last datagram gave the site a packet, and with it a sign of life
-        # Decides which heartbeats are sent.
+        self.last_data: dict[Address, int] = {}
+        self.sizes = PacketSizes(site.multicasts)  # shortens packets, and restores them
+        # Decides which heartbeats are sent; None if the site has no failure detector.
         self.heartbeats = Heartbeats(site.detector, self.links) if site.detector else None
-        self.parts: dict[Address, Parts] = {}  # by peer: the parts of a large packet that have come so far
+        self._has_heard = False  # whether the last datagram gave the site a packet, and with it a sign of life
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -166,11 +129,11 @@ class LinkedSite:
         out = self._linked(effects, now_ms) if effects else []
         # `links.heard` is the sender of this datagram, unless the links dropped it. A datagram without a whole packet,
         # such as an acknowledgement, still shows that its sender is running.
-        if (source := links.heard) and not self._has_heard and (following := site.heard(source, now_ms)):
-            self._pass_on(following, now_ms, out)
+        if links.heard and not self._has_heard:
+            self._pass_on(site.heard(links.heard, now_ms), now_ms, out)
         # `links.overheard` is also set if the datagram was meant for an earlier incarnation of this site. Its sender
-        # may have been excluded without knowing it. Packets in flight to it may tell it so already, and a dismissal
-        # would only queue behind them, so that is left to a later datagram.
+        # may have been excluded without knowing it. The site then sends it the view, unless packets to it are still
+        # in flight: those may tell it already, and this one would only queue behind them.
         if (source := links.overheard) and site.is_outsider(source) and not self.has_in_flight(source):
             self._pass_on(site.overheard(source), now_ms, out)
         return out
@@ -187,58 +150,61 @@ class LinkedSite:
         """Repeat what the previous connection to the site with this number may have lost."""
         return self._linked(self.links.reconnected(site, now_ms), now_ms)
 
-    # -- Looking --------------------------------------------------------------------------------
+    # -- Queries --------------------------------------------------------------------------------
 
     def has_in_flight(self, to: Address) -> bool:
         """Return whether anything but heartbeats is queued for this site, or sent and not acknowledged."""
         link = self.links.linked.get(to)
-        return (link is not None and link.acknowledged < self.said.get(to, 0)) or to in self.waiting
+        return (link is not None and link.acknowledged < self.last_data.get(to, 0)) or to in self.waiting
 
     def has_backlog(self, to: Address) -> bool:
         """Return whether so much is unacknowledged that a datagram to this site may have to wait behind it."""
         link = self.links.linked.get(to)
         return link is not None and sum([len(fragment.part) for fragment in link.queue]) > LIGHT_BYTES_MAX
 
-    # -- Helpers --------------------------------------------------------------------------------
+    # -- From the site to the links -------------------------------------------------------------
 
     def _pass_on(self, effects: Iterable[Any], now_ms: int, out: list[LinkedEffect]) -> None:
-        """Hand the packets among the site's effects to their links, and output the other effects."""
+        """Hand the packets among the site's effects to their links, and append the other effects to ``out``."""
+        # A multicast is a run of effects with the same payload. Its encoding is cached, so that it is made only once.
         payload: Any = None
-        encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
-        beats: list[Address] = []
+        encoded: dict[frozenset[MessageId], list[bytes]] = {}  # by the messages whose contents are omitted from it
+        beats: list[Address] = []  # the peers that get a heartbeat, after all other packets
         for effect in effects:
             if type(effect) is not SendToSite:
                 out.append(effect)
-                if type(effect) is RecordSiteView:
+                if type(effect) is RecordSiteView:  # the site has installed a view
                     self._prune_queues(effect.view)
                     self._forget(effect.view, now_ms, out)
                 continue
             to, kind = effect.to, type(effect.payload)
             if to.site == self.site.who.site:
                 continue  # an earlier incarnation of this site, which a view may still contain
-            if kind is Heartbeat or (kind is JoinRequest and self._is_over(to)):
+            # A request to join cannot reach a contact that has restarted. Its new incarnation gets a heartbeat instead,
+            # so that it notices this site, and can answer with its view.
+            if kind is Heartbeat or (kind is JoinRequest and self.links.latest(to) != to):
                 beats.append(to)
                 continue
-            # A multicast is a run of effects with the same payload, which is encoded once for all of them.
             if effect.payload is not payload:
                 payload, encoded = effect.payload, {}
-            known = self._known_to(to, payload) if kind in WITH_MESSAGES and held_in(payload) else _NONE
-            if known not in encoded:
-                encoded[known] = in_parts(encode(abridged(payload, known) if known else payload, PACKET_BYTES_MAX))
-            for data in encoded[known]:
+            forwards_messages = kind in WITH_MESSAGES and held_in(payload)
+            omitted = self.sizes.omissions_for(to, payload) if forwards_messages else _NONE
+            if omitted not in encoded:
+                encoded[omitted] = in_parts(encode(abridged(payload, omitted), PACKET_BYTES_MAX))
+            for data in encoded[omitted]:
                 # If older packets are queued, this one goes behind them even if the link has room. The channel is FIFO.
                 if to in self.waiting or not self.links.may_send(to):
                     self._enqueue(to, data, about_views=kind in _ABOUT_VIEWS)
                 else:
                     self._send(to, data, now_ms, out)
         if beats and not self.site.ceased:
-            self._beat(beats, now_ms, out)
+            out += self._linked(send_heartbeats(beats, self.site, self.links, self.heartbeats, now_ms), now_ms)
 
     def _send(self, to: Address, data: bytes, now_ms: int, out: list[LinkedEffect]) -> None:
         """Hand data to a link that is not full."""
         out += self._linked(self.links.send(to, data, now_ms), now_ms)
         if link := self.links.linked.get(to):
-            self.said[to] = link.acknowledged + len(link.queue)
+            self.last_data[to] = link.acknowledged + len(link.queue)
 
     def _enqueue(self, to: Address, data: bytes, *, about_views: bool) -> None:
         """Queue data for a full link, behind earlier data."""
@@ -252,31 +218,7 @@ class LinkedSite:
         if not waiting:
             self.waiting.pop(to, None)
 
-    def _beat(self, sites: list[Address], now_ms: int, out: list[LinkedEffect]) -> None:
-        """Send heartbeats to these sites, or to the incarnations that have followed them."""
-        links, heartbeats, vouch = self.links, self.heartbeats, b""
-        for to in sites:
-            link = links.linked.get(to)
-            if link is None:
-                to = links.latest(to)
-                link = links.linked.get(to)
-            sign = heartbeats.sign(to, link) if heartbeats else "beat"
-            if sign == "nothing":
-                continue
-            if sign == "probe":
-                shown = links.send(to, PROBE, now_ms)
-            elif sign == "vouch" and heartbeats and links.may_send(to):
-                # It is the same for all peers, so it is encoded once.
-                vouch = vouch or encode(heartbeats.vouched(self.site.views.current))
-                shown = links.remind(to, now_ms) if to in heartbeats.stalled else []
-                shown += links.send(to, vouch, now_ms)
-            else:
-                shown = links.remind(to, now_ms) or links.greet(to)
-            out += self._linked(shown, now_ms)
-
-    def _is_over(self, contact: Address) -> bool:
-        """Whether a later incarnation has replaced this contact. That one gets a heartbeat, not a request to join."""
-        return self.links.latest(contact) != contact
+    # -- From the links to the site -------------------------------------------------------------
 
     def _linked(self, effects: Iterable[LinkEffect], now_ms: int) -> list[LinkedEffect]:
         """Process the effects of a link: pass what it has delivered to the site, and return the effects for the driver.
@@ -296,9 +238,9 @@ class LinkedSite:
                 out.append(SetTimerFor(owner=self.site.who, timer=replace(effect, timer=LINK + effect.timer)))
             elif isinstance(effect, ActionTaken):
                 out.append(effect)
-            elif isinstance(effect, ResumeSending):
+            elif isinstance(effect, ResumeSending):  # a full link has room again
                 resumed = effect.to
-            elif isinstance(effect, EndLink):
+            elif isinstance(effect, EndLink):  # a newer incarnation of the peer has appeared
                 self._drop(effect.peer)
         # Queued packets go first, before the site can answer what was delivered with new ones.
         if resumed:
@@ -311,13 +253,13 @@ class LinkedSite:
         """Decode the packets that a link has delivered, and hand them to the site."""
         site = self.site
         packet: Any
-        for packet in unbundled(data):
+        for packet in unbundled(data):  # normally one; nodes of release 0.1.0 send several together
             if type(packet) is Vouch:
-                # The sites for which the sender vouches count as heard, just like the sender itself.
+                # A heartbeat in which the sender says whom it has heard. Those sites count as heard here, too.
                 believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
             else:
-                whole = self._whole(source, packet) if type(packet) in _INCOMPLETE else packet
+                whole = self.sizes.restored(source, packet) if type(packet) in _INCOMPLETE else packet
                 if whole is None:  # more parts are to come
                     continue
                 effects = site.received(source, whole, now_ms)
@@ -329,52 +271,7 @@ class LinkedSite:
             if effects:
                 self._pass_on(effects, now_ms, out)
 
-    def _known_to(self, to: Address, packet: Packet) -> frozenset[MessageId]:
-        """Return the forwarded messages of a packet that its receiver has had, and note that it now gets the others.
-
-        The receiver has had a message if it was forwarded between the two sites before, if the receiver is its sender,
-        if this site has multicast it to the receiver, or if the receiver is known to have delivered it. A receiver that
-        has forgotten the message since no longer needs its content.
-        """
-        who, multicasts = self.site.who, self.site.multicasts
-        had, held = self.had.setdefault(to, set()), held_in(packet)
-        known = []
-        for m in held:
-            sender = m.id.sender
-            # A site has had what this one has multicast to it. A GBCAST is the exception: it has no packet of its own,
-            # and first goes out among the messages of its epoch.
-            is_sent = sender == who and m.stamp.kind != "gbcast"
-            if m.id in had or sender == to or (to in m.to and (is_sent or multicasts.delivered_at(to, m.id))):
-                known.append(m.id)
-        self._note(had, held)
-        return frozenset(known)
-
-    def _note(self, had: set[MessageId], messages: Iterable[Message]) -> None:
-        """Note that a site has had these messages."""
-        for m in messages:
-            had.add(m.id)
-        held = self.site.multicasts.received
-        # Only held messages can be forwarded, so the others may go. Without this the set would grow forever.
-        if len(had) > NOTED_MAX + 2 * len(held):
-            had.intersection_update(held)
-
-    def _whole(self, source: Address, packet: Payload | Part) -> Payload | None:
-        """The packet with all its parts, and the contents of its messages; None if more parts are to come."""
-        if isinstance(packet, Part):
-            whole = self.parts.setdefault(source, Parts()).joined(packet)
-            if whole is None:
-                return None
-            del self.parts[source]
-            packet = whole
-        if is_packet(packet) and (held := held_in(packet)):
-            self._note(self.had.setdefault(source, set()), held)
-            return completed(packet, self.site.multicasts.received)
-        return packet
-
-    def _drop(self, peer: Address) -> None:
-        """Forget all that is kept for a peer whose link has ended."""
-        for kept in (self.waiting, self.had, self.parts, self.said):
-            kept.pop(peer, None)
+    # -- Peers that are gone --------------------------------------------------------------------
 
     def _prune_queues(self, view: View) -> None:
         """For an excluded site, keep only the packets about views, from which it learns of its exclusion.
@@ -392,10 +289,16 @@ class LinkedSite:
         for site in view.members:
             if site.incarnation > 1 and site.site != self.site.who.site:
                 before = Address.of_site(site.site, site.incarnation - 1)
-                for peer in {*self.waiting, *self.had, *self.parts, *self.said}:
+                for peer in {*self.waiting, *self.last_data, *self.sizes.peers()}:
                     if peer.site == site.site and peer <= before:
                         self._drop(peer)
                 out.extend(self._linked(self.links.forget(before), now_ms))
+
+    def _drop(self, peer: Address) -> None:
+        """Forget all that is kept for a peer whose link has ended."""
+        self.waiting.pop(peer, None)
+        self.last_data.pop(peer, None)
+        self.sizes.forget(peer)
 
 
 def of_link(timer: str) -> bool:

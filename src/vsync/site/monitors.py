@@ -1,26 +1,19 @@
 """Monitors: notify whoever asks when sites fail or recover, or when processes join, fail or leave.
 
-A monitor reports changes of the agreed views only: neither a suspicion that is withdrawn, nor a failure on which the
-sites have not agreed yet. So the same monitor reports the same sequence at all sites that install the same views. At a
-site that joins, the sequence starts with its first view.
+A view lists who is there, but an application often wants to know what has changed. A *monitor* turns each two
+successive views into events. For example, if a group goes from p and q to p and r, its monitor reports that q has left
+or failed, and then that r has joined. Those who are gone come first, then those who are new, the oldest first in both
+cases.
 
-A site *has failed* when a view excludes it, for whatever reason: a site that was excluded by mistake must also come
-back as a new incarnation. It has also failed when a later incarnation of it is in the view. A site *joins* if its
-node has never been in a view, and otherwise *recovers*.
+Only agreed views count, and never a mere suspicion. So all sites that install the same views report the same events.
 
-In the simulator, a site that joins has incarnation 1. A node that enters a running cluster gets the number of the next
-view as its incarnation, so there the list of nodes decides: after a node is added to the list, its first site joins,
-and later ones recover. A site that started after the addition has not seen it. Such a site treats every learner that is
-not in the view as new, since a node is a learner only until it has got its states.
+A state machine calls no callbacks. The caller sets a monitor under a *ticket*, a number of its choice, and each event
+comes back as a ``Notify`` with that ticket. A monitor may have an *owner*, a local process with which it ends.
 
-Events come in the order of the views. For one change of view, those who are gone come first, then those who are new,
-the oldest first in both cases. For one event, the monitors are notified in the order in which they were set.
-
-A monitor may belong to a process of the site. Its notifications then have their place among all that the process is
-told (``DeliveryQueue``), and it ends with the process.
-
-A state machine calls no callbacks. It returns a ``Notify`` for each notification, with the ticket under which the
-monitor was set, and the driver calls the routine that belongs to the ticket.
+A site is one incarnation of a node. It *fails* when a view excludes it, even by mistake. A new site *joins* if its node
+has never been in a view, and otherwise *recovers*. The incarnation number does not always show which, because a node
+that is added to a running cluster does not begin with 1. So ``site_view_agreed`` watches the configured list of nodes
+for additions.
 
 Spec: none of its own. The notifications are a function of the views of SiteViews and Flush.
 Paper: Birman and Joseph 1987, sections 3.2 (pg_monitor) and 5 (site monitor).
@@ -94,7 +87,7 @@ class MonitorsMachine:
         self.owners: dict[int, Address] = {}  # by ticket: the process to which the monitor belongs, if there is one
         # An index: the tickets for each monitored group and for each owner. The inner dictionaries are ordered sets, so
         # that monitors are notified in the order in which they were set. None is empty.
-        self._tickets: dict[Address, dict[int, None]] = {}  # by the group that is monitored, and by owner
+        self._tickets: dict[Address, dict[int, None]] = {}
         self._list_version: int | None = None  # the version of the list of nodes in the last agreed view
         self._awaited: set[int] = set()  # the numbers of the added nodes that have not been in a view yet
         self._newcomers: set[Address] = set()  # the first sites of added nodes
@@ -152,10 +145,12 @@ class MonitorsMachine:
 
     def site_view_agreed(self, view: SiteView) -> None:
         """Note which sites are the first of their nodes. Each view is agreed before it is installed."""
+        # `node.added` is the version of the list in which the node was added.
         listed = view.nodes or NodeList(version=0, nodes=())
-        # This is the site's first view, so it has no earlier list to compare with.
         if self._list_version is None:
-            # A forced quorum makes learners of the nodes that it evicts. Those were added before its era.
+            # This is the site's first view, so it has no earlier list to compare with. But a new node is a learner,
+            # which has no vote yet. So is a node that an operator has evicted by forcing a quorum. That begins a new
+            # "era" of the list's versions, so only the learners that were added in the present era are new.
             era_began = listed.era << COUNT_BITS
             added = [node for node in listed.nodes if node.role == "learner" and node.added > era_began]
         else:

@@ -1,13 +1,25 @@
 """What a driver may ask a site. No query changes the state of the protocols.
 
+A *driver* is the simulator or node that does the I/O for a ``Site``. It needs to look inside: which votes must be on
+disk before these packets go out, or is this process sending too fast? If it read the state machines directly, every
+change to them would break it. So it asks here, and most methods only pass on one variable, which is explained where it
+is defined.
+
+The ``agreed_view`` is decided, but becomes the ``installed_view`` only when the multicasts of the view before are
+complete. Likewise, the site may know more of a group than a process that is still waiting for a state, so ``lookup``
+answers for that process.
+
 Several queries return sites that are in doubt:
 
 - ``silent_sites`` have not been heard for a given time, whether or not they are suspected.
 - ``suspected`` are those that the failure detector suspects. ``blamed_sites`` are the ones among them that it suspects
   because of a partial or one-way partition.
-- ``suspects`` adds to ``suspected`` the sites whose next incarnation has asked to join.
-- ``unwanted`` adds to ``suspects`` the sites that a proposal excludes, if this site has postponed it or must complete
-  it.
+- ``suspects`` adds to ``suspected`` the sites whose node has restarted, and has asked to join again.
+- ``unwanted`` adds to ``suspects`` the sites that a pending proposal excludes.
+
+``restrict`` and ``count_on`` are inputs of ``Site``. The first delays exclusions until leases have expired. The second
+lets crashed sites count towards a majority: by their stored votes, as *witnesses*, or because an operator has *evicted*
+them.
 """
 
 from __future__ import annotations
@@ -52,9 +64,10 @@ class SiteQueries:
     def is_being_removed(self) -> bool:
         """Return whether a list without this node is agreed, or asked for.  Spec: NodeRemoval!IsBeingRemoved."""
         views = self.views
-        # Both a view and a wanted change may carry a `NodeList`, whose entries are in its own field `nodes`.
-        lists = [each.nodes for each in (views.view, *views.wanted) if each and each.nodes]
-        return any(all(node.number != views.who.site for node in listed.nodes) for listed in lists)
+        lists = [change.nodes for change in views.wanted if change.nodes]
+        if views.view and views.view.nodes:
+            lists.append(views.view.nodes)
+        return any(self.who.site not in {node.number for node in listed.nodes} for listed in lists)
 
     def installed_view(self) -> View:
         """Return the latest site view whose flush is complete. It may be behind ``agreed_view``."""

@@ -1,12 +1,14 @@
 """Direct replies: bytes from one process to another that use only the link, and none of the multicast protocols.
 
-A reply needs no atomicity, since it has one destination, and its caller learns of the sender's failure anyway. So it is
-neither stamped, nor kept until it is stable, nor forwarded in a flush. It may overtake multicasts, or be overtaken.
+A reply to a request has one destination, and its caller learns of the sender's failure anyway. So it needs none of the
+costly guarantees of a multicast: it is not kept for a view change, and it may overtake multicasts, or be overtaken.
 
-One order is kept: a reply names the latest site view that its sender knows, and is delivered only after that view.
-Suppose that A delivers the ABCASTs x and y, answers y, and fails, while the flush makes B deliver y before x. Without
-the rule, the caller of y could have both answers before it hears of the failure, and return that of A, which no
-survivor has computed. With the rule, the failure comes before B's answer, and the caller discards A's.
+One order is needed, though. Suppose that member A applies the requests x and y, answers y, and fails. The survivor B
+applies y before x, during the view change that removes A, and so gives another answer. If the caller of y got both
+answers before it heard of the failure, it might return that of A, which no survivor has computed.
+
+So a reply names the latest site view that its sender knows, and is delivered only after that view. B's answer names the
+view without A. The caller therefore hears of the failure first, and discards A's answer.
 
 Spec: Reads (Settles), RecoveryGroup (NamesItsView).
 """
@@ -37,7 +39,8 @@ class DirectReplies:
     def check(self, site: Address, reply: DirectReply) -> None:
         """Raise ``RemoteProtocolError`` unless the reply is from a process of that site to one of this site."""
         sender, to = reply.sender, reply.to
-        if sender.at != site or to.at != self.who or not sender.kind is to.kind is Kind.PROCESS:
+        are_processes = sender.kind is Kind.PROCESS and to.kind is Kind.PROCESS
+        if sender.at != site or to.at != self.who or not are_processes:
             raise RemoteProtocolError(f"{site} sent a reply from {sender} to {to} to the site {self.who}: drop it")
 
     def received(self, reply: DirectReply) -> list[ForProcess]:

@@ -1,21 +1,26 @@
-"""A site: one instance of the protocols, which serves all processes of the site.
+"""A site: one instance of the protocols, which serves all processes of a node.
 
-A site agrees with the other sites on their views, multicasts to them, keeps the process groups, and knows for certain
-which of its own processes have crashed. This module has its inputs, ``queries`` what a driver may ask it, and
-``layers`` what happens inside.
+A node may run many processes in many groups. If each of them detected failures and ordered messages for itself, that
+work would be repeated for each. So only *sites* run the protocols. A site is one incarnation of a node. It agrees with
+the other sites on their views, multicasts for its processes, and keeps the groups.
 
-Most inputs check their arguments, call one state machine, and give its effects to ``Layers.run``. That passes them
-through the other layers, begins the queued requests that can begin, and returns the effects that are left for the
-driver. The state machines ``views``, ``multicasts``, ``groups``, ``transfers``, ``monitors`` and ``detector`` are
-attributes of the base class.
+This module has the inputs of a site. Most of them check their arguments, call one state machine, and give its effects
+to ``Layers.run``. That passes them through the other state machines, and returns the effects that are left for the
+*driver*: the simulator or node that does the I/O. For example, ``multicast`` queues a request of a process, and ``run``
+turns it into ``SendToSite`` effects. At another site, ``received`` takes the packet, and ``run`` turns its delivery
+into a ``ForProcess`` effect for each local recipient.
 
-For example, ``multicast`` queues a request of a process, and ``run`` turns it into ``SendToSite`` effects. At another
-site, ``received`` gives the packet to ``multicasts``, and ``run`` turns its delivery into a ``ForProcess`` effect for
-each local recipient.
+The base class, in ``queries``, has what a driver may ask, and these state machines::
 
-The word *flush* has three meanings here. The call ``flush`` waits until a process's multicasts are delivered, and a
-``FlushPacket`` belongs to that call. The flush before a view change happens inside ``multicasts``. And ``is_flushing``
-makes the request queue give up the multicasts that it holds back for a batch.
+    detector     suspects silent sites; None if the driver calls suspect() itself
+    views        agrees on the views of the sites
+    multicasts   the flush, CBCAST, ABCAST and GBCAST among the sites
+    groups       the process groups, and the calls of the local processes
+    transfers    gives a process that joins a group the state of that group
+    monitors     notifications of failures and joins
+
+The call ``flush`` waits until a process's multicasts are delivered, and a ``FlushPacket`` belongs to that call. The
+flush before a view change is another thing, and happens inside ``multicasts``.
 
 Spec: System.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
@@ -131,7 +136,10 @@ class Site(SiteQueries):
         return self._layers.run(self.views.require_voters(voters_min))
 
     def count_on(self, witnesses: Iterable[Address], evicted: Iterable[Address] = ()) -> list[SiteEffect]:
-        """Continue without a running majority: with the votes of these witnesses, or without these lost sites."""
+        """Continue without a running majority: with the votes of these witnesses, or without these lost sites.
+
+        A witness votes for a crashed site, from the votes that this site had stored.
+        """
         return self._layers.run(self.views.count_on(witnesses, evicted))
 
     def summon(self) -> list[SiteEffect]:
@@ -167,11 +175,10 @@ class Site(SiteQueries):
         layers = self._layers
         if layers.ceased:
             return []
-        # The packets of the multicast protocols are the most frequent, and are checked here and not by `check`. The
-        # pass over their messages also finds the calls to kill a group, before which local senders must send what they
-        # hold back. All checks come before `heard`, so that a refused packet changes nothing.
-        if is_packet(payload):
+        # In both branches, all checks come before `heard`, so that a refused packet changes nothing.
+        if is_packet(payload):  # a packet of the multicast protocols
             self.multicasts.check(source, payload)
+            # This check also returns the calls to kill a group, before which local senders must send what is batched.
             kills = self.groups.check(payload) if type(payload) in WITH_MESSAGES else ()
             out = self.heard(source, now_ms)
             for kill in kills:
@@ -183,7 +190,7 @@ class Site(SiteQueries):
             return layers.pass_replies(layers.replies.received(payload), out)
         if isinstance(payload, Heartbeat):
             return out
-        if isinstance(payload, Unheard):
+        if isinstance(payload, Unheard):  # the sender reports which sites it does not hear
             reported = self.detector.told(source, payload.sites, now_ms) if self.detector else []
             return layers.run(layers.detected(reported), out)
         if isinstance(payload, TransferPacket):
@@ -199,7 +206,7 @@ class Site(SiteQueries):
         layers = self._layers
         if self.detector is None or layers.ceased:
             return []
-        # This is `_advance_time`, without the call.
+        # This is `_advance_time`, inlined because it runs for every packet.
         if now_ms > layers.now_ms:
             layers.now_ms = now_ms
         effects = self.detector.heard(source, now_ms)
@@ -284,11 +291,11 @@ class Site(SiteQueries):
         requests = self._layers.requests
         # Multicasts that are held back for a batch must be sent first. Their senders may be members of the group, and a
         # killed process loses its queued requests.
-        requests.is_flushing = True
+        requests.is_draining = True
         try:
             return self._request(Killing(process=process, group=group, credentials=credentials))
         finally:
-            requests.is_flushing = False
+            requests.is_draining = False
 
     def configure(self, process: Address, group: Address, key: str, value: str) -> list[SiteEffect]:
         """Let a member set a key of its group's configuration, ordered like a GBCAST (the paper's conf_update)."""
@@ -348,7 +355,7 @@ class Site(SiteQueries):
         if more and not requests.is_full(process):
             return [*requests.expect_more()]
         # A multicast that only lines up behind others of its process lets nothing begin, so the layers need not run.
-        return self._layers.run(()) if requests.has_news_of(process) else []
+        return self._layers.run(()) if requests.may_enable(process) else []
 
     def reply(self, process: Address, to: Address, data: bytes) -> list[SiteEffect]:
         """Send bytes to one process over the link alone. It gets ``DeliverReply``, unless one of the two sites fails.

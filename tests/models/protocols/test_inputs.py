@@ -98,7 +98,7 @@ def test_only_the_acknowledgement_timer_acknowledges():
 @pytest.mark.parametrize(("limit", "value"), [("UNSTABLE_MAX", 2), ("UNSTABLE_BYTES_MAX", 1500)])
 def test_a_member_waits_while_too_many_of_its_own_are_unstable(limit, value, monkeypatch):
     """Messages of others do not count. A call of flush waits for the multicasts before it, and for no later one."""
-    monkeypatch.setattr(cbcast_lists, limit, value)
+    monkeypatch.setattr(cbcast_lists.stability, limit, value)
     machine = GbcastMachine(TWO)
     machine.told(View(id=1, members=(ONE, TWO, THREE)), ())
     machine.packet_received(ONE, packets.Data(view=1, message=message(ONE, 1)))

@@ -148,7 +148,7 @@ def test_no_message_goes_through_the_gatherer() -> None:
 @pytest.mark.slow
 def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
     """All orders hold, and nothing is forgotten before all its destinations have it."""
-    monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", 2)
+    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", 2)
     run_state_machine_as_test(OrderingSearch)
 
 
@@ -156,7 +156,7 @@ def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.slow
 def test_whole_runs(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs with all faults keep all guarantees, and settle: nobody holds a message at the end."""
-    monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", few)
+    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)
     monkeypatch.setattr(heartbeats, "FEW", few)
     for seed in range(100 * few, 100 * few + 20):
         if seed % 5:

@@ -16,7 +16,7 @@ RUNS = 10
 @pytest.mark.parametrize("few", [8, 3, 1], ids=["small", "mixed", "large"])
 def test_random_runs(few, batch, monkeypatch):
     """The reference machine, in views that are small, large, or change from one to the other."""
-    monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", few)
+    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)
     for run in range(RUNS):
         MulticastRun(GbcastMachine, f"{few} {batch} {run}", few).run()
 
@@ -24,7 +24,7 @@ def test_random_runs(few, batch, monkeypatch):
 @pytest.mark.parametrize("few", [8, 1], ids=["small", "large"])
 def test_random_runs_with_an_index(few, monkeypatch):
     """The machine that sites run follows the same rules."""
-    monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", few)
+    monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)
     for run in range(2 * RUNS):
         MulticastRun(IndexedMulticast, f"{few} {run}", few).run()
 

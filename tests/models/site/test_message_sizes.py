@@ -208,7 +208,7 @@ def test_a_site_puts_in_again_what_was_left_out() -> None:
     again = Message(id=first.id, view=view, payload=Omitted(), to=first.to)
     for number, carried in ((51, first), (52, again)):
         new = Message(id=MessageId(one.at, number), view=view, payload=content, to=frozenset((two.at,)))
-        packet = linked._whole(one.at, Data(view=view, message=new, carried=(carried,)))
+        packet = linked.sizes.restored(one.at, Data(view=view, message=new, carried=(carried,)))
         assert packet == Data(view=view, message=new, carried=(first,))
         linked.site.received(one.at, packet)
 

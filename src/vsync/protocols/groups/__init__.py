@@ -1,16 +1,22 @@
 """Groups: process groups, on top of sites that multicast to each other.
 
-The members of the views below are sites. A process group is an entry in a *directory* that every site has: its name,
-its credentials and its view. Changes of groups are sent as GBCASTs to all sites, so all sites apply the same changes at
-the end of the same epoch. When a site fails, the next view of the sites removes its processes from their groups.
+A system may have thousands of process groups. If each ran its own agreement on views and its own flush, the crash of
+one site would start thousands of them. So only the *sites* run those protocols, and a process group is just an entry in
+a *directory* that every site has: its name, its credentials and its view.
+
+A change of a group, such as a join, is sent as a GBCAST to all sites. A GBCAST is ordered relative to all other
+multicasts, and the stretch between two of them is an *epoch*. So all sites apply the same changes at the end of the
+same epoch. When a site fails, the next view of the sites removes its processes from their groups.
 
 - ``directory``: pure functions that compute the next directory from a list of changes. Begin here.
-- ``newcomers``: which new members still wait for a welcome, and whose turn it is to give it.
+- ``newcomers``: which new members still wait for an older one to confirm their join, and whose turn that is.
 - ``state``: the variables, and the decisions that read them, such as the check of a joiner's credentials.
 - ``actions``: one method for each action: create, join, leave, configure, kill, multicast, deliver.
 - ``changes``: what a new directory means for the local processes: views, refusals, and the end of their calls.
 - ``request_queue``: the requests of processes that have not begun yet, and how many there may be.
-- ``machine``: the inputs, and which action is taken next.
+- ``calls``: how a request begins, and why it may be refused.
+- ``scheduling``: which request, or which work of the site itself, begins next.
+- ``machine``: the inputs.
 
 A multicast of a process goes to the sites where its destinations live, according to the directory when it begins. The
 directory changes only between the epochs in which messages are delivered, so all receivers use the same directory as

@@ -1,16 +1,21 @@
-"""The actions of Groups: one method for each step that a site can take.
+"""The actions of Groups: one method for each step that a site can take to create, join, leave or use a group.
 
-A call that changes a group does not change the directory itself. It adds a change to ``changes``, which the site later
-sends to all sites in a GBCAST. The change takes effect in ``apply_changes``, at the same point at every site.
+Every site has a copy of the *directory*, the table of all groups and their members. If a site changed its copy when a
+process asked, the copies would differ. So a call only adds a *change* to the list ``changes``. The site later sends
+that list to all sites in a GBCAST, and each of them takes ``apply_changes`` at the same point among its messages.
 
-The variables and helpers are inherited from ``state``, which explains how they work together. In the arguments, p and q
-are processes and g is a group. ``announce`` queues a change that the site makes of its own accord, and ``reached``
-gives the sites and the local processes that a list of destinations stands for.
+For example, p joins the group g:
 
-A join takes these actions in turn: ``ask_to_join`` at the joiner's site, ``receive_request`` at the sites of the
-members, ``verify`` at that of the oldest member, and ``apply_changes`` at all sites. The joiner is then a *newcomer*.
-It is told of its group only after ``welcome`` at an older member's site, which the other sites learn of in
-``receive_welcome``.
+1. p's site sends the request to the sites of g's members (``ask_to_join``), which all keep it (``receive_request``).
+2. The site of the oldest member checks the credentials, and queues the change ``AddMember`` (``verify``).
+3. All sites apply that change. Now p is a member, but still a *newcomer*, which is not told of its group yet.
+4. When an older member has been told of the view with p, its site multicasts a ``welcome``. Only then is p told.
+   Otherwise all older members could crash first, and nobody would go from the old view into p's.
+
+A site that has just joined the system is not ``informed``: it has no directory until the oldest site sends one.
+
+The variables are inherited from ``state``. In the arguments, p and q are processes, and g is a group. ``announce``
+queues a change that the site makes by itself. ``sealed`` turns credentials into the hash that sites exchange.
 
 Spec: Groups, its actions.
 Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
@@ -23,15 +28,7 @@ from collections.abc import Iterable
 import attrs
 
 from vsync.actions import action
-from vsync.effects import (
-    CompleteFlush,
-    Deliver,
-    ForProcess,
-    GroupsEffect,
-    Kill,
-    MulticastToSites,
-    Welcomed,
-)
+from vsync.effects import CompleteFlush, Deliver, ForProcess, GroupsEffect, Kill, MulticastToSites, Welcomed
 from vsync.messages import (
     AddMember,
     Configure,
@@ -50,20 +47,11 @@ from vsync.messages import (
     Welcome,
     multicasts_in,
 )
-from vsync.protocols.groups.changes import notice, replace_directory
-from vsync.protocols.groups.directory import (
-    changed,
-    without_failed_sites,
-)
+from vsync.protocols.groups.changes import replace_directory, report_change
+from vsync.protocols.groups.directory import changed, without_failed_sites
 from vsync.protocols.groups.newcomers import Newcomer
-from vsync.protocols.groups.state import (
-    WRONG_CREDENTIALS,
-    Asking,
-    GroupsState,
-)
-from vsync.requests import (
-    sealed,
-)
+from vsync.protocols.groups.state import WRONG_CREDENTIALS, Asking, GroupsState
+from vsync.requests import sealed
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address, Group, MessageId, View
 
@@ -151,8 +139,8 @@ class GroupsActions(GroupsState):
     @action("Groups!Deliver")
     def deliver(self, m: ProcessMessage | MessageBatch) -> list[GroupsEffect]:
         """Hand messages to the local processes that they are for."""
-        _, here = self.reached(m.to)
-        messages = multicasts_in(m)
+        _, here = self.reached(m.to)  # the local recipients
+        messages = multicasts_in(m)  # a batch has several
         # If a newcomer's join is later taken back, it must lose just the messages that it got as a member of that
         # group. So note the groups through which each message reaches it.
         if self.newcomers.unwelcomed:
@@ -190,8 +178,8 @@ class GroupsActions(GroupsState):
         """Apply these changes; each group that they affect gets one new view."""
         if not self.informed:
             return []  # a new site lacks the directory; it will be sent the result
-        before = self.concerned_by(changes)
-        effects = [effect for change in changes for effect in notice(self, before, change, changes)]
+        before = self.concerned_by(changes)  # only the part of the directory that can be affected
+        effects = [effect for change in changes for effect in report_change(self, before, change, changes)]
         after = changed(before, changes, self.site_view.members, self.newcomers.unwelcomed)
         return effects + replace_directory(self, before, after, changes)
 
@@ -201,7 +189,7 @@ class GroupsActions(GroupsState):
         old, self.site_view = self.site_view, view
         new = {site for site in view.members if site not in old.members}
         # A new site stays uninformed until the oldest site has multicast the directory.
-        self.uninformed = (self.uninformed | new) & set(view.members) - {self.who}
+        self.uninformed = (self.uninformed | new) & (set(view.members) - {self.who})
         before = self.with_members_outside(view.members)
         return replace_directory(self, before, without_failed_sites(before, view.members, self.newcomers.unwelcomed))
 

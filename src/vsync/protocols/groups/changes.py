@@ -1,23 +1,27 @@
-"""What a change of the directory means for the processes of one site: views, refusals, and the end of their calls.
+"""What a change of the directory means for the processes of one site: new views, refusals, and the end of their calls.
 
-``directory`` computes the next directory, which is the same at all sites. The functions here put it in place, and
-update the ``GroupsState`` of this site. ``GroupsActions.apply_changes`` calls ``notice`` for each change, and then
-``replace_directory`` once. A *newcomer* is a new member that is not told of its group until an older one has *welcomed*
-it.
+All sites apply the same changes, such as joins and leaves, to their *directory* of groups, and get the same result
+(``directory``). What differs is whom each site has to tell. Suppose that q, at site B, joins a group. Every site
+computes the view with q. But only B ends q's call, and only the sites of members pass the view on.
 
-This is the life of one join. Process q at site B joins the group g, whose oldest member is at site A.
+``replace_directory`` does that work for one site, in four steps:
 
-1. B begins the call. ``calling[q]`` holds q's later calls back, ``joining[q, name]`` keeps the request, and
-   ``asking[g, q]`` says which sites B has asked. Each of those sites keeps the question in ``asked[g, q]``.
-2. A takes the question out of its ``asked``, checks the credentials, and sends ``AddMember`` to all sites in a GBCAST.
-3. At the end of that epoch, each site calls ``replace_directory``. It enters the view with q, and adds q to
-   ``newcomers.unwelcomed``. ``report_view`` reports the view, and ``_drop_what_is_answered`` removes the question from
-   ``asked``.
-4. Meanwhile at B, ``_has_joined`` clears the three entries of step 1. It moves the request to
-   ``newcomers.joining[g, q]``, where it stays until the welcome.
+1. Store the new groups.
+2. Update the *newcomers*: the new members that are not told of their group until an older member has *welcomed* them.
+   If a group ends before the welcome, the join is undone.
+3. Report each new view to the local members.
+4. Forget the requests that are answered now, and end the calls that waited for these changes.
 
-A join can end in three other ways. If A refuses it, ``notice`` tells q. If the group ends before the answer,
-``_drop_what_is_answered`` queues the request again. If it ends before the welcome, ``_never_joined`` does so.
+Before that, ``report_change`` tells processes what no view will show, such as a refusal.
+
+The functions update these tables of ``GroupsState``, where p is a process and g is a group::
+
+    running[p]        p is a process of this site, and has not crashed
+    calling[p]        the call of p that is in progress; its later calls wait
+    joining[p, name]  p's request to join the group of this name
+    asking[g, p]      at p's site: the request has been sent to the sites of g
+    asked[g, p]       at the sites of g: the request has arrived, and has no answer yet
+    changes           the changes that this site has yet to send to all sites
 
 Spec: Groups!ReplaceDirectory, the common part of ApplyChanges and ApplySites.
 """
@@ -44,24 +48,10 @@ from vsync.messages import (
     JoinRefused,
     LeaveGroup,
 )
-from vsync.protocols.groups.directory import (
-    NO_VIEW,
-    Directory,
-    may_join,
-    name_already_taken,
-    unanswered,
-)
+from vsync.protocols.groups.directory import NO_VIEW, Directory, may_join, name_already_taken, unanswered
 from vsync.protocols.groups.newcomers import unwelcomed_in
-from vsync.protocols.groups.state import (
-    HAS_FAILED,
-    IS_MEMBER,
-    NAME_IN_USE,
-    GroupsState,
-)
-from vsync.requests import (
-    Killing,
-    sealed,
-)
+from vsync.protocols.groups.state import HAS_FAILED, IS_MEMBER, NAME_IN_USE, GroupsState
+from vsync.requests import Killing, sealed
 from vsync.types import Address, Group, View
 
 
@@ -71,49 +61,41 @@ def replace_directory(
     """Replace a part of the directory by what it is after these changes, and report the new views.
 
     ``before`` is not the whole directory: it has only the groups that can be affected. ``after`` has the same groups as
-    they are now, and any new ones.
+    they are now, and any new ones. There are no ``changes`` if the cause is that sites have failed.
 
     Spec: Groups!ReplaceDirectory.
     """
-    # Monitors are told who has left on purpose, as opposed to who has failed.
-    left = frozenset([(c.group, c.process) for c in changes if isinstance(c, LeaveGroup)])
-    # A group that no change has touched is the same object in both, and need not be entered again.
-    groups = [group for g, group in sorted(after.items()) if group is not before.get(g)]
-    state.before = before
-    state.enter(groups)
-    # The newcomers of the groups outside `before` go on waiting.
-    unconcerned = [newcomer for newcomer in state.newcomers.unwelcomed if newcomer[0] not in before]
-    state.newcomers.update(unwelcomed_in(before, state.newcomers.unwelcomed, after).union(unconcerned))
-    effects: list[GroupsEffect] = []
-    # `update` has saved the previous set of newcomers in `newcomers.before`. A change welcomes nobody, so whoever no
-    # longer waits has been removed from its group without a welcome.
-    for g, p in sorted(state.newcomers.before - state.newcomers.unwelcomed):
-        if p in state.running:
-            effects += _never_joined(state, g, p)
-    for group in groups:
+    # A group that no change has touched is the same object in both, and need not be stored again.
+    touched = [group for g, group in sorted(after.items()) if group is not before.get(g)]
+    state.previous_groups = before
+    state.enter(touched)
+    effects = _update_newcomers(state, before, after)
+    leaves = frozenset([(c.group, c.process) for c in changes if isinstance(c, LeaveGroup)])
+    for group in touched:
         old = before[group.address].view if group.address in before else NO_VIEW
         if group.view != old:
-            effects += report_view(state, group, old, left)
-    dropped = _drop_what_is_answered(state, changes)
+            effects += report_view(state, group, old, leaves)
+    _forget_answered_requests(state, changes)
+    dropped = _drop_needless_changes(state, changes)
     # A dropped change will never be sent, so a call that waits for it must end now, too.
     return effects + _end_calls(state, (*changes, *dropped))
 
 
-def notice(
+def report_change(
     state: GroupsState, before: Directory, change: GroupChange, changes: tuple[GroupChange, ...]
 ) -> list[GroupsEffect]:
-    """Tell the local processes concerned about one of the changes that are about to be applied together.
+    """Tell the local processes what no view will show: a name that is taken, a refused join, or a new configuration.
 
-    This handles what no view will show: a name that is taken, a refused join, and a new configuration. In the first two
-    cases, the call of the process ends or is queued again.
+    ``change`` is one of the ``changes`` that are about to be applied together.
     """
     match change:
         case CreateGroup(process=p, name=name) if p in state.running:
             if name_already_taken(before, changes, change, state.site_view.members):
-                return _name_taken(state, p, name)
+                return _refuse_or_join_instead(state, p, name)
         case JoinRefused(group=g, process=p, credentials=credentials, reason=reason):
             asking = state.asking.get((g, p))
-            # A late refusal of an earlier attempt with other credentials must not end the present one.
+            # A late refusal of an earlier attempt with other credentials must not end the present one. The refusal has
+            # the credentials as a hash, which `sealed` computes.
             if asking is not None and sealed(asking.joining.credentials, g) == credentials:
                 del state.asking[g, p]
                 return state.refuse(p, asking.joining.name, reason)
@@ -127,56 +109,80 @@ def notice(
 
 
 def report_view(
-    state: GroupsState, group: Group, old: View, left: frozenset[tuple[Address, Address]]
+    state: GroupsState, group: Group, old: View, leaves: frozenset[tuple[Address, Address]]
 ) -> list[GroupsEffect]:
-    """Report a group's next view to the local processes and to the group's monitors."""
+    """Report a group's next view to the rest of the site, and then to the local processes.
+
+    ``leaves`` has a pair (group, process) for each member that has asked to leave. Other missing members have failed.
+    """
     g, view = group.address, group.view
-    # Here `gone` are only those who have left on purpose. Monitors report the other missing members as failed.
-    gone = frozenset(p for p in old.members if p not in view.members and (g, p) in left)
-    new = [p for p in view.members if p in state.running and p not in old.members]
-    # This comes before the view, so that the view itself is held back until the welcome.
-    effects: list[GroupsEffect] = [
-        AwaitWelcome(process=p, group=g) for p in new if (g, p) in state.newcomers.unwelcomed
-    ]
-    effects.append(GroupViewInstalled(group=g, view=view, previous=old, left=gone, with_state=group.sharing))
-    for p in view.members:
-        if p not in old.members:
-            effects += _has_joined(state, group, p)
+    joiners = [p for p in view.members if p not in old.members]
+    leavers = frozenset(p for p in old.members if (g, p) in leaves)
+    effects: list[GroupsEffect] = []
+    for p in joiners:
+        # This comes before the view, so that the view itself is held back until the welcome.
+        if p in state.running and (g, p) in state.newcomers.unwelcomed:
+            effects.append(AwaitWelcome(process=p, group=g))
+    effects.append(GroupViewInstalled(group=g, view=view, previous=old, left=leavers, with_state=group.sharing))
+    for p in joiners:
+        effects += _complete_join(state, group, p)
     for p in sorted(state.running.keys() & {*view.members, *old.members}):
         if p in view.members:
             effects.append(ForProcess(process=p, effect=InstallView(view=view, group=g)))
         # A process that was never welcomed has never seen the group, so it is not told that it has left.
-        elif (g, p) not in state.newcomers.before:
+        elif (g, p) not in state.newcomers.previous:
             effects.append(ForProcess(process=p, effect=Leave(group=g)))
     return effects
 
 
-def _has_joined(state: GroupsState, group: Group, p: Address) -> list[GroupsEffect]:
-    """Complete the join of p, which is a new member of the group.
+def _update_newcomers(state: GroupsState, before: Directory, after: Directory) -> list[GroupsEffect]:
+    """Note who waits for a welcome now, and undo the joins of local processes that were removed without one."""
+    waited = state.newcomers.unwelcomed
+    in_other_groups = [(g, p) for g, p in waited if g not in before]
+    waiting = unwelcomed_in(before, waited, after).union(in_other_groups)
+    state.newcomers.update(waiting)
+    effects: list[GroupsEffect] = []
+    # A change welcomes nobody, so whoever no longer waits is out of its group again.
+    for g, p in sorted(waited - waiting):
+        if p in state.running:
+            effects += _undo_join(state, g, p)
+    return effects
 
-    A member may have added p while p had a join of its own in progress. If p had asked this group, the new view is the
-    answer: a success, or a refusal if p wanted the state and has not got it. If p had not asked this group yet, its
-    request is left alone, and gets its answer when it is carried out.
+
+def _complete_join(state: GroupsState, group: Group, p: Address) -> list[GroupsEffect]:
+    """End the call by which p has joined or created the group, if p is a local process and has made one.
+
+    A member may also add p without being asked. If p had asked this group at the same time, the new view is the answer.
+    If p had not asked this group yet, its request is left alone, and gets its answer when it is carried out.
     """
-    # Either p has asked this group, and stops asking now, or this is the first view, and p is the group's creator.
-    is_answered = state.asking.pop((group.address, p), None) is not None or group.view.id == 1
-    joining = state.joining.pop((p, group.name), None) if is_answered else None
+    had_asked = state.asking.pop((group.address, p), None) is not None
+    is_creator = group.view.id == 1
+    joining = state.joining.pop((p, group.name), None) if had_asked or is_creator else None
     # The process crashed after it had asked. Without this it would stay a member forever.
     if p.at == state.who and p not in state.running:
         state.announce(FailProcess(process=p))
     if joining is None:
         return []
+    # It has asked for the group's state, but a member has added it first, without the state.
     if joining.with_state and p not in group.sharing:
-        return state.refuse(p, group.name, IS_MEMBER)  # a member has added it meanwhile, without the state
-    # The request is kept, so that it can be tried again if the group fails before the welcome.
+        return state.refuse(p, group.name, IS_MEMBER)
+    # The request is kept, so that it can be tried again if the group ends before the welcome.
     if (group.address, p) in state.newcomers.unwelcomed:
         state.newcomers.joining[group.address, p] = joining
     state.end_call(p)
     return []
 
 
-def _name_taken(state: GroupsState, p: Address, name: str) -> list[GroupsEffect]:
-    """Another process has created a group of this name first: join that one, if the request allows it."""
+def _undo_join(state: GroupsState, g: Address, p: Address) -> list[GroupsEffect]:
+    """Drop the messages that p got only as a member of g, and queue its request to join again."""
+    lost, joining = state.newcomers.dismiss((g, p))
+    if joining is not None:
+        state.retry_join(joining)
+    return [NeverJoined(process=p, group=g, lost=lost)]
+
+
+def _refuse_or_join_instead(state: GroupsState, p: Address, name: str) -> list[GroupsEffect]:
+    """Another process has created a group of this name first. If p's call was "join or create", it now joins that."""
     joining = state.joining.get((p, name))
     if joining is None:
         return state.refuse(p, name, NAME_IN_USE)
@@ -184,23 +190,39 @@ def _name_taken(state: GroupsState, p: Address, name: str) -> list[GroupsEffect]
     return []
 
 
-def _never_joined(state: GroupsState, g: Address, p: Address) -> list[GroupsEffect]:
-    """Take back the join of a process that is out of its group again, without a welcome; it tries to join again."""
-    lost, joining = state.newcomers.dismiss((g, p))
-    if joining is not None:
-        state.retry_join(joining)
-    return [NeverJoined(process=p, group=g, lost=lost)]
+def _forget_answered_requests(state: GroupsState, changes: tuple[GroupChange, ...]) -> None:
+    """Forget the requests to join that these changes have answered, or whose group has ended."""
+    known, sites = state.directory, state.site_view.members
+    state.asked = {key: asked for key, asked in state.asked.items() if unanswered(asked, known, changes, sites)}
+    for (g, p), asking in sorted(state.asking.items()):
+        # The group has ended, so nobody will answer. The join begins again, and may create the group.
+        if g not in state.directory:
+            del state.asking[g, p]
+            state.retry_join(asking.joining)
+
+
+def _drop_needless_changes(state: GroupsState, applied: tuple[GroupChange, ...]) -> list[GroupChange]:
+    """Remove and return this site's unsent answers to joins that the applied changes have made needless."""
+    needless: list[GroupChange] = []
+    for change in state.changes:
+        if isinstance(change, AddMember | EnrolProcess | JoinRefused):
+            # Two sites may decide the same request, one after the other. Or the joiner or its group is gone by now.
+            may_still_join = may_join(change.group, change.process, state.directory, applied, state.site_view.members)
+            if change in applied or not may_still_join:
+                needless.append(change)
+    state.changes = [change for change in state.changes if change not in needless]
+    return needless
 
 
 def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupsEffect]:
-    """End the calls that waited for these changes. A call that enrolled a failed process is refused."""
+    """End the calls that waited for these changes. A call to add (enrol) a process that has failed is refused."""
     effects: list[GroupsEffect] = []
     for change in changes:
         match change:
             case EnrolProcess(group=g, process=q, by=p) if p in state.calling and q not in state.view_of(g).members:
                 effects += state.deny(p, g, HAS_FAILED)
             case FailProcess(process=p):
-                state.failed_here.discard(p)
+                state.failed_here.discard(p)  # all groups have excluded it now
             case EnrolProcess(by=p) | CreateGroup(process=p) | LeaveGroup(process=p) | Configure(process=p):
                 state.end_call(p)
             case _:
@@ -212,23 +234,3 @@ def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[Gro
         if set(view.members).isdisjoint(state.view_of(request.group).members):
             state.end_call(p)
     return effects
-
-
-def _drop_what_is_answered(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupChange]:
-    """Forget the requests that these changes have answered, and return this site's changes that are now pointless."""
-    known, sites = state.directory, state.site_view.members
-    state.asked = {key: asked for key, asked in state.asked.items() if unanswered(asked, known, changes, sites)}
-    # Two sites may decide the same request, one after the other. The second answer need not be sent.
-    pointless: list[GroupChange] = [
-        c
-        for c in state.changes
-        if isinstance(c, AddMember | EnrolProcess | JoinRefused)
-        and (c in changes or not may_join(c.group, c.process, known, changes, sites))
-    ]
-    state.changes = [c for c in state.changes if c not in pointless]
-    for (g, p), asking in sorted(state.asking.items()):
-        # The group has ended, so nobody will answer. The join begins again, and may create the group.
-        if g not in state.directory:
-            del state.asking[g, p]
-            state.retry_join(asking.joining)
-    return pointless

@@ -1,23 +1,24 @@
-"""The directory: which process groups exist, and how changes affect them.
+"""The directory: which process groups exist, and how a list of changes turns it into the next directory.
 
-Every site has a copy of the directory and applies the same changes at the same points, so all copies are equal. The
-functions here compute the effect of changes and keep no state; ``GroupsMachine`` decides when to apply them.
+Every site has a copy of the directory, and the copies must stay equal although changes are requested concurrently. So
+all sites get the same list of changes, and apply the pure functions of this module to it. These also settle conflicts.
+If two processes create a group of one name, the first in the list wins. If a process is added and fails, it stays out.
 
-Changes that are applied together count as one: each group that they affect gets one new view. A group that all members
-leave gets a last, empty view, so that the former members can be told.
+The changes of one list count as one step: each group that they affect gets one new view. For example, a group has view
+3 with p and q, and the changes are that q leaves and r is added. ``changed`` gives it view 4, with p and r. Had p left
+too, view 4 would be empty, and the group would end. r would not join, because somebody must go from each view into the
+next.
+
+``AddMember`` admits a process that has asked to join. ``EnrolProcess`` adds one at the request of a member, always
+without the group's state. ``Group.sharing`` are the members that have that state, or are to get it.
 
 The arguments have the same names throughout:
 
 - ``known`` is the directory before the changes, and ``sites`` are the sites of the installed view.
-- ``failing`` are the processes whose failure is among the changes.
-- ``unwelcomed`` are the new members that no older member has welcomed yet (``newcomers``). They cannot keep a group
-  alive.
-
-``AddMember`` admits a process that has asked to join. ``EnrolProcess`` adds one at the request of a member, always
-without the state. ``Group.sharing`` are the members that have the group's state, or are to get it.
-
-For example, a group has view 3 with p and q, and the changes are that q leaves and r is added. ``changed`` sorts the
-changes by group, ``_changed_group`` finds the joiner r, and ``next_view`` returns view 4, with p and r.
+- g is a group, p is a process, and ``p.at`` is its site. ``failing`` are the processes whose failure is among the
+  changes.
+- ``unwelcomed`` are the new members whose join no older member has confirmed yet (``newcomers``). They cannot keep a
+  group alive.
 
 Spec: Groups, its decisions.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
@@ -59,7 +60,11 @@ def gone(changes: Iterable[GroupChange], g: Address | None = None) -> frozenset[
 
     Spec: Groups!Gone.
     """
-    return frozenset([c.process for c in changes if type(c) is FailProcess or (type(c) is LeaveGroup and c.group == g)])
+    found = set()
+    for change in changes:
+        if type(change) is FailProcess or (type(change) is LeaveGroup and change.group == g):
+            found.add(change.process)
+    return frozenset(found)
 
 
 def may_come(p: Address, failing: Collection[Address], sites: Collection[Address]) -> bool:
@@ -108,33 +113,34 @@ def changed(
 ) -> dict[Address, Group]:
     """The directory after these changes, while these sites are up.  Spec: Groups!Changed."""
     failing = gone(changes)
-    created = (
-        _created(c)
-        for c in changes
-        if isinstance(c, CreateGroup)
-        and may_come(c.process, failing, sites)
-        and not name_already_taken(known, changes, c, sites)
-    )
-    concerned: dict[Address, list[GroupChange]] = {}
+    # The changes by the group that they are about. A failure names no group: it concerns each that the process is in.
+    by_group: dict[Address, list[GroupChange]] = {}
+    for g, group in known.items():
+        if not failing.isdisjoint(group.view.members):
+            by_group[g] = []
     for change in changes:
         if not isinstance(change, FailProcess) and change.group in known:
-            concerned.setdefault(change.group, []).append(change)
-    if failing:
-        # A failure names no group: it concerns every group that the process is in. Such a group gets an empty list of
-        # changes, unless it has a list already: the right side of `|` wins.
-        concerned = {g: [] for g, group in known.items() if not failing.isdisjoint(group.view.members)} | concerned
-    after = {g: _changed_group(known[g], own, failing, sites, of_group(unwelcomed, g)) for g, own in concerned.items()}
-    return {**known, **after, **{group.address: group for group in created}}
+            by_group.setdefault(change.group, []).append(change)
+    after = dict(known)
+    for g, its_changes in by_group.items():
+        after[g] = _changed_group(known[g], its_changes, failing, sites, of_group(unwelcomed, g))
+    for creation in [change for change in changes if isinstance(change, CreateGroup)]:
+        if may_come(creation.process, failing, sites) and not name_already_taken(known, changes, creation, sites):
+            after[creation.group] = _created(creation)
+    return after
 
 
 def without_failed_sites(
     known: Directory, sites: Collection[Address], unwelcomed: Collection[Newcomer] = ()
 ) -> dict[Address, Group]:
     """The directory after all sites but these have failed.  Spec: Groups!WithoutFailedSites."""
-    lost = {p for group in known.values() for p in group.view.members if p.at not in sites}
-    hit = {g: group for g, group in known.items() if not lost.isdisjoint(group.view.members)}
-    # Otherwise the processes of a failed site would stay members, since no site is left to announce their failure.
-    return {**known} | {g: _among(hit[g], next_view(hit[g].view, lost, (), of_group(unwelcomed, g))) for g in hit}
+    after = dict(known)
+    for g, group in known.items():
+        # No change reports these failures, since the site that would announce them is gone.
+        lost = {p for p in group.view.members if p.at not in sites}
+        if lost:
+            after[g] = _among(group, next_view(group.view, lost, (), of_group(unwelcomed, g)))
+    return after
 
 
 def may_join(

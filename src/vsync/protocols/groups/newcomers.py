@@ -1,14 +1,18 @@
-"""Newcomers: the members of groups that still wait for a welcome.
+"""Newcomers: the new members of groups that still wait for an older member to confirm their join.
 
-When a process joins a group, an older member installs the view with it first. The site of that member then welcomes the
-newcomer, in a multicast to all sites. Only then is the newcomer told of its group: of that view, and of all that has
-come since. If it were told at once, all older members could crash before they install the view, and nobody would go
-from one view of the group to the next. If only members are left whom nobody has welcomed, the group has failed.
+A group has continuity only if some member goes from each view into the next. Suppose that q joins a group whose only
+member is p, and p crashes before it is told of the view with both. If q were told of that view, it would continue a
+group although nobody had entered that view from the one before.
 
-Normally the site of the oldest member sends the welcome. But this member may have to wait for the state of another
-group before it is told of the view. Then its site leaves the welcome to the others (``WelcomeLeft``), and the next
-oldest site takes its turn. If all have to wait, the first whose wait ends welcomes the newcomer. A site also welcomes
-out of turn if one of its members is about to leave, because a member leaves only when its newcomers are welcomed.
+So a new member is at first a *newcomer*, whose events are held back. When an older member has been told of the view,
+its site *welcomes* the newcomer, in a multicast to all sites. Only then does the newcomer get that view, and all that
+has come since. If only newcomers are left, the group has ended. Their joins are undone, and they try again.
+
+Normally it is the *turn* of the oldest member's site to send the welcome. But that member may not have been told of the
+view yet, because it waits for the state of another group. Then its site *passes* the turn on to the next oldest one
+(``WelcomeLeft``). If all have passed, the first whose wait ends welcomes the newcomer.
+
+In this module, g is a group, p and q are processes, and ``p.at`` is the site of p.
 
 Spec: Groups (``unwelcomed``).
 Paper: Birman and Joseph 1987, section 3.2.
@@ -42,19 +46,16 @@ def of_group(newcomers: Collection[Newcomer], g: Address) -> frozenset[Address]:
 def unwelcomed_in(
     known: Mapping[Address, Group], newcomers: Collection[Newcomer], after: Mapping[Address, Group]
 ) -> frozenset[Newcomer]:
-    """Who waits for a welcome when the directory has changed: new members, and those who waited and are still there.
+    """Return who waits for a welcome when the directory ``known`` has become ``after``.  Spec: Groups!UnwelcomedIn.
 
-    Spec: Groups!UnwelcomedIn.
+    These are the new members, and those of the present ``newcomers`` that are still members.
     """
-    joined = (
-        (g, p)
-        for g, group in after.items()
-        # The creator of a new group has nobody to welcome it, and does not wait.
-        if g in known and group.view is not known[g].view
-        for p in group.view.members
-        if p not in known[g].view.members
-    )
-    return frozenset(joined) | {(g, p) for g, p in newcomers if g in after and p in after[g].view.members}
+    waiting = {(g, p) for g, p in newcomers if g in after and p in after[g].view.members}
+    for g, group in after.items():
+        # The creator of a new group has nobody to welcome it, and does not wait. The second test only saves work.
+        if g in known and group.view is not known[g].view:
+            waiting.update((g, p) for p in group.view.members if p not in known[g].view.members)
+    return frozenset(waiting)
 
 
 class Newcomers:
@@ -62,11 +63,12 @@ class Newcomers:
 
     def __init__(self) -> None:
         self.unwelcomed: frozenset[Newcomer] = frozenset()  # the members whom nobody has welcomed, each with its group
-        self.before: frozenset[Newcomer] = frozenset()  # the same before the last change of the directory
-        self.left: dict[Address, set[Address]] = {}  # by group: the sites that leave the welcome to others
+        self.previous: frozenset[Newcomer] = frozenset()  # the same before the last change of the directory
+        self.passed: dict[Address, set[Address]] = {}  # by group: the sites that have passed their turn on
         # The requests by which local newcomers have joined, to try again if their group fails.
         self.joining: dict[Newcomer, Joining] = {}
-        # For each message to a local newcomer: the addresses through which it reached that process.
+        # By local newcomer and message: the destinations of the message through which it got there. If a join is
+        # undone, the process must lose just the messages that it got only through that group.
         self.reached: dict[tuple[Address, MessageId], set[Address]] = {}
 
     def waits_in(self, group: Address) -> bool:
@@ -75,8 +77,8 @@ class Newcomers:
 
     def update(self, unwelcomed: frozenset[Newcomer]) -> None:
         """Note who waits when the directory has changed. Then it is the turn of the oldest sites again."""
-        self.before, self.unwelcomed = self.unwelcomed, unwelcomed
-        self.left.clear()
+        self.previous, self.unwelcomed = self.unwelcomed, unwelcomed
+        self.passed.clear()
 
     def welcomed(self, newcomers: Iterable[Newcomer]) -> list[Newcomer]:
         """Mark these newcomers as welcomed, and return those that were still waiting."""
@@ -91,26 +93,29 @@ class Newcomers:
         self, directory: Mapping[Address, Group], running: Collection[Address], as_told: AsTold
     ) -> tuple[Newcomer, ...]:
         """The newcomers whom these running members can welcome.  Spec: Groups!MayWelcome."""
-        return tuple(
-            (g, p)
-            for g, p in sorted(self.unwelcomed)
-            if any(
-                # The welcomer must have been told of a view with the newcomer: that is the member that goes from one
-                # view to the next. It may itself be waiting in a later group. If that barred it, two processes could
-                # wait for each other.
-                q in running and (g, q) not in self.unwelcomed and p in as_told(directory[g], q).view.members
-                for q in directory[g].view.members
-            )
-        )
+        found = []
+        for g, p in sorted(self.unwelcomed):
+            # A welcomer may itself be a newcomer in a group that it joined later. If that barred it, two processes
+            # could wait for each other. So only this group counts.
+            local = [q for q in directory[g].view.members if q in running]
+            older = [q for q in local if (g, q) not in self.unwelcomed]
+            # It must have been told of a view with the newcomer: that makes it the member that goes into that view.
+            if any(p in as_told(directory[g], q).view.members for q in older):
+                found.append((g, p))
+        return tuple(found)
 
     def turn(self, site: Address, group: Group) -> bool:
         """Whether it is this site's turn to welcome the newcomers of a group.
 
         The turn is with the site of the oldest welcomed member that has not passed it on, and with all that have.
         """
-        left = self.left.get(group.address, set())
-        older = (p.at for p in group.view.members if (group.address, p) not in self.unwelcomed)
-        return site in left or site == next((each for each in older if each not in left), None)
+        passed = self.passed.get(group.address, set())
+        if site in passed:
+            return True
+        for p in group.view.members:  # oldest first
+            if (group.address, p) not in self.unwelcomed and p.at not in passed:
+                return p.at == site
+        return False
 
     def delivered(self, process: Address, message: ProcessMessage, groups: Iterable[Address]) -> None:
         """Note through which addresses a local newcomer gets a message: these groups, and its own if it is named."""

@@ -1,7 +1,14 @@
 """The requests of a site's processes that have not begun yet.
 
-Each process has its own queue, since its calls are carried out in order. Among processes, the oldest request is first.
-This queue hands out multicasts one at a time; sites use one that batches them (``vsync.site.batching``).
+A site cannot always begin a call at once, for example during a view change. The calls of one process must still be
+carried out in order, but a process that has to wait must not hold up the others. So each process has its own queue, and
+the site chooses among their first entries, the oldest first.
+
+For example, p joins a group and then multicasts, and after that q multicasts. While p's join is in progress, ``firsts``
+returns both multicasts. The caller skips that of p, and ``take`` removes that of q.
+
+This queue hands out multicasts one at a time. Sites use a subclass that batches them (``vsync.site.batching``), for
+which ``is_held`` and ``take_batch`` are the hooks.
 
 Spec: Groups, the actions of processes.
 """

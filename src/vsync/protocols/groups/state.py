@@ -1,20 +1,22 @@
 """The variables of Groups at one site, and the decisions that read them.
 
-The variables fall into four sets:
+A site hosts many processes, which form groups with processes of other sites. It has to know the members of each group,
+to address multicasts and to deliver them. So every site has a copy of the ``directory`` of all groups. A *change*, such
+as a join or a leave, goes to all sites in a GBCAST. They all apply it at the end of the same *epoch*, which is the part
+of a view between two GBCASTs, and so the copies stay equal.
 
-- What the sites agree on is in ``site_view`` and ``directory``. ``informed``, ``uninformed`` and ``beginning`` track
-  who has the directory, and ``newcomers`` tracks which new members still wait for an older member's welcome.
-- A call of a ``running`` process waits in ``requests``, and is in ``calling`` from its beginning to its end. A
-  multicast or a flush never enters ``calling``. A call to kill a group is also in ``killing``, and its local victims
-  are in ``killed``.
-- A change waits in ``changes`` for this site's next GBCAST. After its delivery, it waits in ``agreed`` for the epoch to
-  end.
-- A join is in ``joining`` and ``asking`` at the joiner's site, and in ``asked`` at the sites of the members. The module
-  ``changes`` follows one join through these tables.
+Most other variables hold a call of a process on its way. For example, p leaves a group::
 
-For example, p leaves a group. Its call moves from ``requests`` to ``calling``, and a ``LeaveGroup`` enters ``changes``.
-The GBCAST brings it into ``agreed`` at every site. When the epoch ends, ``enter`` stores the group without p, and
-``end_call`` lets p's next call begin.
+    requests    the call waits for its turn
+    calling     it has begun, and holds the later calls of p back
+    changes     its change, a LeaveGroup, waits for this site's next GBCAST
+    agreed      at every site: the change was delivered, and waits for the end of the epoch
+    directory   at every site: the group has a view without p; at p's site, the call ends
+
+A join has one more step before its change: the joiner's site is ``asking`` the sites of the group, which keep the
+request in ``asked`` until the site of the oldest member has decided it.
+
+In the arguments, p is a process, g is a group, and ``p.at`` is the site of p.
 
 Spec: Groups, its variables and decisions.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
@@ -28,11 +30,7 @@ from typing import Any
 from attrs import frozen
 
 from vsync.actions import as_json
-from vsync.effects import (
-    ForProcess,
-    GroupsEffect,
-    Refuse,
-)
+from vsync.effects import ForProcess, GroupsEffect, Refuse
 from vsync.messages import (
     AddMember,
     Configure,
@@ -47,18 +45,10 @@ from vsync.messages import (
     KillGroup,
     Welcome,
 )
-from vsync.protocols.groups.directory import (
-    NO_VIEW,
-    Directory,
-    decides,
-)
+from vsync.protocols.groups.directory import NO_VIEW, Directory, decides
 from vsync.protocols.groups.newcomers import Newcomers
 from vsync.protocols.groups.request_queue import RequestQueue
-from vsync.requests import (
-    Joining,
-    Request,
-    sealed,
-)
+from vsync.requests import Joining, Request, sealed
 from vsync.types import Address, Group, Kind, View
 
 #: Why a request is refused.
@@ -91,33 +81,42 @@ class GroupsState:
     def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
         self.who = who  # the address of this site
         self.recording = recording  # whether each action adds a record of itself to its effects
+
+        # The directory.
         self.site_view = NO_VIEW  # the installed view of the sites
         self.directory: dict[Address, Group] = {}  # all groups, by address; only `enter` changes it
         self.revision = 0  # how often `enter` has been called, so that caches can tell when they are stale
-        self.running: dict[Address, int] = {}  # the local processes, with how many multicasts each has made
-        self.before: Directory = {}  # the groups that the last changes were about, as they were before
+        self.previous_groups: Directory = {}  # the groups that the last changes were about, as they were before
         self.informed = False  # whether this site has the directory; a new site does not
+        self.uninformed: set[Address] = set()  # the sites that lack the directory, as far as this one knows
         # The number of the last site view in which no site had the directory, so that the oldest one began with an
         # empty directory; 0 if that has never happened.
         self.beginning = 0
-        self.uninformed: set[Address] = set()  # the sites that lack the directory, as far as this one knows
-        # The requests to join that this site may have to decide, by group and process.
-        self.asked: dict[tuple[Address, Address], JoinAsked] = {}
-        self.failed_here: set[Address] = set()  # local processes that have failed, until all groups have excluded them
+
+        # The local processes and their calls.
+        self.running: dict[Address, int] = {}  # the local processes, with how many multicasts each has made
         self.requests = RequestQueue() if requests is None else requests  # the calls that have not begun
-        self.calling: dict[Address, Request] = {}  # by process: its call that has begun and not ended
-        self.killing: dict[Address, View] = {}  # by process: the view of the group that it kills
+        # By process: its call that has begun and not ended. A multicast or a flush is never in here.
+        self.calling: dict[Address, Request] = {}
+        self.created = 0  # how many groups local processes have created
+        self.killing: dict[Address, View] = {}  # by process: the view of the group that it has asked to kill
         self.killed: set[Address] = set()  # the local processes that have still to be told that they are killed
-        self.changes: list[GroupChange] = []  # changes that wait to be multicast
+        self.failed_here: set[Address] = set()  # local processes that have failed, until all groups have excluded them
+
+        # Changes on their way.
+        self.changes: list[GroupChange] = []  # the changes that wait for this site's next GBCAST
         # How many of `requests` were queued before the first of `changes`. So many may begin before the GBCAST does.
         self.ahead = 0
         self.agreed: list[GroupChange] = []  # the changes that were delivered, to apply when the epoch is over
+
+        # Joins.
         # The joins of local processes that have begun, by process and the group's name.
         self.joining: dict[tuple[Address, str], Joining] = {}
         # Those of them that have asked a group's sites, by group and process.
         self.asking: dict[tuple[Address, Address], Asking] = {}
-        self.created = 0  # how many groups local processes have created
-        self.newcomers = Newcomers()  # the members whom nobody has welcomed, as far as this site knows
+        # The requests to join that this site may have to decide, by group and process.
+        self.asked: dict[tuple[Address, Address], JoinAsked] = {}
+        self.newcomers = Newcomers()  # the new members whose join no older member has confirmed ("welcomed") yet
 
     # -- Lookups ----------------------------------------------------------------------------------
 
@@ -184,7 +183,7 @@ class GroupsState:
                 return member in self.directory[g].view.members
             case KillGroup(group=g, process=p, credentials=credentials) if g in self.directory:
                 return self.may_kill(p, g, credentials)
-            case DirectoryShown():
+            case DirectoryShown():  # the directory for new sites
                 return site == self.site_view.members[0]
             case Welcome(newcomers=newcomers):
                 # The sender must have a member in each of these groups, and a newcomer cannot welcome itself.
@@ -236,9 +235,9 @@ class GroupsState:
         """Forget a local process; announce its failure if it is in a group, or may be added to one."""
         del self.running[p]
         self.newcomers.forget(p)
-        # `drop_calls` comes first because it must always run. A process that is in no group needs no GBCAST, unless an
-        # answer to its request to join may be in flight.
-        if self.drop_calls(p) or self.groups_of(p):
+        was_joining = self.drop_calls(p)
+        # A process that is in no group needs no GBCAST, unless an answer to its request to join may be in flight.
+        if was_joining or self.groups_of(p):
             self.announce(FailProcess(process=p))
 
     def drop_calls(self, p: Address) -> bool:

@@ -1,9 +1,14 @@
 """All links of a site, and the incarnations of its peers.
 
-Both ends of a link count from 1, without a handshake. This is safe because a restarted site has a new incarnation
-number, and every datagram names the incarnations of both ends: a datagram from or for another incarnation is dropped.
-When a site hears from a newer incarnation of a peer, it ignores the older ones from then on. It also ignores an
-incarnation that it is told to forget.
+A *link* is a reliable FIFO channel to one other site (``machine``). Its two ends number their fragments from 1, without
+a handshake. That alone would be unsafe. Suppose that B delivers A's fragment 1, and crashes before it acknowledges. B
+restarts and expects fragment 1, A retransmits it, and B would deliver it a second time.
+
+So a node has a new *incarnation* number after each restart, and a link joins two incarnations. Every datagram names
+both, and one that is from or for another incarnation is dropped. When a site hears from a newer incarnation of a peer,
+it closes the old link, opens a new one (``meet``), and ignores the older incarnations from then on.
+
+In an address, the field ``site`` is the number of the node, which all its incarnations share.
 
 Spec: Link (``linked``, ``oldest``).
 """
@@ -106,7 +111,7 @@ class Links:
             self.heard = self.overheard = q
             return link.packet_received(packet, now_ms)
         is_fresh = fresh(self._oldest(q), packet)
-        # The sender runs, but has not heard of this site's restart. The site may then have to dismiss it.
+        # The sender runs, but has not heard of this site's restart. It may have to be told that it is out of the view.
         if is_fresh and packet.to.site == self.who.site:
             self.overheard = q
         # Each pair of incarnations counts from 1. A stray packet of another pair could be delivered a second time, or

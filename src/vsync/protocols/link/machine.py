@@ -1,24 +1,23 @@
 """One end of a link: the sliding window of its sender, and the reassembly buffer of its receiver.
 
-The sender splits a message into numbered fragments, keeps each fragment until it is acknowledged, and retransmits it
-when its timeout expires. After three duplicate acknowledgements, it retransmits the oldest fragment without waiting for
-the timeout. The receiver delivers every message exactly once, in order.
+Datagrams may be lost, duplicated or reordered, but the protocols need each message exactly once, and in order. A link
+provides that much as TCP does. The sender splits a message into numbered *fragments*, and keeps each until it is
+acknowledged. The receiver puts them in order, and acknowledges up to the first gap.
 
-At most ``window`` fragments are in flight, so the receiver buffers at most that many out of order. Both ends must use
-the same window. It does not adapt: the only congestion control is that timeouts back off. For backpressure, the link is
-full, and accepts no message, while ``queue_max`` fragments are unacknowledged.
+For example, A sends B a message of two fragments over a new link. They enter A's ``queue``, and ``sent`` becomes 2. If
+fragment 2 arrives first, B keeps it in ``early``. When fragment 1 arrives, B has ``taken`` both, and delivers the
+message. B's next datagram says so, and A sets ``acknowledged`` to 2 and empties its queue.
 
-A wide link, which is meant for stream transports, has larger fragments. A heavy fragment waits while ``HEAVY_WINDOW``
-fragments are in flight.
+- **Loss.** The oldest unacknowledged fragment is retransmitted after a timeout (``round_trip``), or at once after three
+  duplicate acknowledgements.
+- **Window.** At most ``window`` fragments are in flight, so the receiver buffers no more. Both ends must use the same
+  window. It does not adapt: the only congestion control is that timeouts back off.
+- **Backpressure.** The link is *full*, and accepts no message, while ``queue_max`` fragments are unacknowledged.
+- **Streams.** Over a TCP connection, nothing is lost while it lasts, and a retransmission would only delay what is
+  behind it. So once the peer has answered, a ``stream`` link retransmits only when it is ``reconnected``. Such a link
+  is normally also ``wide``: it has larger fragments.
 
-Over a *stream*, such as a TCP connection, nothing is lost while the connection lasts, and a retransmission would only
-delay what is behind it. So once the peer has answered, fragments are sent again only when the caller reports a new
-connection.
-
-For example, A sends B a message of two fragments over a new link. ``accept`` appends them to A's ``queue``, and
-``transmit`` raises ``sent`` to 2. If fragment 2 arrives first, B keeps it in ``early``. When fragment 1 arrives,
-``assemble`` takes both, which raises ``taken`` to 2, and delivers the message. B's next datagram reports ``taken``, so
-``receive`` at A raises ``acknowledged`` to 2 and empties the queue.
+The argument q of the actions is always the peer. It is there for the trace.
 
 Spec: Link (``sender``, ``receiver``).
 """
@@ -61,7 +60,7 @@ HEAVY_WINDOW = 8
 # The two kinds of timer.
 RETRANSMIT = "retransmit"
 ACKNOWLEDGE = "acknowledge"
-_NEVER = ("", 1 << 63)  # in place of a timer that is not set
+_NEVER = ("", 1 << 63)  # (name, when it fires), in place of a timer that is not set
 
 
 def fragments(payload: bytes, size: int = FRAGMENT_BYTES_MAX) -> tuple[Fragment, ...]:
@@ -128,16 +127,19 @@ class LinkMachine:
         self.fragment_bytes = WIDE_BYTES_MAX if wide else FRAGMENT_BYTES_MAX  # the size of a full fragment
         # After how many fragments it acknowledges without waiting.
         self.acknowledge_every = min(WIDE_ACKNOWLEDGE_EVERY, window // 2) if wide else ACKNOWLEDGE_EVERY
+
         # The sender.
         # The unacknowledged fragments, sent or not; the first has the number acknowledged + 1.
         self.queue: deque[Fragment] = deque()
         self.acknowledged = 0  # the peer has all fragments up to this number
         self.sent = 0  # the number of the last fragment that was sent
+
         # The receiver.
         self.taken = 0  # all fragments up to this number have arrived, and were taken in order
         self.early: dict[int, Fragment] = {}  # the fragments that have arrived but are not taken yet, by number
         self.partial: list[bytes | memoryview] = []  # the parts of the message that is being assembled
         self.owing = False  # whether a fragment has come since the last acknowledgement
+
         # Timeouts, which the specification leaves open.
         self.now_ms = 0  # the time of the latest input
         self.spoke_ms = 0  # when it last sent a new fragment, or acknowledged one
@@ -151,8 +153,9 @@ class LinkMachine:
         self.told = 0  # the number last acknowledged to the peer
         self.repeats = 0  # how many duplicate acknowledgements have come in a row
         self.recover = 0  # the last fragment sent when a loss was noticed; earlier ones may be lost too
-        # The last fragment that may have been lost, once the peer has answered. Over datagrams, any may be.
-        self.doubtful = 0 if stream else NUMBER_MAX  # the last fragment that may be lost, once the peer has answered
+        # The last fragment that may be lost. Over datagrams, any may be. Over a stream, it is those that were sent
+        # before the peer first answered.
+        self.doubtful = 0 if stream else NUMBER_MAX
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -265,6 +268,7 @@ class LinkMachine:
 
     def check(self, packet: LinkPacket) -> None:
         """Raise ``RemoteProtocolError`` for a packet that no correct peer sends."""
+        # Such an acknowledgement would remove fragments from the queue that were never sent.
         if packet.acknowledgement > self.sent:
             raise RemoteProtocolError(
                 f"{self.peer} acknowledges up to {packet.acknowledgement}; only {self.sent} were sent"

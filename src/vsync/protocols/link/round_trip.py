@@ -1,11 +1,17 @@
 """The retransmission timeout of a link.
 
-The timeout follows the round-trip time by Jacobson's estimator: the mean plus four mean deviations. By Karn's rule, no
-round trip is measured for a fragment that was retransmitted. Each expired timeout doubles the next one. Unlike Karn and
-Partridge, section 4, which keeps the doubled timeout until a round trip is measured, each acknowledgement of new
-fragments halves it again, because a measurement can take long on a network that loses every fifth datagram.
+If a link retransmits too early, it floods a network that is merely slow. If it waits too long, each lost datagram
+stalls it. So the timeout follows the measured round trips, as in TCP: it is their mean plus four mean deviations
+(Jacobson's estimator). For example, a first round trip of 200 ms gives a mean of 200, a deviation of 100, and a timeout
+of 600 ms.
+
+Each expired timeout doubles the next one. By Karn's rule, no round trip is measured for a fragment that was
+retransmitted, since the acknowledgement could be for either copy. Karn and Partridge, section 4, keep the doubled
+timeout until a round trip is measured. Here each acknowledgement of new fragments halves it again, because a
+measurement can take long on a network that loses every fifth datagram.
 
 The specification leaves timeouts open: there, a fragment can be retransmitted at any time.
+
 Paper: Jacobson, Congestion Avoidance and Control, 1988; Karn and Partridge, Improving Round-Trip Time Estimates, 1987.
 """
 

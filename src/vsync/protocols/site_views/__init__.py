@@ -17,8 +17,10 @@ The modules, each of which builds on those above it:
 - ``history``: the views that a site keeps, and which of them it attaches to its messages.
 - ``agreement``: ballots, proposals, votes, commits, and the takeover by a new coordinator. Begin here, beside the
   specification.
-- ``machine``: the inputs of a site, their validation, and the choice of the next action. It repeats a request to join,
-  tells excluded sites that they are out, and postpones a vote while a lease forbids it.
+- ``message_checks``: which messages are invalid, and which are out of date.
+- ``restrictions``: when a proposal or a vote has to wait, for example until a lease has expired.
+- ``machine``: the inputs of a site, and the choice of the next action. It also repeats a request to join, and tells
+  excluded sites that they are out.
 - ``witness``: which votes must be stored, and how those of a crashed site vote in its place.
 
 This package only decides views. Suspicions come from ``vsync.protocols.failure_detector``, and

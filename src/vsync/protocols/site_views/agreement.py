@@ -1,26 +1,29 @@
 """The agreement on the next view: one instance of Paxos per view, among the sites of the current one.
 
-1. The coordinator proposes the current view with the wanted changes applied, and the other sites accept it.
-2. When a majority of the current view has accepted, the coordinator commits, and the sites install the view.
+All sites must install the same sequence of views, even if they disagree on who has failed. Suppose that a partition
+separates A from B and C, and each side suspects the other. If each installed a view of its own, there would be two
+systems. So a majority of the current view decides the next one:
 
-The oldest site owns the first ballot, which every site promises when it installs a view. Any other coordinator begins
-with one more phase:
+1. The *coordinator*, the oldest site that is not suspected, proposes the current view with the ``wanted`` changes.
+2. When a majority has accepted, the coordinator commits, and the sites install the view.
 
-0. It asks the sites what they have accepted, under a higher ballot. If a proposal may have been committed, it has to
-   propose that one again. Otherwise it is free to propose what it wants.
+For example, A, B and C are in a view, and A suspects C. A proposes a view of A and B, and B accepts it. With A's own
+vote that is ``enough``, so A commits.
 
-A coordinator whose own proposal excludes a site that it trusts again starts over under its next ballot. A proposal that
-was made during a network outage therefore excludes no site that is reachable again.
+A coordinator may crash after it has committed, but before anybody has heard of that. So attempts are numbered by
+*ballots*, each of which has one ``owner``. The oldest site owns the first. Any other coordinator begins with one more
+phase, the *prepare* phase of Paxos:
+
+0. It *interrogates* the sites under a higher ballot: what have they accepted? If it has ``found`` a proposal that may
+   have been committed, it is ``bound`` to propose that again. Otherwise its proposal is ``free``.
+
+There are two additions to Paxos. A coordinator starts over if its own free proposal excludes a site that it trusts
+again, so that a proposal from a network outage excludes no site that is reachable again. And crashed sites can count
+towards the majority: a *witness* votes from their stored votes (``witness``), or an operator *evicts* them.
 
 From ``ViewHistory`` come ``known``, the views that the site keeps, and ``current``, the last of them. ``_to`` and
-``_to_others`` send a message together with the views that its receiver may lack. A *ballot* numbers one attempt to
-decide the next view, and belongs to one site, its ``owner``. A proposal is *free* if its coordinator did not have to
-repeat an earlier one. The *voters* are the sites that count towards a majority.
-
-For example, A, B and C are in a view, and A suspects C. ``_suspect`` adds C's failure to ``wanted``. A owns the first
-ballot, so ``_propose`` stores a view without C in ``accepted``, and starts ``replies`` with A. B stores the proposal in
-its own ``accepted`` (``_acknowledge``), and its answer adds it to A's ``replies``. That is ``enough`` for ``_commit``,
-and ``_install`` resets the votes. Only phase 0 uses ``found``.
+``_to_others`` send a message together with the views that its receiver may lack. The *voters* are the sites that count
+towards a majority.
 
 Spec: SiteViews.
 Paper: Birman and Joseph 1987, sections 2.1, 2.4, 3.2; Ricciardi and Birman 1991.
@@ -135,7 +138,8 @@ class Agreement(ViewHistory):
         # A proposal that was not free may have been committed, so it must be completed as it is.
         if self.accepted is None or not self.accepted.free:
             return False
-        return not {*self.accepted.view.sites, *self.suspects}.issuperset(self.current.sites)
+        excluded = set(self.current.sites).difference(self.accepted.view.sites)
+        return not excluded.issubset(self.suspects)
 
     def outdated(self) -> bool:
         """Whether this site's proposal excludes a witness, but keeps a suspect.  Spec: SiteViews!Outdated."""
@@ -143,7 +147,8 @@ class Agreement(ViewHistory):
             return False
         kept = set(self.accepted.view.sites)
         # The proposed view might have no running majority, whereas the current one has the vote of the witness.
-        return not kept.issuperset(self.witnesses.intersection(self.current.sites)) and bool(kept & set(self.suspects))
+        excludes_witness = not kept.issuperset(self.witnesses.intersection(self.current.sites))
+        return excludes_witness and not kept.isdisjoint(self.suspects)
 
     def to_propose(self) -> SiteView | None:
         """The view that the site may propose now, if any.  Spec: SiteViews!Propose, Proposals."""

@@ -1,16 +1,22 @@
-"""The operators of SiteViews that depend on no variable: changes, ballots, and the view that follows from changes.
+"""Changes of a site view, and the view that follows from them: the operators of SiteViews that need no state.
+
+The sites agree on a sequence of views (``agreement``). A site that wants something else than the current view says so
+with a ``Change``, and the *coordinator*, the oldest site that is not suspected, proposes the ``successor`` for the
+changes that it knows of. For example, view 4 has the sites A, B and C. The successor for ``fail(B)`` and ``join(D)`` is
+view 5, with A, C and D.
+
+A *site* is one incarnation of a node. In its address, the field ``site`` is the number of the node, and ``incarnation``
+grows with each restart. If a restarted node asks to join, its old site is certainly gone, and the same view removes it.
 
 A ``SiteView`` lists three things, and each has its own kinds of change:
 
-- ``sites`` are the running sites, oldest first (``join``, ``fail``). In the address of a site, the field ``site`` is
-  the number of its host, and ``incarnation`` grows when that host's node restarts.
+- ``sites`` are the running sites, oldest first (``join``, ``fail``).
 - ``nodes`` is the configured list of nodes, which says who votes (``relist``).
 - ``members`` are the processes of one built-in group, and ``group`` is the number of that group's view (``start``,
-  ``stop``). This is the simple case, for protocols that know a single group. A ``Site`` starts no process in it, and
-  keeps its named groups in ``vsync.protocols.groups``.
+  ``stop``). This is for protocols that know a single group. A ``Site`` leaves it empty, and keeps its named groups in
+  ``vsync.protocols.groups``.
 
-For example, view 4 has the sites A, B and C. The ``successor`` for ``fail(B)`` and ``join(D)`` is view 5, with A, C and
-D.
+A *ballot* numbers one attempt to decide the next view, as in Paxos.
 """
 
 from __future__ import annotations
@@ -78,8 +84,8 @@ def earlier(one: Address, other: Address) -> bool:
 def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address, ...]:
     """The given sites that are suspected, or that a joining later incarnation replaces.  Spec: SiteViews!Gone."""
     failed = set(whom(changes, "fail"))
-    # A new incarnation that asks to join proves that the earlier ones of its host have ended. `latest` has the newest
-    # joiner of each host. A site whose host has no joiner is compared with itself, and so is not earlier.
+    # A new incarnation that asks to join proves that the earlier ones of its node have ended. `latest` has the newest
+    # joiner of each node. A site whose node has no joiner is compared with itself, and so is not earlier.
     latest = {new.site: new for new in sorted(whom(changes, "join"))}
     return tuple([site for site in sites if site in failed or earlier(site, latest.get(site.site, site))])
 
@@ -99,7 +105,7 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
     """
     failed, stopped = gone(view.sites, changes), whom(changes, "stop")
     joining = whom(changes, "join")
-    removed = {*failed, *gone(joining, changes)}  # of two joining incarnations of one host, only the later one joins
+    removed = {*failed, *gone(joining, changes)}  # of two joining incarnations of one node, only the later one joins
     stay = tuple(x for x in view.members if x not in stopped and x.at not in failed)
     # `failing` says that the built-in group loses all its members. Nobody starts in such a view, since the new
     # processes would seem to continue a group with which they have no member in common.
@@ -107,13 +113,16 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
     started = () if failing else tuple(x for x in whom(changes, "start") if x.at not in failed)
     changed = bool(started) or stay != view.members
     sites = tuple(s for s in (*view.sites, *joining) if s not in removed)
+    # The first requested list of nodes is taken, unless its last voter fails in this same view. A view without voters
+    # could never have a successor.
+    requested = [change.nodes for change in changes if change.nodes]
+    nodes = next((listed for listed in requested if listed.voters_among(sites)), view.nodes)
     return SiteView(
         id=view.id + 1,
         sites=sites,
         group=view.group + 1 if changed else view.group,
         members=stay + started,
-        # The first requested list is taken, unless its last voter fails in this same view.
-        nodes=next((c.nodes for c in changes if c.nodes and c.nodes.voters_among(sites)), view.nodes),
+        nodes=nodes,
     )
 
 

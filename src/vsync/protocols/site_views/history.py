@@ -1,22 +1,19 @@
 """The views that a site keeps, and which of them it attaches to its messages.
 
-Every message includes the views that its receiver may lack, so a site that stays a member misses no view. A site that
-is not in the last view of a message has been excluded, and needs no other views.
+Every site must install every view, in order. But the coordinator that announces a view may crash before all have heard
+of it. Suppose that B has missed view 5 in this way, and A now proposes view 6. B cannot vote on the successor of a view
+that it does not know. So every message about views includes the views that its receiver may lack: if A knows that B has
+view 4 (``shown_by``), its proposal includes views 4 and 5.
 
-In the specification, a packet includes all views since the first. Here a message includes the views from the last one
-that its receiver is known to have. A joiner gets all views that are kept, because it may have to forward them.
+In the specification, a message has all views since the first. Here a site forgets a view when no remaining site can
+lack it, so it normally keeps two, in ``known``.
 
-A site forgets a view when no remaining site can lack it, so it normally keeps two views, and more only while another
-site lags behind. Of the sites in forgotten views it remembers one number per host, the latest incarnation, which is
-enough to reject earlier incarnations.
+The views also tell whether a requested change, such as a join, is still *open*, or comes too late. A delayed request to
+join must not bring back a site that has joined and failed since. To recognize such a request after those views are
+forgotten, a site remembers the latest incarnation of each node in them (``is_forgotten``).
 
-For example, a site has views 3, 4 and 5 in ``known``, and ``shown_by`` says that B has view 4. A message to B then
-includes views 4 and 5 (``_needed_by``). When view 3 is forgotten, ``_forget`` notes its sites in ``incarnations`` and
-its processes in ``numbers``. A late request to join from one of those sites is then recognized by ``is_forgotten``.
-
-A *host* is the field ``site`` of an address: the number that all incarnations of one node share. The processes here are
-those of the view's built-in group (``definitions``). A change is *open* if the kept views show that it can still be
-made.
+A site is one incarnation of a node, and the field ``site`` of its address is the number of that node. The changes
+``start`` and ``stop`` are about the processes of the view's built-in group (``definitions``).
 
 Spec: SiteViews (``known``, Forget).
 """
@@ -47,7 +44,7 @@ class ViewHistory:
         # down.
         self.known: list[SiteView] = [initial_view] if initial_view else []
         self.shown_by: dict[Address, int] = {}  # the last view that each site is known to have
-        self.incarnations: dict[int, int] = {}  # for each host, its latest incarnation in forgotten views
+        self.incarnations: dict[int, int] = {}  # for each node, its latest incarnation in forgotten views
         # For each site, the greatest number of its processes in forgotten views. A site numbers its processes in rising
         # order, so one number stands for all earlier ones.
         self.numbers: dict[Address, int] = {}
@@ -74,8 +71,7 @@ class ViewHistory:
             case "fail":
                 return c.who in self.current.sites
             case "join":
-                # An excluded site never comes back under its old name, and neither does an older incarnation of its
-                # host.
+                # An excluded site never comes back under its old name, nor does an older incarnation of its node.
                 return not any(c.who == site or earlier(c.who, site) for view in self.known for site in view.sites)
             case "start":
                 return c.who.at in self.current.sites and self._is_new(c.who)
@@ -89,9 +85,9 @@ class ViewHistory:
                 assert_never(c.change)
 
     def is_forgotten(self, c: Change) -> bool:
-        """Whether a change comes too late, to judge by the views that are forgotten.
+        """Whether the forgotten views show that a change comes too late.
 
-        A joining site is too late if a forgotten view had it, or a later incarnation of its host. A process is too late
+        A joining site is too late if a forgotten view had it, or a later incarnation of its node. A process is too late
         if no kept view has it, and a forgotten view had it or a later process of its site.
         """
         if c.change == "join":
@@ -114,7 +110,7 @@ class ViewHistory:
     def of_another_system(self, view: SiteView) -> bool:
         """Whether a view has a higher number than this site's view, but cannot be taken for a successor of it.
 
-        That is so if the two views share no host, or if the other view has an earlier incarnation of a host that they
+        That is so if the two views share no node, or if the other view has an earlier incarnation of a node that they
         share. Such a view comes from a site that is left over after a system lost its majority and was bootstrapped
         again.
         """

@@ -1,38 +1,33 @@
-"""The inputs of a site in the agreement on views: their validation, and the choice of the action that each one takes.
+"""The inputs of a site in the agreement on views, and the choice of the action that each one leads to.
 
-A site first installs the views in a message that it lacks, then handles the message, and then takes every action that
-is enabled for it as the coordinator.
-
-All sites that knew an excluded site may fail before they can tell it. A site therefore sends its views to each outsider
-that it hears from (``heard``). A joiner gives up when those views show that none of its contacts is left.
-
-Leases only delay actions (``restrict``): a proposal that excludes the holder of a lease waits until the lease has
-expired, and so do later messages from the same sender.
-
-The class inherits the views from ``history``, and Paxos from ``agreement``. It uses these names of theirs:
-
-- ``known`` are the views that the site keeps, and ``current`` is the last. ``known`` is empty while the site joins, and
-  after it has shut down (``ceased``). An *outsider* is a site that is not in ``current``.
-- ``wanted`` are the changes that the site asks for. To suspect a site is to want its failure.
-- ``promised`` is the highest ballot that it has promised, and ``accepted`` is the last proposal that it has voted for.
-- ``replies`` are the sites that have answered it as the coordinator, in the present phase.
-- ``bound()`` is an earlier proposal that a new coordinator has found and must complete, since it may have been
-  committed.
-- A *witness* votes from the stored votes of a crashed site. An *evicted* site is one that an operator has declared
-  lost.
+The sites agree on each next view by Paxos, with the oldest site that is not suspected as the *coordinator*. The actions
+are in ``agreement``, and this class decides when to take them. For each message, a site does three things: it installs
+the views in the message that it lacks (``_catch_up``), it answers the message (``_handle``), and it takes every action
+that is now enabled for it as the coordinator (``_coordinate``).
 
 For example, A, B and C are in view 1, and C crashes.
 
-1. At A, ``update_suspicions`` adds C's failure to ``wanted``. A is the oldest site, so ``_coordinate`` proposes view 2.
-2. At B, ``message_received`` finds no new view in the proposal, and ``_handle`` accepts it. If C may still hold a
-   lease, the proposal first waits in ``postponed`` until ``restrict`` names C as ``excludable``.
-3. B's answer completes a majority in A's ``replies``, so ``_coordinate`` commits view 2 and installs it.
+1. At A, ``update_suspicions`` notes that A wants C out. A is the oldest site, so ``_coordinate`` proposes view 2.
+2. At B, ``message_received`` finds no new view in the proposal, and ``_handle`` accepts it.
+3. B's answer completes a majority at A, so ``_coordinate`` commits view 2 and installs it.
 4. At B, ``_catch_up`` installs view 2 from A's ``Commitment``.
 
-If C is in fact running, the same commitment makes it shut down. So does a ``Dismissal``, which is the kind of
-``Commitment`` that ``heard`` sends to an outsider.
+If C is in fact running, the same commitment makes it shut down. But all who could tell it may fail first. So a site
+also sends its views to each *outsider* that it hears from, that is, to each site outside its view. That is a
+``Dismissal``.
 
-Spec: SiteViews (Handle, Coordinate), Lease!MayExclude.
+The base classes have the rest:
+
+- ``history``: ``known`` are the views that the site keeps, and ``current`` is the last. ``known`` is empty while the
+  site joins, and after it has shut down (``ceased``).
+- ``agreement``: ``wanted`` are the changes that the site asks for, ``accepted`` is the proposal that it has voted for,
+  and ``replies`` are the sites that have answered it as the coordinator. A *witness* votes for a crashed site, from its
+  stored votes. An *evicted* site is one that an operator has declared lost.
+- ``message_checks``: which messages are invalid (``check``) or out of date (``stale``).
+- ``restrictions``: a site that may hold a lease is not voted out. Such a proposal is ``postponed`` until it has
+  expired.
+
+Spec: SiteViews (Handle, Coordinate).
 """
 
 from __future__ import annotations
@@ -42,7 +37,7 @@ from typing import assert_never
 
 from vsync.actions import action
 from vsync.effects import SendToSite, SetTimer, SiteViewsEffect
-from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.errors import LocalProtocolError
 from vsync.messages import (
     Accepted,
     Change,
@@ -50,7 +45,6 @@ from vsync.messages import (
     Dismissal,
     Interrogation,
     JoinRequest,
-    Proposal,
     Refusal,
     Report,
     Response,
@@ -58,15 +52,15 @@ from vsync.messages import (
     ViewProposal,
     ViewsMessage,
 )
-from vsync.protocols.site_views.agreement import Agreement
-from vsync.protocols.site_views.definitions import earlier, fail, join, owner
+from vsync.protocols.site_views.definitions import fail, join
+from vsync.protocols.site_views.restrictions import Restrictions
 from vsync.types import Address, SiteView
 
 JOIN = "join"  # the name of the only timer
 JOIN_MS = (200, 400)  # the least and the greatest delay before a request to join is repeated
 
 
-class SiteViewsMachine(Agreement):
+class SiteViewsMachine(Restrictions):
     """The part of a site that agrees with the other sites on views.
 
     Each input returns the effects that the caller must carry out, in order.
@@ -84,15 +78,7 @@ class SiteViewsMachine(Agreement):
         if initial_view is not None and who not in initial_view.sites:
             raise LocalProtocolError(f"{who} is not among the initial sites {initial_view.sites}; let it join instead")
         super().__init__(who, initial_view, recording=recording)
-        # The sites that this one asks to add it. After a shutdown they are the sites of the view that it was shown,
-        # which the next incarnation of its node can ask.
-        self.contacts: tuple[Address, ...] = ()
-        self.dismissed: dict[int, Address] = {}  # for each host, the site that was dismissed in this view
-        # The sites that this one may vote out of the view, as far as leases go; None if there are no leases.
-        self.excludable: frozenset[Address] | None = None
-        self.spared: frozenset[Address] = frozenset()  # whom it does not propose to exclude
-        self.voters_min = 0  # how many voters must accept a change of the list of nodes
-        self.postponed: list[tuple[Address, ViewsMessage]] = []  # delayed proposals, and the messages after them
+        self.dismissed: dict[int, Address] = {}  # by the number of a node: its site that was dismissed in this view
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -166,10 +152,13 @@ class SiteViewsMachine(Agreement):
 
     def timer_fired(self, timer: str) -> list[SiteViewsEffect]:
         """Repeat the request to join. A stale timer is ignored."""
-        return self._request_to_join() if timer == JOIN and not self.known and not self.ceased else []
+        is_joining = not self.known and not self.ceased
+        if timer == JOIN and is_joining:
+            return self._request_to_join()
+        return []
 
     def heard(self, q: Address) -> list[SiteViewsEffect]:
-        """Note that q has sent something to this host. If q is not in the view, tell it so, once per view."""
+        """Note that q has sent something to this node. If q is not in the view, tell it so, once per view."""
         # A site that is about to be added is not dismissed.
         if not self.is_outsider(q) or join(q) in self.wanted or self.dismissed.get(q.site) == q:
             return []
@@ -209,8 +198,10 @@ class SiteViewsMachine(Agreement):
         """As the coordinator, ask the witnesses that have not replied. They have no links, so call this repeatedly."""
         # A coordinator counts itself in `replies` as soon as it interrogates or proposes. So if the set is empty, this
         # site has no request in flight, and asks nobody.
-        asked = self.witnesses.intersection(self.current.sites) - self.replies if self.replies else ()
-        return [effect for q in sorted(asked) for effect in self._summon(q)]
+        if not self.replies:
+            return []
+        missing = self.witnesses.intersection(self.current.sites) - self.replies
+        return [effect for q in sorted(missing) for effect in self._summon(q)]
 
     def view_installed(self, k: int) -> list[SiteViewsEffect]:
         """Note that the protocols above have installed view k, and forget the views before k - 1.
@@ -248,119 +239,19 @@ class SiteViewsMachine(Agreement):
             return []
         self.shown_by[q] = max(self.shown_by.get(q, 0), message.views[-1].id)
         effects = self._catch_up(q, message)
-        # From here on, `effects` is empty unless the message has made this site install a view or shut down. A site
-        # that may still hold a lease must not be voted out: it would go on acting on a view that is over.
-        if self.known and not self.may_exclude(self.proposed_out(message)):
+        brought_view = bool(effects)  # the message has made this site install a view, or shut down
+        if not self.known:
+            # The site is still joining, or has just shut down, so it takes no part in the agreement. A dismissal that
+            # says nothing about a joiner is dropped by an action, which only records the step.
+            if isinstance(message, Dismissal) and not brought_view:
+                effects += self._discard(q)
+        elif not self.may_exclude(self.proposed_out(message)):
+            # A site that may still hold a lease must not be voted out: it would continue to act in a view that is over.
             self.postponed.append((q, message))
-        # A commitment that brought a new view has done its work. Any other message still has to be handled.
-        elif self.known and not (effects and isinstance(message, Commitment)):
+        elif not (isinstance(message, Commitment) and brought_view):
+            # A commitment has nothing but its views. Any other message still needs its answer.
             effects += self._handle(q, message)
-        # A joiner drops a dismissal that says nothing about it. This only records the step.
-        elif not effects and isinstance(message, Dismissal):
-            effects += self._discard(q)
         return effects + self._coordinate()
-
-    # -- Decisions about a message --------------------------------------------------------------
-
-    def check(self, q: Address, message: ViewsMessage) -> None:
-        """Raise ``RemoteProtocolError`` if no correct site q would send this message."""
-        if not self.genuine(q, message):
-            raise RemoteProtocolError(
-                f"{q} is not in the view or does not own the ballot of its message {message}. Drop the packet"
-            )
-        # A member must install every view, so it could not use a message that begins after its next one.
-        if self.known and message.views[0].id > self.current.id + 1 and not self.excluded_by(message):
-            raise RemoteProtocolError(
-                f"{q} skipped a view: it sent view {message.views[0].id}, but {self.who} is in view {self.current.id}. "
-                "Drop the packet"
-            )
-
-    def genuine(self, q: Address, message: ViewsMessage) -> bool:
-        """Whether a correct site q may send this message.  Spec: SiteViews!Genuine."""
-        view = message.views[-1]
-        match message:
-            case ViewProposal(proposal=Proposal(ballot=ballot)) | Interrogation(ballot=ballot):
-                # Two coordinators under one ballot could each get a majority for a different view.
-                return owner(view, ballot) == q
-            case Response(ballot=ballot) | Accepted(ballot=ballot):
-                return q in view.sites and owner(view, ballot) == self.who
-            case Commitment(views=views):
-                # This case includes `Dismissal`. A coordinator may have to commit a view that excludes itself, so the
-                # view before counts too. `before` has that view, from the message or else from `known`. If neither has
-                # it, nothing shows that q was not in it, and the message passes.
-                before = views[-2:-1] or tuple(known for known in self.known if known.id == view.id - 1)
-                return q in view.sites or not before or q in before[0].sites
-            case Report() | Refusal():
-                return q in view.sites
-            case _:
-                assert_never(message)
-
-    def stale(self, message: ViewsMessage) -> bool:
-        """Whether a message without a new view can no longer have any effect.  Spec: SiteViews!Stale."""
-        # Ballots start again in each view. An answer about an earlier view may have the same ballot, and would be
-        # counted as a vote in this one.
-        old = message.views[-1].id < self.current.id
-        match message:
-            case Commitment():
-                return True
-            case Response():
-                # Once the site proposes, `replies` counts acceptances, and a late response must not count as one.
-                return old or message.ballot != self.promised or self.proposing()
-            case Accepted():
-                return old or message.ballot != self.promised
-            case Refusal():
-                return old or message.ballot <= self.promised
-            case Report() | Interrogation() | ViewProposal():
-                return False
-            case _:
-                assert_never(message)
-
-    def cannot_join(self, q: Address, message: ViewsMessage) -> bool:
-        """Whether the message shows a joiner that nobody will add it.  Spec: a case of SiteViews!Foreign."""
-        if self.known or not isinstance(message, Dismissal):
-            return False
-        # There are two signs. `past` says that this incarnation, or a later one, was in a view that q has forgotten. Or
-        # a later incarnation answers for a contact, and no contact is in the view: the requests reach nobody.
-        replaced = any(earlier(contact, q) for contact in self.contacts)
-        return message.past or (replaced and set(self.contacts).isdisjoint(message.views[-1].sites))
-
-    # -- Decisions about leases -----------------------------------------------------------------
-
-    def left_out(self, view: SiteView) -> set[Address]:
-        """The sites that this successor of the current view excludes."""
-        return set(self.current.sites).difference(view.sites)
-
-    def proposed_out(self, message: ViewsMessage) -> set[Address]:
-        """The sites that this site would vote out by accepting a message."""
-        if not isinstance(message, ViewProposal) or message.views[-1].id != self.current.id:
-            return set()
-        # A proposal that will be refused excludes nobody, and so need not wait for a lease.
-        return self.left_out(message.proposal.view) if self.may_accept(message.proposal.ballot) else set()
-
-    def may_exclude(self, sites: set[Address]) -> bool:
-        """Whether no lease keeps this site from voting these sites out.  Spec: Lease!MayExclude."""
-        return self.excludable is None or sites <= self.excludable
-
-    def may_resume(self) -> bool:
-        """Whether a postponed proposal no longer has to wait, for instance because a higher ballot has arrived."""
-        first = dict(reversed(self.postponed))  # the first postponed message of each sender
-        return any(self.may_exclude(self.proposed_out(message)) for message in first.values())
-
-    def may_propose(self, view: SiteView) -> bool:
-        """Whether nothing delays this proposal. A proposal that must be completed ignores ``spared``."""
-        left_out = self.left_out(view)
-        return self.may_exclude(left_out) and (self.bound() is not None or self.spared.isdisjoint(left_out))
-
-    def may_relist(self, view: SiteView) -> bool:
-        """Whether a view keeps the list of nodes, or enough voters have accepted it."""
-        return view.nodes == self.current.nodes or len(self.replies & {*self.current.voters}) >= self.voters_min
-
-    def unwanted(self) -> set[Address]:
-        """The sites that this site suspects, or is waiting to vote out."""
-        waiting = [self.proposed_out(message) for _, message in self.postponed]
-        if found := self.bound():
-            waiting.append(self.left_out(found.view))
-        return set(self.suspects).union(*waiting)
 
     # -- Actions outside the agreement ----------------------------------------------------------
 
@@ -379,6 +270,7 @@ class SiteViewsMachine(Agreement):
     # -- Choosing the next action ---------------------------------------------------------------
 
     def _request_to_join(self) -> list[SiteViewsEffect]:
+        """Ask all contacts to add this site, and set the timer to ask again."""
         requests = [SendToSite(to=contact, payload=JoinRequest()) for contact in self.contacts]
         return [*requests, SetTimer(timer=JOIN, min_ms=JOIN_MS[0], max_ms=JOIN_MS[1])]
 
@@ -396,6 +288,7 @@ class SiteViewsMachine(Agreement):
         if self.excluded_by(message) or self.cannot_join(q, message):
             self.contacts = message.views[-1].sites
             return self._cease(q)
+        # A member installs the successor of its last view. A joiner installs the first view that contains it.
         before = self.known or self._views_before_joining(message.views)
         for view in message.views:
             if before and view.id == before[-1].id + 1:
@@ -417,6 +310,7 @@ class SiteViewsMachine(Agreement):
         if self.stale(message):
             return self._discard(q)
         assert not isinstance(message, Commitment), "a commitment without a new view is stale"
+        # The sender has missed a view. Its request is about one that is decided already, so it gets the views instead.
         if message.views[-1].id < self.current.id:
             return self._inform(q)
         match message:
@@ -447,16 +341,13 @@ class SiteViewsMachine(Agreement):
                 own = Commitment(views=(self.current, self.accepted.view))
                 effects += self._commit()
                 effects += self._catch_up(self.who, own)
-            # Its own proposal no longer fits its suspicions, so it starts over under a higher ballot.
-            elif self.may_reconsider():
+            elif self.may_reconsider():  # its own proposal no longer fits its suspicions
                 effects += self._reconsider()
             elif (view := self.to_propose()) is not None and self.may_propose(view):
                 effects += self._propose(view)
-            # It suspects the owner of the promised ballot, and is itself the oldest site that is left.
-            elif self.may_take_over():
+            elif self.may_take_over():  # it suspects the coordinator, and is itself the oldest site that is left
                 effects += self._take_over()
-            # It has no majority, but all sites that have not replied are both evicted and suspected.
-            elif self.may_overrule():
+            elif self.may_overrule():  # it has no majority, but an operator has evicted all who have not replied
                 effects += self._overrule()
             else:
                 break

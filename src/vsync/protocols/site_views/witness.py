@@ -1,11 +1,14 @@
 """Witnesses: a restarted node votes in place of its crashed site, from the votes that this site had stored.
 
-A site stores its ``Votes`` before it sends anything that depends on them, and so does its witness. To the other sites,
-a witness therefore looks like a very slow site, and they can decide the next view with it.
+Each view is decided by a majority of the previous one, and a node that restarts comes back as a *new* site. Suppose
+that B and C crash together and restart. A alone is no majority of A, B and C, so it could never admit their new sites.
 
-Suppose that B and C crash together and restart. A alone is no majority, so it could never admit their new sites. But
-each of the two nodes can run a ``WitnessMachine`` on its old site's votes (``vsync.node.site.quorum_recovery``).
-``summoned`` answers A's interrogation or proposal as the old site would have. A witness does nothing else.
+But the old sites have left their votes on disk: a site stores its ``Votes`` before it sends anything that depends on
+them. So each restarted node can run a ``WitnessMachine``, which answers A as the old site would have, and stores its
+votes in the same way. To A, the witness looks like a very slow site, which is why this is safe.
+
+A witness is only an acceptor of Paxos. The coordinator *summons* it with an ``Interrogation`` (the *prepare* of Paxos)
+or a ``ViewProposal`` (the *accept*), and it *testifies* with its answer. ``vsync.node.site.quorum_recovery`` runs it.
 
 Spec: SiteViews (Testify).
 Paper: unlike Birman and Joseph 1987, section 2.1, where a minority always blocks.
@@ -70,14 +73,14 @@ class WitnessMachine:
         self, q: Address, views: tuple[SiteView, ...], ballot: int, proposal: Proposal | None
     ) -> list[SiteViewsEffect]:
         """Accept the proposal or, if there is none, promise the ballot; refuse if the view or the ballot is old."""
-        # Votes concern the successor of one view, so a later view starts them afresh.
+        # Votes concern the successor of one view, so a later view resets them.
         if not self.votes.known or self.votes.known[-1].id < views[-1].id:
             self.votes = Votes(views)
         known, promised, accepted = self.votes.known, self.votes.promised, self.votes.accepted
         # The coordinator is behind: the view that it wants to decide has been decided already.
         if views[-1].id < known[-1].id:
             return [SendToSite(to=q, payload=Commitment(views=known))]
-        # The promise outlives the crash. Otherwise the site could vote for two coordinators.
+        # The promise survives the crash. Otherwise the site could vote for two coordinators.
         if ballot < promised:
             return [SendToSite(to=q, payload=Refusal(views=known, ballot=promised))]
         self.votes = Votes(known, ballot, proposal or accepted)

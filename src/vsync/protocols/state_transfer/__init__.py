@@ -21,8 +21,10 @@ before it has handed over its state, the site declines the requests for it.
 The joiners of a group are served one at a time, oldest first. If a joiner has no elder left to ask, the state is lost
 (``StateLost``). The joiner then starts with a new state, like the creator of a group, and serves the younger members.
 
-- ``member``: the actions of one member of one group, as joiner and as donor. Begin here, beside the specification.
-- ``machine``: all members of a site, the inputs, and the choice of the next action.
+- ``member``: one member of one group, and how it reacts to views. Begin here, beside the specification.
+- ``joiner``, ``donor``: the actions of that member when it gets the state, and when it gives it.
+- ``local_members``: all members of a site, and which of them gets each view and packet.
+- ``machine``: the inputs of a site, and their validation.
 - ``inbox``: the events that are buffered for a process, from all its groups.
 - ``blocks``: snapshots, how they are split into packets, and the limits on their size.
 
@@ -36,8 +38,9 @@ Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
 """
 
 from vsync.protocols.state_transfer.blocks import BULK_BYTES_MIN, WINDOW, Blocks, Limits, Snapshot
+from vsync.protocols.state_transfer.donor import Request
 from vsync.protocols.state_transfer.machine import StateTransferMachine
-from vsync.protocols.state_transfer.member import MemberMachine, Request
+from vsync.protocols.state_transfer.member import MemberMachine
 
 __all__ = [
     "BULK_BYTES_MIN", "WINDOW", "Blocks", "Limits", "MemberMachine", "Request", "Snapshot", "StateTransferMachine",

@@ -1,8 +1,13 @@
 """Snapshots of a group's state, and how they are split into pieces that fit into packets.
 
-An application provides its state in blocks of any size, and a joiner gets the same blocks. A large block is sent as
-several pieces, so that no packet is too large and other packets can be sent in between. Each piece says whether its
-block continues in the next one.
+An application provides its state in *blocks* of any size, and a process that joins the group must get the same blocks.
+But a packet has a size limit, and a long one would hold up all others on its link. So a block is sent as one or more
+*pieces*, each of which says whether its block continues in the next one.
+
+For example, with pieces of at most 4 bytes, the blocks ``b"abcdef"`` and ``b"g"`` become the pieces ``b"abcd"`` (more
+follows), ``b"ef"`` and ``b"g"``. ``Snapshot.piece`` cuts them, and ``assembled`` puts them together again.
+
+A large state does not use the links. It goes in larger pieces through a *bulk channel*, a connection of its own.
 
 Spec: StateTransfer!Cut, StateTransfer!Assembled.
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer: blocks of variable size).

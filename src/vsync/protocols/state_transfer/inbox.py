@@ -1,13 +1,20 @@
 """The inbox of a process: its events from all groups, buffered in one order while it waits for a state or a welcome.
 
-A process that joins a group with a state gets the state at the position of the join, and later events wait for it.
-Likewise, a process that has joined a group gets no events until the older members have welcomed it. This applies to all
-groups of the process, because a cause may arrive through one group and its effect through another. It also applies to
-the snapshots that the process takes for others.
+A process that joins a group must load the group's state before it applies the updates that follow its join. But those
+updates may arrive first, so they are buffered. Likewise, a new member gets no events until an older member has
+confirmed the join, which is called its *welcome* (``vsync.protocols.groups.newcomers``).
 
-A snapshot therefore waits only for the states and welcomes of earlier joins, and so does a view that a process must
-install before it can welcome others. All sites see the joins in the same order, so processes never wait for each other
-in a cycle.
+The inbox is one queue of events, with a placeholder for each thing that the process waits for. Events leave at the
+front, up to the first placeholder. For example, q is a member of h, and joins g::
+
+    StateOf(g), m1 to g, m2 to h, ViewOf(g, 3), m3 to g
+
+Even m2 waits, although it is for another group, because m1 may have caused it. When the state arrives, ``begin``
+removes ``StateOf(g)``, and all events are released. If view 3 has added a younger joiner, ``ViewOf(g, 3)`` becomes a
+request for q's own state, which q so answers after m1 and before m3.
+
+Processes cannot wait for each other in a cycle. A request for a state, or a view that leads to a welcome, waits only
+behind the placeholders of *earlier* joins, and all sites see the joins in the same order.
 
 Spec: StateTransfer (``buffered``), MCWaitingForStates, Groups (``waiting``).
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
@@ -114,7 +121,10 @@ class Inbox:
         # A younger joiner needs the state as it was at its own view. So the request for a snapshot takes the place of
         # that view, between the updates before it and those after it.
         for each in waiting:
-            self.waiting.extend(take(each.view) if isinstance(each, ViewOf) and each.group == group else [each])
+            if isinstance(each, ViewOf) and each.group == group:
+                self.waiting.extend(take(each.view))
+            else:
+                self.waiting.append(each)
         return self._released()
 
     def _released(self) -> list[ProcessInput]:

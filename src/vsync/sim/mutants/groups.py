@@ -72,7 +72,7 @@ def failed_sites_keep_their_processes(plant: Planting) -> None:
 
     def broken(self: GroupsMachine, view: View) -> list[GroupsEffect]:
         effects = apply_sites(self, view)
-        self.enter(self.before.values())
+        self.enter(self.previous_groups.values())
         return [effect for effect in effects if not isinstance(effect, ForProcess | GroupViewInstalled)]
 
     plant.setattr(GroupsMachine, "apply_sites", broken)

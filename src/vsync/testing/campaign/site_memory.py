@@ -15,14 +15,14 @@ from vsync.site.linked_site import LinkedSite
 
 def snapshot(site: LinkedSite) -> dict[str, bytes]:
     """The state of a site, by its parts. If nothing has changed, the next snapshot is equal."""
-    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
+    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "last_data": site.last_data}
     return {name: pickle.dumps(part) for name, part in parts.items()}
 
 
 def table_sizes(site: LinkedSite) -> dict[str, int]:
     """The size of the largest table at each place of a site's state; the places of texts count their bytes."""
     sizes: dict[str, int] = {}
-    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
+    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "last_data": site.last_data}
     for name, part in parts.items():
         _measure((part,), name, sizes)
     return sizes
