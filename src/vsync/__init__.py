@@ -13,6 +13,7 @@ Support:
 
 - ``errors``, ``version``: the exceptions, and the number of the release.
 - ``locate``: finds the specification, the traces and the manual, in a checkout or in an installation.
+- ``hooks``: lets ``check`` call the checkers of client histories without importing them.
 - ``jobs``: worker processes, signals and time limits, for long searches and external programs.
 
 The runtime. Up to ``site`` it does no I/O and reads no clock, so nodes and simulators run the same code:
@@ -51,6 +52,7 @@ The separate package ``vsync_dev`` has the tools for work on vsync itself, such 
 
 from importlib import import_module as _import_module
 
+from vsync import hooks as _hooks
 from vsync.compat import finder as _finder
 from vsync.version import __version__ as __version__
 
@@ -95,6 +97,14 @@ __all__ = [
     "run",
 ]
 
+
+def _check_histories(*arguments: object, **options: object) -> object:
+    from vsync.testing.histories.files import check_histories
+
+    return check_histories(*arguments, **options)  # type: ignore[arg-type]
+
+
+_hooks.check_histories = _check_histories
 _finder.install()
 
 TYPE_CHECKING = False

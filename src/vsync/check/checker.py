@@ -16,9 +16,11 @@ import contextlib
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 import attrs
 
+import vsync.hooks as hooks
 from vsync.check.guarantees.custom import custom_violation
 from vsync.check.guarantees.past import Histories, Observation
 from vsync.check.guarantees.properties import GUARANTEES, Checker, Violation
@@ -74,12 +76,15 @@ def check_file(
     ends_early: bool = False,
     allow: Iterable[str] = (),
     require: Iterable[str] = (),
+    model: str | None = None,
+    initial: Any = None,
+    budget: int | None = None,
 ) -> CheckResult:
-    """Checks a trace file, or a folder of them, against the guarantees, as `vsync check` does.
+    """Checks a trace, a client history, or a folder of them, as `vsync check` does.
 
     Args:
         path: A file, which may be compressed; a folder; a pattern with `*`; or `"-"` for standard input. The logs of
-            one run are checked together. For the histories of Jepsen, use `vsync.testing.check_jepsen`.
+            one run are checked together. The output of Jepsen and Maelstrom is recognized.
         guarantees: The names of the only guarantees to check. `"module:function"` names a custom one.
         profile: A profile to use instead of the header's: `primary`, `partitionable`, `same-view` or `fifo`.
         without: The names of guarantees to leave out.
@@ -88,21 +93,24 @@ def check_file(
             end mark does not need this.
         allow: The causes of unused input to accept: `cut-off`, `gaps`, `missing-logs` or `unknown-events`.
         require: The names of guarantees that must be checked for the trace to hold.
+        model: Check client histories against this model or workload, such as `"register"`. A history of vsync needs it.
+        initial: For histories: the initial value of each key.
+        budget: For histories: the most steps of the search for each key.
 
     Returns:
         The result. A violation does not raise. `holds` is true exactly if the command would exit with 0. Of
         several traces, it is the result for the first that is violated, or else for the first that does not hold, or
-        else for the first. Its first note then names that trace.
+        else for the first. Its first note then names that trace. A history has one finding, about the property that
+        was checked; one that cannot be read is undecided.
 
     Raises:
-        InputError: If a file is not a valid trace, or a guarantee, a cause or the profile is unknown.
+        InputError: If a file is not a valid trace, or a guarantee, a cause, the profile or the model is unknown, or an
+            argument does not apply to this kind of file.
     """
     from vsync.check.file_check import FileCheck
     from vsync.check.many_files import check_all, open_files
     from vsync.traces.jepsen_store import is_of_jepsen
 
-    if is_of_jepsen(Path(path)):
-        raise InputError(f"{path} has client histories of Jepsen, not a trace: use vsync.testing.check_jepsen")
     required = _names(require)
     options = CheckOptions(
         guarantees=None if guarantees is None else (*guarantees, *required),
@@ -113,6 +121,15 @@ def check_file(
         ends_early=ends_early,
         allowed=_names(allow),
     )
+    if model or is_of_jepsen(Path(path)):
+        if options.guarantees is not None or required or profile or complete:
+            raise InputError(f"{path} has client histories: leave out guarantees, require, profile and complete")
+        asked = {"model": model, "initial": initial, "budget": budget}
+        result = hooks.check_histories(str(path), **asked, allow=options.allowed, ends_early=ends_early)
+        assert isinstance(result, CheckResult)
+        return result
+    if initial is not None or budget is not None:
+        raise InputError("initial and budget apply only to client histories: pass model, too")
     with open_files([str(path)]) as files:
         if len(files) == 1 and not Path(path).is_dir():
             with contextlib.suppress(AnotherTrace):

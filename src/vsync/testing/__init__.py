@@ -98,7 +98,7 @@ __all__ = [
 
 if TYPE_CHECKING:
     from vsync.testing.cluster import Cluster, Faults, Part
-    from vsync.testing.histories.jepsen.checking import check_jepsen
+    from vsync.testing.histories.files import check_jepsen
     from vsync.testing.journals import Diverged, replay
     from vsync.testing.searching import search
     from vsync.testing.simulation import Simulated, crashes, simulate
@@ -111,7 +111,7 @@ else:  # loading the node and the tools takes longer than checking most historie
 
     def __getattr__(name: str) -> object:
         if name == "check_jepsen":
-            return import_module(f"{__name__}.histories.jepsen.checking").check_jepsen
+            return import_module(f"{__name__}.histories.files").check_jepsen
         if name in _MODULES:
             return import_module(f"{__name__}.{name}")
         for module in _MODULES if name in __all__ else ():

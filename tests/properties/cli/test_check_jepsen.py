@@ -11,7 +11,7 @@ from support.command_line import CommandLine, written
 from support.jepsen_histories import history_text, run_folder
 from vsync.check import check_file
 from vsync.errors import InputError
-from vsync.testing import check_jepsen
+from vsync.testing import History, check_jepsen
 
 GOOD, STALE = "0 write 1; 1 read 1", "0 write 1; 0 write 2; 1 read 1"
 
@@ -19,7 +19,7 @@ GOOD, STALE = "0 write 1; 1 read 1", "0 write 1; 0 write 2; 1 read 1"
 def checked(vsync: CommandLine, path: Path, *options: str) -> list[tuple[str, str]]:
     """Return each file that the command checks, with its verdict."""
     code = vsync("check", "--json", path, *options)
-    assert options or bool(check_jepsen(path)) == (code == 0)
+    assert options or bool(check_jepsen(path)) == check_file(path).holds == (code == 0)
     return [(Path(each["file"]).relative_to(path).as_posix(), each["verdict"]) for each in vsync.json["files"]]
 
 
@@ -218,8 +218,32 @@ def test_a_plain_violation_has_no_excuse(vsync: CommandLine, tmp_path: Path) -> 
     assert len(vsync.json["files"][0]["notes"]) == 1
 
 
-def test_the_checker_of_traces_points_to_the_one_for_jepsen(tmp_path: Path) -> None:
-    """Its result is about views and messages, which a history does not have."""
-    for path in run_folder(tmp_path, GOOD), tmp_path / "history.edn":
-        with pytest.raises(InputError, match=r"vsync\.testing\.check_jepsen"):
-            check_file(path)
+def test_check_file_explains_a_history_as_the_command_does(tmp_path: Path) -> None:
+    """A test that looks only at the violations must not pass either."""
+    run_folder(tmp_path / "a", GOOD)
+    result = check_file(run_folder(tmp_path / "b", STALE).parent)
+    assert not result.holds
+    assert not result.accepted
+    assert result.verdict.startswith("linearizability is violated")
+    assert "Of 2 histories" in result.notes[0]
+    (violation,) = result.violations
+    assert [f"line {line}" for line in violation.lines] == [note.partition(":")[0] for note in result.notes[1:-1]]
+    with pytest.raises(InputError, match="leave out guarantees"):
+        check_file(tmp_path, complete=True)
+
+
+@pytest.mark.parametrize(
+    ("initial", "is_cut", "allow", "code"), [(0, 0, [], 0), (5, 0, [], 1), (0, 1, [], 2), (0, 1, ["cut-off"], 0)]
+)
+def test_check_file_takes_a_history_of_vsync(vsync: CommandLine, tmp_path: Path, initial, is_cut, allow, code) -> None:
+    """It needs a model, and has the command's options."""
+    history = History(path := tmp_path / "history.jsonl")
+    history.record("a", "read", result=0)
+    history.invoke("a", "write", 1)
+    history.close()
+    if is_cut:
+        path.write_bytes(b"".join(path.read_bytes().splitlines(keepends=True)[:-1])[:-5])
+    options = [f"--allow={cause}" for cause in allow]
+    assert vsync("check", path, "--model=register", f"--initial={initial}", *options) == code
+    result = check_file(path, model="register", initial=initial, allow=allow)
+    assert (result.holds, result.accepted) == (code == 0, code != 1)

@@ -11,6 +11,7 @@ from vsync.cli.outcome import Exit
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.validation.histories import WATCH, KeyTrace, StoreVerdict, check_with_store, traces_of
 from vsync.testing.histories import Model, Operation, Verdict, check_linearizable
+from vsync.testing.histories.files import without_watches
 from vsync.testing.histories.linearizability import BUDGET
 from vsync.testing.histories.values import hashable
 
@@ -61,11 +62,6 @@ def check_by_store(
     except EngineError as error:
         results |= dict.fromkeys(questions, _not_checked(str(error)))
     return [results[index] for index in range(len(histories))]
-
-
-def without_watches(lines: Mapping[Operation, int]) -> list[Operation]:
-    """Return the operations that the Python checker can check."""
-    return [each for each in lines if each.action != WATCH]
 
 
 def _question(

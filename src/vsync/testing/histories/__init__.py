@@ -16,6 +16,7 @@ operations that it names, or is undecided.
 - ``durability`` checks that nothing disappears that was acknowledged or read.
 - ``order`` checks the causal or total order of messages, as applications see it.
 - ``jepsen`` reads what Jepsen and Maelstrom write, and checks their workloads.
+- ``files`` checks a file or folder of either kind, for ``vsync check`` and ``vsync.check.check_file``.
 - ``report`` adds to a verdict what ``vsync check`` shows: the lines of the operations, and a minimal contradiction.
 - ``graph`` finds cycles in what must come before what, for the checkers that need it.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -26,9 +26,7 @@ from vsync.testing.histories.jepsen.workloads import (
 )
 from vsync.testing.histories.linearizability import BUDGET, check_linearizable
 from vsync.testing.histories.report import MISFITS, Report, model_named, report_linearizability
-from vsync.testing.histories.verdict import Verdict
-from vsync.traces.decoding import unreadable
-from vsync.traces.jepsen_store import HISTORY_NAMES, Run, histories_in, run_of
+from vsync.traces.jepsen_store import HISTORY_NAMES, Run, run_of
 
 UNCHECKED: Final = "consistency"
 """The property in the verdict on a file whose workload is not known."""
@@ -47,61 +45,6 @@ class Request:
     budget: int = BUDGET
     allow: Collection[str] = ()
     ends_early: bool = False
-
-
-def check_jepsen(
-    path: Path | str,
-    model: str | None = None,
-    *,
-    initial: Any = None,
-    budget: int = BUDGET,
-    allow: Iterable[str] = (),
-    ends_early: bool = False,
-) -> Verdict:
-    """Check what Jepsen or Maelstrom has written, as ``vsync check`` does.
-
-    Args:
-        path: A history in EDN or JSON, a log, the folder of a run, or a folder with several runs.
-        model: The name of the workload. By default, it is recognized for each history.
-        initial: The initial value of each key.
-        budget: The most steps of the search for each key.
-        allow: The causes of unused input to accept: ``cut-off`` or ``unknown-events``.
-        ends_early: Whether the histories may lack their last operations, such as the final reads.
-
-    Returns:
-        The verdict on the first history that is violated, or else on the first that is undecided, or else on the last.
-        It is true exactly if the command would exit with 0. Its reason names the file, and says what was checked.
-
-    Raises:
-        InputError: The workload is unknown, or there is nothing at the path.
-    """
-    if model is not None:
-        workload_named(model)
-    path = Path(path)
-    files = histories_in(path) if path.is_dir() else [path]
-    if not files or not path.exists():
-        raise InputError(f"there is no history at {path}")
-    allowed = (allow,) if isinstance(allow, str) else tuple(allow)
-    request = Request(
-        model=model,
-        expects_keys=model == WITH_KEYS,
-        initial=initial,
-        budget=budget,
-        allow=allowed,
-        ends_early=ends_early,
-    )
-    problems: tuple[type[Exception], ...] = (InputError, *unreadable())
-    verdicts = []
-    for file in files:
-        try:
-            report = report_jepsen(file, request)
-        except problems as error:
-            reason = str(error).removeprefix(f"{file}: ")
-            report = Report(verdict=Verdict(property=UNCHECKED, status="undecided", reason=reason))
-        headline = f"{file}: {report.verdict.reason}" if report.verdict.reason else str(file)
-        verdicts.append(attrs.evolve(report.verdict, reason="\n  ".join([headline, *report.notes])))
-    failures = sorted((each for each in verdicts if not each), key=lambda each: each.status != "violated")
-    return failures[0] if failures else verdicts[-1]
 
 
 def report_jepsen(path: Path, request: Request) -> Report:

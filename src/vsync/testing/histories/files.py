@@ -1,0 +1,196 @@
+"""Checks the files of client histories, ours or Jepsen's.
+
+``vsync check``, ``vsync.check.check_file`` and ``check_jepsen`` all get their verdicts from ``report_file``, so they
+cannot disagree.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.guarantees.properties import Violation
+from vsync.check.many_files import open_files
+from vsync.check.results import CheckResult, Counts, Finding, Status
+from vsync.check.unused import CUT_OFF, ending_early, undecided_because, unexcused
+from vsync.errors import InputError
+from vsync.testing.histories.history import FORMAT, History, Operation
+from vsync.testing.histories.jepsen.checking import UNCHECKED, Request, report_jepsen
+from vsync.testing.histories.jepsen.workloads import WITH_KEYS, workload_named
+from vsync.testing.histories.linearizability import BUDGET, NAME
+from vsync.testing.histories.models import MODELS
+from vsync.testing.histories.report import Report, report_linearizability
+from vsync.testing.histories.verdict import Verdict
+from vsync.traces.decoding import unreadable
+from vsync.traces.ends import EarlyEnd
+from vsync.traces.files import opened
+
+SNIFFED_BYTES: Final = 1000
+WATCH: Final = "watch"
+"""The action of an operation that only TLC checks (``vsync.modelcheck.validation.histories``)."""
+_STATUSES: Final = {"holds": Status.HELD, "violated": Status.VIOLATED, "undecided": Status.NOT_CHECKED}
+
+
+@attrs.frozen(kw_only=True)
+class HistoryResult(CheckResult):
+    """The result of ``check_file`` for a history. Its one finding is about the property that was checked."""
+
+    words: str
+
+    @property
+    def holds(self) -> bool:
+        return bool(self.with_status(Status.HELD))
+
+    @property
+    def verdict(self) -> str:
+        return self.words
+
+    def with_status(self, status: Status) -> tuple[str, ...]:
+        return tuple(finding.guarantee for finding in self.findings if finding.status is status)
+
+
+def check_jepsen(
+    path: Path | str,
+    model: str | None = None,
+    *,
+    initial: Any = None,
+    budget: int = BUDGET,
+    allow: Iterable[str] = (),
+    ends_early: bool = False,
+) -> Verdict:
+    """Check what Jepsen or Maelstrom has written, as ``vsync check`` does.
+
+    Args:
+        path: A history in EDN or JSON, a log, the folder of a run, or a folder with several runs.
+        model: The name of the workload. By default, it is recognized for each history.
+        initial: The initial value of each key.
+        budget: The most steps of the search for each key.
+        allow: The causes of unused input to accept: ``cut-off`` or ``unknown-events``.
+        ends_early: Whether the histories may lack their last operations, such as the final reads.
+
+    Returns:
+        The verdict on the first history that is violated, or else on the first that is undecided, or else the first.
+        It is true exactly if the command would exit with 0. Its reason names the file, and says what was checked.
+
+    Raises:
+        InputError: The workload is unknown, or there is nothing at the path.
+    """
+    request = request_for(model, initial, budget, (allow,) if isinstance(allow, str) else allow, ends_early)
+    if not Path(path).exists():
+        raise InputError(f"there is no history at {path}")
+    name, report = _deciding(_report_all(str(path), request))
+    headline = f"{name}: {report.verdict.reason}" if report.verdict.reason else name
+    return attrs.evolve(report.verdict, reason="\n  ".join([headline, *report.notes]))
+
+
+def check_histories(
+    path: str, *, model: str | None, initial: Any, budget: int | None, allow: Iterable[str], ends_early: bool
+) -> HistoryResult:
+    """Do the work of ``vsync.check.check_file`` for client histories."""
+    reports = _report_all(path, request_for(model, initial, budget, allow, ends_early))
+    name, report = _deciding(reports)
+    notes = [*report.operations, *report.notes]
+    if len(reports) > 1:
+        notes.insert(0, f"Of {len(reports)} histories, this is the result for {name}.")
+    return HistoryResult(
+        words=str(attrs.evolve(report.verdict, operations=())),
+        findings=(_finding(report),),
+        counts=Counts(events=len(report.lines), processes=len({each.process for each in report.lines})),
+        notes=tuple(notes),
+        allowed=tuple(allow),
+        ends_early=(name,) if report.ends_early else (),
+    )
+
+
+def request_for(model: str | None, initial: Any, budget: int | None, allow: Iterable[str], ends_early: bool) -> Request:
+    """Return the request for these options. Raises InputError if the model is unknown."""
+    return Request(
+        model=workload_named(model).name if model else None,
+        expects_keys=model == WITH_KEYS,
+        initial=initial,
+        budget=BUDGET if budget is None else budget,
+        allow=tuple(allow),
+        ends_early=ends_early,
+    )
+
+
+def without_watches(lines: Mapping[Operation, int]) -> list[Operation]:
+    """Return the operations that the Python checker can check."""
+    return [each for each in lines if each.action != WATCH]
+
+
+def report_file(name: str, path: Path, request: Request, *, with_spec: bool = False) -> Report:
+    """Check one history, ours or Jepsen's. One that cannot be checked is undecided, and its verdict says why."""
+    problems: tuple[type[Exception], ...] = (InputError, *unreadable())
+    unchecked = UNCHECKED
+    try:
+        if _is_ours(path):
+            unchecked = NAME
+            return _check_ours(name, path, request, with_spec=with_spec)
+        if request.model:
+            unchecked = workload_named(request.model).property
+        if with_spec and unchecked != NAME:
+            raise InputError("TLC checks linearizability, which Jepsen's counter does not promise: leave out --spec")
+        return report_jepsen(path, request)
+    except problems as error:
+        reason = getattr(error, "strerror", None) or str(error).removeprefix(f"{path}: ").replace(str(path), name)
+        return Report(verdict=Verdict(property=unchecked, status="undecided", reason=reason))
+
+
+def _is_ours(path: Path) -> bool:
+    if path.is_dir():  # a run of Jepsen without a history
+        return False
+    with opened(path, may_be_cut=True) as file:
+        start = file.read(SNIFFED_BYTES)
+    if b'"vsync-trace"' in start:
+        raise InputError("this is a trace, not a client history: leave out --model")
+    return f'"{FORMAT}"'.encode() in start
+
+
+def _check_ours(name: str, path: Path, request: Request, *, with_spec: bool) -> Report:
+    """Raises InputError if the file cannot be checked."""
+    if request.model not in MODELS:
+        raise InputError(f"a history of vsync needs --model with one of {', '.join(MODELS)}")
+    history = History.load(path)
+    lines = {each: history.line_of(each) for each in history}
+    if not any(each.outcome == "ok" for each in lines):
+        raise InputError("the history has no operation that succeeded")
+    calls = without_watches(lines)
+    if len(calls) < len(lines) and not with_spec:
+        raise InputError("the history has watch events, which only TLC checks: add --spec")
+    report = report_linearizability(calls, lines, request.model, request.initial, request.budget)
+    unused = {CUT_OFF: f"line {history.cut_lines[0]} is cut off"} if history.cut_lines else {}
+    if report.verdict and (left := unexcused(unused, request.allow)):
+        raise InputError(undecided_because(left))
+    if history.ends_early:
+        return attrs.evolve(report, ends_early=True, notes=[ending_early([EarlyEnd(log=name)])])
+    return report
+
+
+def _report_all(path: str, request: Request) -> dict[str, Report]:
+    with open_files([path], of_histories=True) as files:
+        return {name: report_file(name, file, request) for name, file in files}
+
+
+def _deciding(reports: Mapping[str, Report]) -> tuple[str, Report]:
+    """Return the first history that is violated, or else the first that is undecided, or else the first."""
+    order = ("violated", "undecided", "holds")
+    return min(reports.items(), key=lambda each: order.index(each[1].verdict.status))
+
+
+def _finding(report: Report) -> Finding:
+    verdict, violation = report.verdict, None
+    if verdict.status == "violated":
+        lines = sorted(report.lines[each] for each in report.minimal or verdict.operations)
+        last = lines.pop() if lines else 0
+        violation = Violation(guarantee=verdict.property, line=last, others=tuple(lines), sentence=verdict.reason)
+    return Finding(
+        guarantee=verdict.property,
+        status=_STATUSES[verdict.status],
+        cases=len(report.lines),
+        violation=violation,
+        reason=verdict.reason if verdict.status == "undecided" else "",
+    )
