@@ -1,6 +1,7 @@
 """Leader election."""
 
 import asyncio
+import contextlib
 
 import pytest
 
@@ -115,3 +116,25 @@ def test_two_kinds_of_election_with_one_name_are_reported(caplog) -> None:
     simulate(main, nodes=1)
     (warning,) = [each.getMessage() for each in caplog.records if "two elections" in each.getMessage()]
     assert "cron" in warning
+
+
+@pytest.mark.slow
+def test_candidates_that_stand_in_both_kinds_exclude_those_of_either() -> None:
+    """That is how a running program changes from one kind to the other. It works because the kinds are independent."""
+    for other_kind in "node", "locks":
+        steps = []
+
+        async def main(node: vsync.Node, other_kind=other_kind, steps=steps) -> None:
+            locks = tools.Semaphores(service := tools.Service(node, "s"))
+            elections = {"node": tools.Election(node, "cron"), "locks": tools.Election(locks, "cron")}
+            async with service:
+                async with contextlib.AsyncExitStack() as leading:
+                    for kind in elections if node.number == 1 else [other_kind]:
+                        await leading.enter_async_context(elections[kind].lead())
+                    steps.append("begins")
+                    await asyncio.sleep(0.5)
+                    steps.append("ends")
+                await service.serve()
+
+        simulate(main, nodes=2, seconds=2)
+        assert steps == ["begins", "ends"] * 2
