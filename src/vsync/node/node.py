@@ -18,7 +18,7 @@ from vsync.effects import ProcessEvent, SiteEvent
 from vsync.messages import Primitive
 from vsync.node.client.attached import Attached
 from vsync.node.client.group import Group
-from vsync.node.client.joining import StalledLoads, join, member
+from vsync.node.client.joining import StalledCheckpoints, StalledLoads, join, member
 from vsync.node.client.journal import Journal, Recorder
 from vsync.node.client.merged import MergedEvents
 from vsync.node.client.monitor import monitored
@@ -99,6 +99,7 @@ class Node:
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told
         self._stalled_loads = StalledLoads()
+        self._stalled_checkpoints = StalledCheckpoints()
         self._timer: asyncio.TimerHandle | None = None
         self._sessions: Sessions | None = None
         self._untold: list[Excluded] = []  # losses of ephemeral keys, for the next call to raise
@@ -176,7 +177,8 @@ class Node:
     ) -> AsyncIterator[Group]:
         """Join a group for the duration of a block: ``async with node.join(name) as group``.
 
-        The process leaves at the end of the block, and also if the join is cancelled.
+        The process leaves at the end of the block, and also if the join is cancelled. If the group turns out to be that
+        of a ``Service``, it leaves at once, and reading the group raises ``Refused``.
 
         Args:
             name: The name of the group.
@@ -196,6 +198,7 @@ class Node:
             StateIncomplete: The state was lost after ``state.load`` had begun, and ``create`` is true.
             Refused: The process is a member already, an argument is invalid, or the group keeps no state to transfer.
                 Or the transfer keeps failing, for instance because ``state.load`` stalls for ``unread_seconds_max``.
+                Or this task has stopped reading another group for the join, and that has caused a deadlock.
             Excluded: The process failed while it was joining.
             Exception: Whatever ``state.load`` raises.
         """

@@ -272,6 +272,30 @@ def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("nodes", "daemons"), [(2, False), (3, True)])
+def test_one_join_is_refused_when_last_holders_wait_for_each_other(nodes, daemons):
+    """Each stops reading its own group to join the next one's. The refused one reads on, so no state is lost."""
+    copies, refusals = {}, []
+
+    async def main(node):
+        other = node.number % nodes + 1
+        async with node.join(str(node.number), state=Log([node.number])) as own:
+            await asyncio.sleep(1)
+            try:
+                async with node.join(str(other), state=(copy := Log())):
+                    copies[other] = copy
+            except vsync.Refused as error:
+                refusals.append(str(error))
+            async for _ in own:
+                pass
+
+    simulate(main, nodes=nodes, daemons=daemons, unread_seconds_max=2, seconds=9)
+    (refusal,) = refusals
+    assert "read each group in a task of its own" in refusal
+    assert copies == {number: [number] for number in range(2, nodes + 1)}
+
+
+@pytest.mark.slow
 def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     """Otherwise each join would cause the next."""
 
@@ -398,6 +422,40 @@ def test_a_join_raises_if_its_load_stalls_three_times(blocks: bool, daemons: boo
     simulate(main, nodes=2 if daemons or not blocks else 3, daemons=daemons, unread_seconds_max=2, seconds=14)
     assert (next(loads), len(outcomes)) == (4, 1)
     assert ("joined" if stalls < 3 else "raise unread_seconds_max") in outcomes[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("blocks", [False, True])
+def test_a_service_raises_if_its_checkpoint_stalls_after_three_joins(blocks: bool) -> None:
+    """Each stall holds up the service until the joiner is excluded, and the application is restarted."""
+    starts, outcomes = count(1), []
+
+    async def main(node: vsync.Node) -> None:
+        class Data:
+            def update(self, change: int) -> None:
+                pass
+
+            async def checkpoint(self):
+                if node.number == 3 and service.is_open:
+                    block(4) if blocks else await asyncio.Event().wait()
+                yield b"data"
+
+            def restore(self, chunks) -> None:
+                pass
+
+        if node.number == 3:
+            next(starts)
+            await asyncio.sleep(1)
+        tools.Recovery(service := tools.Service(node, "s"))
+        tools.Replicated(service, "data", Data)
+        try:
+            await service.serve()
+        except vsync.Refused as error:
+            outcomes.append(str(error))
+
+    simulate(main, daemons=blocks, directories=True, unread_seconds_max=2, seconds=18)
+    assert (next(starts), len(outcomes)) == (4, 1)
+    assert "checkpoint() of its state took too long" in outcomes[0]
 
 
 @pytest.mark.slow

@@ -261,23 +261,25 @@ def test_only_one_caller_is_told_that_it_came_first(seed):
     assert len(winners) == 1
 
 
-@pytest.mark.parametrize(("donor_fails", "rejoins"), [(False, False), (True, False), (True, True)])
-def test_a_joiner_that_nobody_can_compare_is_reported(donor_fails, rejoins, caplog):
-    """Its donor applied an update, and fails before the member at which that raises has asked.
+def join_while_an_update_raises(*, donor_fails=True, rejoins=False, later=None):
+    """Node 1 gives its state to node 3, while node 2 lags behind and has yet to raise at the update 1.
 
-    A member that has left since the update, and is back under the same address, is such a joiner too.
+    If the donor fails, the update has succeeded there. The joiner may send a `later` update, which raises only at
+    node 2. Return the last copies at nodes 2 and 3, and how often each node has begun.
     """
-    items = {}
+    items, starts = {}, Counter()
 
     async def main(node):
         class Values(list):
             def update(self, value: int) -> None:
-                if node.number == 2 or not donor_fails:
+                if (node.number == 2 and starts[2] == 1) or not donor_fails:
                     raise OSError(28, "No space left on device")
                 self.append(value)
 
-        await asyncio.sleep([0.1, 0.5, 0.7 if rejoins else 1.5][node.number - 1])
-        if rejoins and node.number == 3:
+        starts[node.number] += 1
+        if starts[node.number] == 1:
+            await asyncio.sleep([0.1, 0.5, 0.7 if rejoins else 1.5][node.number - 1])
+        if rejoins and node.number == 3 and starts[3] == 1:
             async with tools.Replicated(tools.Service(node, "s"), "values", Values).service:
                 await asyncio.sleep(0.6)
             await asyncio.sleep(0.2)
@@ -289,11 +291,33 @@ def test_a_joiner_that_nobody_can_compare_is_reported(donor_fails, rejoins, capl
         cluster.pause(2, only="application")
         await items[1].send(1)
         await asyncio.sleep(1)
+        if later:
+            await items[3].send(later)
+            await asyncio.sleep(0.2)
         cluster.crash(*[1] * donor_fails, only="application")
+        await asyncio.sleep(0.2 if later else 0)  # so that node 2 gives up on the donor before the joiner has answered
         cluster.resume(2)
 
-    simulate(main, daemons=True, faults=faults, seconds=3)
-    assert (items[2].data != items[3].data) == ("replicas may differ" in caplog.text) == donor_fails
+    simulate(main, daemons=True, faults=faults, seconds=5)
+    return [items[2].data, items[3].data], [starts[2], starts[3]]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("donor_fails", "rejoins"), [(False, False), (True, False), (True, True)])
+def test_a_joiner_that_nobody_can_compare_joins_again(donor_fails, rejoins):
+    """Its donor applied an update, and fails before the member at which that raises has asked.
+
+    A member that has left since the update, and is back under the same address, is such a joiner too.
+    """
+    copies, starts = join_while_an_update_raises(donor_fails=donor_fails, rejoins=rejoins)
+    assert copies == [[], []]
+    assert starts == [1, 2 if donor_fails else 1]
+
+
+@pytest.mark.slow
+def test_such_a_joiner_stays_if_the_other_member_leaves_on_its_word():
+    """Otherwise each would leave because of the other, and the data would be lost."""
+    assert join_while_an_update_raises(later=2) == ([[1, 2], [1, 2]], [2, 1])
 
 
 def test_data_without_a_checkpoint_is_reported_as_it_grows(caplog, monkeypatch):

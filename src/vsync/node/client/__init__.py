@@ -23,6 +23,7 @@ Receiving:
 - ``stream``: a queue of events for ``async for``. It decodes messages, and counts the unread bytes.
 - ``membership``: the stream of one group, with its current view. It decides when the state is saved for a joiner.
 - ``state``: calls the application's ``save`` and ``load``, and splits a state into pieces and joins them again.
+- ``plain_members``: what a member that is no service does with a request, so that no caller waits for it.
 - ``merged``: all groups as one stream, for ``Node.events``.
 - ``monitor``: the stream of joins, leaves and failures, for ``Node.monitor``.
 - ``user_code``: calls the synchronous callbacks, and turns a stray ``CancelledError`` of any into an ordinary error.

@@ -45,15 +45,24 @@ FAILED_TRANSFERS_MAX: Final = 10
 class StalledLoads(Counter[str]):
     """By group: the attempts in a row whose ``load`` has stalled. The node counts them, as each may end its process."""
 
+    method, remedy = "load()", "Load it in chunks"
+
     def note(self, group: str, seconds: float) -> None:
         """Count an attempt. Raise ``Refused`` if it was the last."""
         self[group] += 1
         if self[group] >= STALLED_LOADS_MAX:
             del self[group]
             raise Refused(
-                f"cannot join {group!r}: in {STALLED_LOADS_MAX} attempts, load() of its state took too long without "
-                f"progress, last {seconds:.0f} s or more. Load it in chunks, or raise unread_seconds_max at all nodes"
+                f"cannot join {group!r}: in {STALLED_LOADS_MAX} attempts, {self.method} of its state took too long "
+                f"without progress, last {seconds:.0f} s or more. {self.remedy}, or raise unread_seconds_max at all "
+                "nodes"
             )
+
+
+class StalledCheckpoints(StalledLoads):
+    """The same for the checkpoint that a member of a logged service takes after each join."""
+
+    method, remedy = "checkpoint()", "Return a Snapshot, or smaller chunks"
 
 
 async def join(

@@ -14,7 +14,7 @@ from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process
 from vsync.node.client.stream import YIELD_AFTER_SECONDS, Stream, first_of
-from vsync.node.values.events import OWN, Event
+from vsync.node.values.events import Event
 
 
 class MergedEvents:
@@ -53,7 +53,7 @@ def _next_stream(process: Process) -> Stream[Any] | None:
     streams += [
         each
         for name, each in process.memberships.items()
-        if (each in process.groups or name in process.joining) and not each.takes_turns and not name.startswith(OWN)
+        if (each in process.groups or name in process.joining) and each.is_plain
     ]
     first = first_of(streams)
     return first if first.position < math.inf and (first is process.inbox or first in process.groups) else None

@@ -180,14 +180,17 @@ class Stream(Generic[E]):
     async def next_if_ready(self) -> E | None:
         """Take one step for a reader of several streams. Return the next event, or None if the step gave none."""
         self._reader = asyncio.current_task(self._loop)
-        if self._busy:
-            await self._finish_work(self._busy)
-        elif not self._decoded:
-            self._take(*self._items.popleft())
-        event: E | None = self._decoded.pop() if self._decoded else None
-        if not self._decoded and not self._busy:
-            self._position = 0
-        return event
+        try:
+            if self._busy:
+                await self._finish_work(self._busy)
+            elif not self._decoded:
+                self._take(*self._items.popleft())
+            event: E | None = self._decoded.pop() if self._decoded else None
+            return event
+        finally:
+            # An item that has raised is handled, too. Otherwise the next read would look for it in an empty queue.
+            if not self._decoded and not self._busy:
+                self._position = 0
 
     async def _finish_work(self, work: asyncio.Future[None]) -> None:
         """Wait for the work on an item, and raise its error. Cancelling the reader does not cancel the work."""

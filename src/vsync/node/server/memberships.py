@@ -352,7 +352,10 @@ class Memberships:
         is_lost = record.origin >= view.id  # lost at or after this join
         record.lineage = f"{group}/{record.origin}"
         if given == (KEEPS_NONE,):
-            reason = f"cannot join {name!r} with a state: its creator keeps no state; pass state= there too"
+            reason = (
+                f"cannot join {name!r} with a state: its creator keeps no state; pass state= there too. "
+                "If this is a service, all members must be services"
+            )
             refusal = calls.Refusal(join.id, reason)
         elif is_lost and not join.create:
             refusal = calls.Refusal(join.id, state_lost(name), "lost")

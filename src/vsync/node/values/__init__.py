@@ -13,6 +13,7 @@ A node has three boundaries, and one module says what crosses each::
   there are leases, state streams and operators' requests. The most important frame is ``Hello``, in which a node
   describes itself to all others, again after every change.
 - ``bodies``: the MessagePack encoding of an application's messages, and of batches of them.
+- ``rpc``: the bodies of a request to a service, and of an answer to it.
 - ``settings``: ``Settings``, and how they and addresses are validated. ``vsync.node.host.environment`` reads them.
 - ``watermark_names``: the watermarks that vsync itself uses.
 - ``sick_members``: the groups whose names show which members of logged services are sick, and why; and

@@ -8,6 +8,10 @@ A replica that is in doubt cannot vouch for later updates. Each doubt has a prio
 and the member's address, and a member answers only when it has no doubt that comes before the asker's. So of two
 members that each fail where the other succeeds, one stays.
 
+A joiner is not asked, since it may be waiting for the asker's state. So if a member fails without an answer, it may
+have applied the update, and have passed that on to a joiner. The asker then tells its joiners to join again, unless
+their state has come from a member that is known to agree with it. To the specification, such a leave is a crash.
+
 Spec: Replicas.
 """
 
@@ -25,6 +29,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from vsync.node import Excluded
 from vsync.node.client.outbox import Route, encode_body, too_large
 from vsync.node.values.bodies import BODY_BYTES_MAX
+from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import CallFailed
 from vsync.tools.rpc.request import Request
@@ -45,6 +50,14 @@ Question = tuple[str, int, Position]
 """The id of an update, the view in which it came, and the position of the asker's doubt."""
 
 
+class Rejoin(NamedTuple):
+    """Tells ``joiners`` to leave, unless they have their state from one of the ``agreeing`` members."""
+
+    entry: str
+    joiners: list[Address]
+    agreeing: list[Address]
+
+
 class _Doubt(NamedTuple):
     priority: Priority
     witnesses: set[Address]  # the other members that got the update, and have not left since
@@ -58,10 +71,16 @@ class Doubts:
         self._member = member
         self.reset()
 
+    def add_entries(self) -> None:
+        """Add the entries by which the members settle their doubts."""
+        self._member.add_entry(OUTCOME, Entry(handler=self._asked, body=Question), None)
+        self._send_rejoin = self._member.add_member_entry("join again", self._told_to_rejoin, "cbcast")
+
     def reset(self) -> None:
         """Begin a membership, with a replica that is not in doubt."""
         self._position: Position = (0, 0)
         self._first_view = 0
+        self._has_vouched = False  # whether another member may be leaving on its word
         self._numbers = count(1)
         self._latest = 0
         self._open: OrderedDict[int, _Doubt] = OrderedDict()  # so by priority, too
@@ -101,17 +120,6 @@ class Doubts:
             question = request.id, member.group.view.number, self._position
             asking = asyncio.create_task(self._ask(number, request.entry, question, others, set(others)))
             self._open[number] = _Doubt((self._position, member.group.me), others, asking)
-
-    def asked(self, request: Request[Question]) -> None:
-        """The entry ``OUTCOME``.  Spec: Replicas!Answer."""
-        request._post = self._member.process.post  # this answer waits for earlier doubts only
-        id, view, position = request.body
-        if id in self._raised or view < self._first_view or request.sender == self._member.group.me:
-            self._has_asked(id, request.sender)
-            return
-        request.defer()
-        heapq.heappush(self._deferred, ((position, request.sender), request._ask.number, request))
-        self._answer_questions()
 
     def post(self, route: Route, answer: object) -> None:
         """Send an answer, when the doubts so far are settled."""
@@ -158,26 +166,50 @@ class Doubts:
                 replies = await member.caller.ask(member.watch, OUTCOME, question, "cbcast", 1, among=others)
             except CallFailed as error:
                 if asked.difference(error.replies.skipped):
-                    self._report_joiners(entry, others.difference(error.replies.failed))
+                    self._recall_joiners(entry, others.difference(error.replies.failed))
                 self._settle(number)
             else:
                 reason = f"{entry!r} raised at this member of {member.name!r}, and not at {replies[0].sender}"
                 member.log.warning("the replica has diverged; the member leaves", group=member.name, reason=reason)
                 member.exclude(reason)
 
-    def _report_joiners(self, entry: str, stayed: set[Address]) -> None:
+    def _asked(self, request: Request[Question]) -> None:
+        """The entry ``OUTCOME``.  Spec: Replicas!Answer."""
+        request._post = self._member.process.post  # this answer waits for earlier doubts only
+        id, view, position = request.body
+        if id in self._raised or view < self._first_view or request.sender == self._member.group.me:
+            self._has_asked(id, request.sender)
+            return
+        request.defer()
+        heapq.heappush(self._deferred, ((position, request.sender), request._ask.number, request))
+        self._answer_questions()
+
+    def _recall_joiners(self, entry: str, stayed: set[Address]) -> None:
         """A member that has not answered may have applied the update, and passed that on.  Spec: Replicas!Orphaned.
 
         All but the witnesses that have ``stayed`` are joiners, even under an address that was asked.
         """
         member = self._member
-        if joiners := [str(each) for each in member.watch.members if each not in stayed and each != member.group.me]:
+        agreeing = sorted({*stayed, member.group.me})
+        if joiners := [each for each in member.watch.members if each not in agreeing]:
             member.log.warning(
-                "replicas may differ: an update raised here, and may have succeeded at a donor; restart the joiners",
+                "replicas may differ: an update raised here, and may have succeeded at a donor that has failed",
                 group=member.name,
                 entry=entry,
-                joiners=joiners,
+                joiners=[str(each) for each in joiners],
             )
+            self._send_rejoin(Rejoin(entry, joiners, agreeing))
+
+    def _told_to_rejoin(self, request: Request[Rejoin]) -> None:
+        member, told = self._member, request.body
+        if member.group.me not in told.joiners or member.group._membership.donor in told.agreeing:
+            return
+        reason = f"{told.entry!r} raised at {request.sender}, and this member of {member.name!r} may have applied it"
+        if self._has_vouched:  # the sender may be the one that leaves on its word, and then no copy would remain
+            member.log.warning("the replica may differ; restart this member", group=member.name, reason=reason)
+        else:
+            member.log.warning("the replica has diverged; the member leaves", group=member.name, reason=reason)
+            member.exclude(reason)
 
     def _settle(self, number: int) -> None:
         del self._open[number]
@@ -189,12 +221,15 @@ class Doubts:
 
     def _answer_questions(self) -> None:
         """Say that their updates have succeeded here to the askers whose doubts come before all of this member's."""
+        if self._member.is_excluded:  # nobody may leave on the word of a member that is leaving itself
+            return
         first = next(iter(self._open.values())).priority if self._open else None
         while self._deferred and (first is None or self._deferred[0][0] < first):
             (position, _), _, request = heapq.heappop(self._deferred)
             self._position = max(self._position, position)
             request.rank = 0  # a successor that has no rank yet has a replica, too
             request._finish(True)
+            self._has_vouched = True
 
     def _has_asked(self, id: str, asker: Address) -> None:
         if id in self._raised:

@@ -28,9 +28,10 @@ from vsync.node.client.state import Transferable, run_synchronously
 from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.events import Event
+from vsync.node.values.settings import unread_ticks_max
 from vsync.node.values.sick_members import Hang
 from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
-from vsync.tools.members.divergence import OUTCOME, Doubts
+from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.prefetch import Prefetch
 from vsync.tools.members.presence import inside
 from vsync.tools.members.read_gate import ReadGate
@@ -103,16 +104,17 @@ class Member:
         self.get_admitted: Callable[[bool], AbstractAsyncContextManager[Group]] = self.join
 
         self._last_own_request = 0  # the number of its last request that it has served itself
+        self._viewed: tuple[Address, ...] = ()  # the members of the last view; unlike ``members``, all of them
         self._exclusion = ""  # why it is no longer a member, although its process runs
         self._departure = Departure(self)
         handlers: dict[str, Handler] = {
             ENTRIES: self._asked_for_entries,
             LISTS: lambda request: None,
-            OUTCOME: self.doubts.asked,
             STAYS: self._departure.asked,
         }
         for name, handler in handlers.items():
             self.add_entry(name, Entry(handler=handler, body=body_of(handler)), None)
+        self.doubts.add_entries()
         self.gate = ReadGate(self)
         self.rollout = Rollout(self)
         self.prefetch = Prefetch(self)
@@ -264,7 +266,7 @@ class Member:
             self.watch = await self.caller.watches.of(self.name)
             self.watch.entries |= self.entries.required
             self._last_own_request, self.members, self.is_open = self.watch.last_request, (), True
-            self._exclusion = ""
+            self._exclusion, self._viewed = "", ()
             self.gate.replicas_replaced()
             try:
                 for initialise in self.on_create if self.group.brought_state else ():
@@ -282,6 +284,16 @@ class Member:
                     notify()
                 self.waiters.wake_all()
                 await self.entries.cancel()
+                self._count_stalled_checkpoint()
+
+    def _count_stalled_checkpoint(self) -> None:
+        """Raise ``Refused`` if a joiner keeps being excluded for its checkpoint. Each attempt holds up the service."""
+        stalls, seconds = self.service.node._stalled_checkpoints, self.group._membership.work_stall_seconds
+        has_stalled = seconds >= unread_ticks_max(self.process.settings) - 1  # the first tick may come at once
+        if has_stalled and self.process.ended and not self.group.brought_state:
+            stalls.note(self.name, seconds)
+        else:
+            del stalls[self.name]
 
     @contextlib.asynccontextmanager
     async def keeping_the_last_state(self) -> AsyncIterator[None]:
@@ -390,12 +402,26 @@ class Member:
                 for notify_of_hang in self.on_hangs:
                     notify_of_hang(hang, sender)
             case View():
+                self._greet_plain_joiner(event)
                 self.doubts.view_changed()
                 self.update_ranks()
             case Unreadable(reason, sender):
                 self.log.warning(
                     "ignored a message that is not a request", group=self.name, sender=sender, reason=reason
                 )
+
+    def _greet_plain_joiner(self, view: View) -> None:
+        """Send a request if a joiner has not asked for the state, as each service does.
+
+        A plain member leaves when it gets one (``vsync.node.client.plain_members``). Otherwise it would keep its rank
+        until the next call, and the work that falls to that rank would not be done.
+        """
+        before, self._viewed = self._viewed, view.members
+        has_joiner = bool(before) and view.members[-1] not in before
+        membership = self.group._membership
+        is_donor = view.rank == 0 and membership.state is not None  # the candidates of an election have no state
+        if has_joiner and is_donor and membership.last_saved_view != view.number:
+            self.caller.post(self.watch, LISTS, None, "cbcast")
 
 
 def _outside_sessions(work: Work) -> Work:

@@ -31,9 +31,9 @@ class Service(Client):
     """A member of a group that serves requests. It is also a ``Client`` of that group.
 
     Add entries and tools first, the same ones at every member. ``async with service`` then joins the group, gets the
-    state of the application and of all tools, and serves requests until the block ends. All members of the group must
-    be services. A tool that only some members have yet is used once all have it. The services of one process
-    handle their events in one order.
+    state of the application and of all tools, and serves requests until the block ends. A process that joins the
+    group with ``Node.join`` is made to leave again. A tool that only some members have yet is used once all have it.
+    The services of one process handle their events in one order.
 
     By default, a service joins once. When its process is excluded, the block ends with ``Excluded``, and later calls on
     the service or its tools raise that too. Make a new service then, as ``vsync.run`` does by calling ``main`` again.

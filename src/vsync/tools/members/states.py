@@ -15,7 +15,8 @@ from collections.abc import AsyncIterator, Awaitable, Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from vsync.node.client.state import Chunks, Confirm, Transferable, transferable
-from vsync.node.values.bodies import decoder_of, encoded
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.events import Refused
 from vsync.types import Address
 
 if TYPE_CHECKING:
@@ -84,7 +85,7 @@ class ServiceState(Transferable):
                 yield END
 
     async def load_whole(self, data: bytes) -> None:
-        given = decoder_of(dict[str, bytes])(data)
+        given = self._decoded(data, dict[str, bytes])
         for name, state in self._states_named(given).items():
             await state.load_whole(given[name])
 
@@ -100,7 +101,7 @@ class ServiceState(Transferable):
                 async for _ in own:  # what the state did not read
                     pass
 
-        names = decoder_of(list[str])(await anext(chunks))
+        names = self._decoded(await anext(chunks, END), list[str])
         states = self._states_named(names)
         for name in names:
             await load_next(states[name])
@@ -110,6 +111,16 @@ class ServiceState(Transferable):
 
     def confirmation(self) -> Confirm:
         return self._member.doubts.settlement()
+
+    def _decoded(self, data: bytes, kind: Any) -> Any:
+        """Decode the beginning of a state. That of a member which has joined with ``Node.join`` can be any bytes."""
+        try:
+            return decoder_of(kind)(data)
+        except UNREADABLE:
+            raise Refused(
+                f"the state of {self._member.name!r} is not that of a service: all members of its group must be "
+                "services, so let none join it with node.join"
+            ) from None
 
     def _states(self) -> dict[str, Transferable]:
         member = self._member

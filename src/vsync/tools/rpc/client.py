@@ -78,7 +78,8 @@ class Client:
             Refused: Nothing was sent: the entry is unknown or requires another multicast, the body cannot be encoded,
                 or ``returns`` is not a type.
             Unanswered: The service has no members, or too many of them failed or sent null replies.
-            EntryFailed: An entry raised an error or refused the request, or a reply has another type.
+            EntryFailed: An entry raised an error or refused the request, a reply has another type, or the members of
+                the group are no services.
             Excluded: This process has failed.
         """
         check_wants(wants)

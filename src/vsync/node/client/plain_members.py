@@ -1,0 +1,67 @@
+"""What a plain member, one that has joined with ``Node.join`` and is no service, does when a request reaches it.
+
+A caller waits for an answer of each member, without a timeout. So the process answers for a plain member at once,
+whether or not the application is reading, and does not deliver the request. There are two mistakes to tell apart:
+
+- A client has called a plain group. Its first request asks which entries there are, and gets an error. The group is
+  not disturbed, since one wrong name at a client must not cost it its members and its state.
+- The member has joined the group of a service. Answers would not be enough here, because a service divides its work by
+  rank: the plain member could be the coordinator of a request, or the oldest member, which ends expired sessions. So
+  it leaves, and its reader gets ``Refused``.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec import Raw
+from msgspec.structs import replace
+
+from vsync.node.client.membership import Membership
+from vsync.node.host.log import Log
+from vsync.node.values import calls
+from vsync.node.values.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.values.events import OWN
+from vsync.node.values.rpc import ASK, LISTS, Answer, Ask
+from vsync.types import Address
+
+if TYPE_CHECKING:
+    from vsync.node.client.process import Process
+
+REQUEST_TAG: Final = encoded(ASK)
+REQUEST_TAG_END: Final = 6 + len(REQUEST_TAG)
+"""In a batch of requests, the first tag follows the header of the batch, of up to 5 bytes, and that of the request."""
+NO_SERVICE: Final = Raw(encoded("this member is no service: it has joined with node.join. Check the name of the group"))
+
+
+def answer_requests(process: Process, batch: calls.Messages, memberships: list[Membership]) -> calls.Messages:
+    """Answer a batch of requests for these plain memberships. Return it, addressed only to its other destinations."""
+    try:
+        asks: list[Ask] = decoder_of(list[Ask])(batch.bodies)
+    except UNREADABLE:  # the application's own messages, one of which only begins like a request
+        return batch
+    for membership in memberships:
+        for ask in asks:
+            _answer(process, membership, ask, batch.sender)
+    answered = [each.address for each in memberships]
+    return replace(batch, to=tuple(each for each in batch.to if each not in answered))
+
+
+def _answer(process: Process, membership: Membership, ask: Ask, caller: Address) -> None:
+    # A caller asks for these entries only after a member has said that it has them, so the group is a service's.
+    is_among_services = ask.entry == LISTS or not ask.entry.startswith(OWN)
+    if ask.wants_replies:
+        service = "" if ask.single is None else membership.name
+        if is_among_services or membership.is_dismissed:
+            answer = Answer(caller, ask.number, "null", service=service)
+        else:
+            answer = Answer(caller, ask.number, "error", NO_SERVICE, service=service)
+        process.post(((caller,), "cbcast"), answer)
+    if is_among_services and not membership.is_leaving:
+        name = membership.name
+        Log(process.settings.address).warning("a member that is no service leaves the group of a service", group=name)
+        process.dismiss(
+            membership,
+            f"{name!r} is the group of a service, so this process has left it again: join it with tools.Service, "
+            "or follow its members with node.monitor",
+        )

@@ -1,0 +1,72 @@
+"""The request and the answer of group RPC, as bodies of messages. Each is an array that begins with its tag.
+
+``vsync.tools.rpc`` sends and serves them. They are defined here because a request can also reach a member that is no
+service, and its caller has to be told so (``vsync.node.client.plain_members``).
+
+Paper: Birman and Joseph 1987, section 4 (entry points, session ids).
+"""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from msgspec import Raw, Struct
+
+from vsync.messages import Primitive
+from vsync.node.values.bodies import encoded
+from vsync.node.values.events import OWN
+from vsync.types import Address
+
+ASK: Final = OWN + "ask"
+"""The tag of a request."""
+LISTS: Final = OWN + "lists"
+"""An entry that does nothing. A member that has it tells its services apart in a request to a list.
+
+A service also sends it to its own group, to show a plain member whose group it has joined.
+"""
+NOTHING: Final = Raw(encoded(None))
+
+
+class Ask(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=ASK):
+    """A request. ``number`` counts the requests of its sender. If it ``takes_batches``, ``Answers`` may reply.
+
+    A request to a list has ``single``: the destinations that are processes, each with the service at which it is to
+    serve the request. That may be empty. The answers to such a request name their services.
+
+    If it ``takes_direct``, its caller copes with ``Answers`` that come as direct replies; see ``batches``.
+    """
+
+    number: int
+    entry: str
+    kind: Primitive
+    wants_replies: bool
+    body: Raw
+    takes_batches: bool = False
+    single: dict[Address, str] | None = None
+    takes_direct: bool = False
+
+
+class Answer(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "answer"):
+    """A member's answer to a request. A process that is named in ``cc`` gets it from ``node.receive(Answer)``.
+
+    Attributes:
+        caller: The process that sent the request.
+        number: The caller's number for the request.
+        what: ``"reply"``, ``"null"`` for a null reply, or ``"error"``.
+        body: The reply or the error message, encoded as MessagePack.
+        quorum: The quorum of the entry, or 0.
+        is_last: Whether it comes from a coordinator, so that no other member will reply.
+        heir: If given, this is no answer yet: that process has taken over the request in a migration.
+        instead_of: The member whose request the sender has taken over, if any.
+        service: The service for which the sender answers, if the request went to a list of destinations.
+    """
+
+    caller: Address
+    number: int
+    what: Literal["reply", "null", "error"]
+    body: Raw = NOTHING
+    quorum: int = 0
+    is_last: bool = False
+    heir: Address | None = None
+    instead_of: Address | None = None
+    service: str = ""
