@@ -41,7 +41,7 @@ from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.checked import CheckedModels, forget_removed
 from vsync.modelcheck.catalog.models import Model, load_models, select
-from vsync.modelcheck.catalog.pins import update_pins
+from vsync.modelcheck.catalog.pins import as_pinned, update_pins
 from vsync.modelcheck.catalog.reports import results_json, results_table
 from vsync.modelcheck.catalog.running import (
     ModelEvent,
@@ -182,13 +182,15 @@ def _check(
     )
     if len(results) != 1:
         terminal.show(*model_report.summary(results))
+    # A model that this very run has pinned is not reported as "not pinned".
+    shown = [as_pinned(result) if arguments.pin and result.as_expected else result for result in results]
     if arguments.all:
-        terminal.show(results_table(results))
+        terminal.show(results_table(shown))
     elif len(results) == 1:
-        terminal.show(*model_report.of_single(results[0]))
+        terminal.show(*model_report.of_single(shown[0]))
     else:
         many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
-        terminal.show(*(model_report.of_modules if many else model_report.of_models)(results))
+        terminal.show(*(model_report.of_modules if many else model_report.of_models)(shown))
     if more:
         terminal.show(more)
     if arguments.distributed:

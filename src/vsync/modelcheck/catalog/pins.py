@@ -6,6 +6,8 @@ Pinned counts must be the same in every later run, so they change only on reques
 
 from collections.abc import Sequence
 
+import attrs
+
 from vsync.modelcheck.catalog.models import TWIN
 from vsync.modelcheck.catalog.results import MODELS, is_results, update_results
 from vsync.modelcheck.catalog.running import ModelResult
@@ -26,6 +28,16 @@ def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
             pins = {result.model.name: _pins(result)}
             changed += update_results(path, MODELS, pins) if is_results(path) else update_tables(path, pins)
     return tuple(changed)
+
+
+def as_pinned(result: ModelResult) -> ModelResult:
+    """Returns the result as it stands after `update_pins`, if its model had no counts before."""
+    if result.pinned or not result.model.pinned_in:
+        return result
+    pins = _pins(result)
+    model = result.model
+    counted = attrs.evolve(model, states=pins.get("states", model.states), depth=pins.get("depth", model.depth))
+    return attrs.evolve(result, model=counted)
 
 
 def _pins(result: ModelResult) -> dict[str, int | None]:
