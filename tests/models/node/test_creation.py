@@ -167,6 +167,7 @@ def test_empty_nodes_wait_for_init_and_never_create_a_cluster_again() -> None:
         cluster = with_join(stepped)
         stepped.wait(2)
         assert f"`vsync member init {FIRST}`" in cluster.sites[1].status()["waits_for"]
+        assert "restore a backup first" in cluster.sites[1].status()["waits_for"]
         assert [node.role for node in stepped.step(lambda cluster: init(cluster, 2))] == ["voter"] * 2
         grown(stepped, 1)
         assert cluster.sites[3].status()["could_split"] == []

@@ -40,7 +40,7 @@ two clusters that both make progress, and whose states can never be merged.
 Updates and views that only the evicted nodes had are lost, even if they were acknowledged.
 
 Make sure that every other node, even one that was just joining, is stopped,
-or has been restarted since the failure.
+or has been restarted without its old data directory.
 Start such nodes one at a time, and only while they can reach the nodes that continue.
 """
 

@@ -94,7 +94,8 @@ def _refuses_to_bootstrap(machine: LifecycleMachine, peers: Peers) -> str:
 
 
 def _init(settings: Settings) -> str:
-    return f"create it with `vsync member init {settings.address}`"
+    # Empty nodes cannot tell a first start from the loss of all disks, and the operator may have a backup.
+    return f"create it with `vsync member init {settings.address}`. If it has lost its disks, restore a backup first"
 
 
 def _unlisted(roster: Roster) -> str:
