@@ -13,17 +13,21 @@ import attrs
 from vsync.check.show.mechanism import Note, Packet
 from vsync.check.show.model import Model
 from vsync.check.show.svg import as_file
-from vsync.learn.mistakes import protocol
+from vsync.learn.mistakes import planted, protocol
 from vsync.learn.pictures import model_of
-from vsync.learn.run import Setting
-from vsync.learn.schedules import played, violated_in
+from vsync.learn.run import LessonRun, Setting
+from vsync.learn.schedules import play, violated_in
 
 PARTITION: Final = "hold A>C, hold C>A, hold B>C, hold C>B"
 
 
 @attrs.frozen(kw_only=True)
 class Figure:
-    """A run of the lessons' simulator. ``violates`` is the guarantee that the ``mistake`` breaks in it."""
+    """A run of the lessons' simulator. ``violates`` is the guarantee that the ``mistake`` breaks in it.
+
+    A mistake that acts outside the protocols leaves no mark in the picture. ``notes`` say what it does: they map a move
+    to a process, and to the words that are written at that process after the move.
+    """
 
     title: str
     moves: str
@@ -31,6 +35,7 @@ class Figure:
     violates: str = ""
     sites: int = 3
     shows: tuple[str, ...] = ("messages",)
+    notes: dict[str, tuple[str, str]] = attrs.field(factory=dict)
 
 
 FIGURES: Final = {
@@ -91,15 +96,20 @@ FIGURES: Final = {
         mistake="takes_the_state_too_early",
         violates="StateAtJoin",
         sites=2,
+        notes={"join B": ("A", "copies {}")},
     ),
 }
 
 
 def picture_of(figure: Figure) -> str:
     """Return the history of a figure's run as an SVG file."""
-    moves = figure.moves.split(", ")
-    setting = Setting(sites=figure.sites, shows=figure.shows)
-    run = played(setting, protocol(figure.mistake), moves, recording=True)
+    run = LessonRun(Setting(sites=figure.sites, shows=figure.shows), recording=True)
+    assert run.narrator is not None
+    with planted(protocol(figure.mistake)):
+        for move in figure.moves.split(", "):
+            play(run, [move])
+            if move in figure.notes:
+                run.narrator.note(*figure.notes[move])
     assert violated_in(run)[:1] == ([figure.violates] if figure.violates else []), violated_in(run)
     model, _ = model_of(run)
     entries = [None if _is_beside_the_point(entry) else entry for entry in model.mechanism.entries]
