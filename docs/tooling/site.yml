@@ -178,6 +178,7 @@ nav:
       - reference/verdicts.md
       - reference/models.md
       - reference/spec-coverage.md
+      - reference/message-counts.md
       - reference/paper.md
       - reference/trace-format.md
       - reference/pattern-format.md
