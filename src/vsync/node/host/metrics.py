@@ -32,8 +32,8 @@ GAUGES: Final = {
     "lacks_states": "Groups whose state a process at this node is waiting for.",
     "sick_members": "Members of logged services, at any node, that are sick.",
     "disk_headroom_bytes": (
-        "Free space at the data directory, less a reserve and the room that its logs need for checkpoints. Data takes "
-        "twice its size of it, and at 0 updates are refused. +Inf without a data directory."
+        "Free space at the data directory, less a reserve and the room that its logs need for checkpoints. Each byte "
+        "of new data lowers it by two. At 0, updates are refused. +Inf without a data directory."
     ),
     "space_alarms": "Services in the cluster that take only deletions, because the disk of a member is nearly full.",
 }
@@ -49,7 +49,7 @@ COUNTERS: Final = {
     "deliveries": "Messages that were delivered to the processes of this node.",
     "datagrams": "Datagrams that this node has sent.",
     "views": "Views of the cluster that this node has installed.",
-    "exclusions": "Exclusions of this node, or of one of its processes, except by the killing of a group.",
+    "exclusions": "Exclusions of this node, or of one of its processes. Those by node.kill do not count.",
 }
 """The same for each counter. Counters begin at 0 when the node starts."""
 
