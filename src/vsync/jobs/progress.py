@@ -116,10 +116,13 @@ class SearchProgress:
         """Show a message that stays."""
         self._status.say(f"{self._name}: {text}")
 
-    def must_stop(self) -> bool:
-        """Return whether the time is over. Ask only if there is more to do, since a yes is reported as an early end."""
+    def must_stop(self, reserve_seconds: float = 0.0) -> bool:
+        """Return whether the time is over, except for a reserve.
+
+        Ask only if there is more to do, since a yes is reported as an early end.
+        """
         self.raise_if_interrupted()
-        if self.time_limit is not None and self.seconds >= self.time_limit:
+        if self.time_limit is not None and self.seconds + reserve_seconds >= self.time_limit:
             self.stopped_by = TIME_LIMIT
         return bool(self.stopped_by)
 
