@@ -16,7 +16,7 @@ So, unless the test is in real time, a deterministic program always gives the sa
 - `application` records what the nodes deliver and install, and checks progress and that nobody is excluded without
   cause.
 - `results` plays a scenario, passes its events to `vsync.check`, and says why the run failed. `extent`
-  says how far it went.
+  says how far it went, and `stalls` what the nodes did if they made no progress.
 - `levels` has the settings, and the faults and guarantees of each level.
 - `log` has the clients, the rules and the adversary of the level for Raft, Paxos and the like.
 

@@ -87,6 +87,7 @@ class Settings:
         profile: What the program promises, as for `vsync check`.
         without: Guarantees that are not checked.
         patience_ms: How long the group may take to make progress once the faults have ended, in virtual time.
+            A log fails only if it has made none after ten times as long.
         step_seconds: How long a node may take for one step, in real time. Its start may take three times as long.
         memory_mib: How much resident memory a node may have, together with its child processes.
         real_time: Whether the program has timers of its own, and does not say when a step is done.

@@ -31,6 +31,8 @@ RUN_EVENTS_MAX: Final = 10_000
 
 HEAD_BYTES: Final = 500
 """How much of a packet decides its kind. No longer text is cached."""
+SHOWN_MAX: Final = 200
+"""How many characters of a line a report shows."""
 CACHED_LINES: Final = 8_192
 """Most lines recur from run to run, so what they mean is cached."""
 
@@ -179,9 +181,10 @@ class Ok(_Body, frozen=True, tag="ok"):
 
 
 class Refused(_Body, frozen=True, tag="refused"):
-    """A request has had no effect, and never will."""
+    """A request has had no effect, and never will. The `reason` is only for reports."""
 
     id: Name
+    reason: str | None = None
 
 
 class Error(_Body, frozen=True, tag="error"):
@@ -230,6 +233,12 @@ encode = msgspec.json.Encoder().encode
 def type_of(output: Output) -> str:
     """Return the `type` of an output to the harness."""
     return str(output.__struct_config__.tag)
+
+
+def shown(line: bytes) -> str:
+    """Return a line of a program as text, shortened if it is long."""
+    text = line[: 4 * SHOWN_MAX].decode(errors="replace").rstrip()
+    return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}..."
 
 
 def input_line(source: str, node: str, body: bytes, now_ms: int) -> bytes:

@@ -37,7 +37,7 @@ def assert_conforms(
         runs: How many runs to make.
         seed: The first seed.
         output: The folder for the files of a failing run; by default a new temporary one.
-        time_limit: The seconds after which no further run begins, of the search or of shrinking.
+        time_limit: The seconds for the search and the shrinking together. The fixed runs are always made.
         progress: Whether to show the progress on standard error, also while pytest captures it.
         **settings: Further fields of `Settings`, such as `faults` and `profile`.
 

@@ -8,8 +8,8 @@ from typing import Final
 import attrs
 
 from vsync.conform.processes import Nodes
-from vsync.conform.protocol import HARNESS, Packet, encode
-from vsync.conform.results import PROTOCOL_RULE, Failure, RunResult, play, shown
+from vsync.conform.protocol import HARNESS, Packet, encode, shown
+from vsync.conform.results import PROTOCOL_RULE, Failure, RunResult, play
 from vsync.conform.run import Step
 
 FRESH_RUNS: Final = 4
@@ -69,4 +69,11 @@ def output_line(node: str, output: object) -> bytes:
 
 def _play(nodes: Nodes, earlier: RunResult, *, fresh: bool) -> RunResult:
     nodes.end_run(keep=not fresh)
-    return play(nodes, earlier.settings, earlier.scenario)
+    if not (earlier.failure and earlier.failure.kind == "progress"):
+        return play(nodes, earlier.settings, earlier.scenario)
+    # The overtime is not among the steps that are compared, and would take most of the time. The earlier
+    # sentence still says how long it was.
+    again = play(nodes, earlier.settings, earlier.scenario, has_overtime=False)
+    if again.failure is None or again.steps != earlier.steps:
+        return again
+    return attrs.evolve(again, failure=attrs.evolve(again.failure, sentence=earlier.failure.sentence))

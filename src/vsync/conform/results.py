@@ -19,18 +19,18 @@ from vsync.check.profiles import PRIMARY, CheckOptions, plan_for
 from vsync.check.results import CheckResult, Ending, Status
 from vsync.conform.extent import Extent
 from vsync.conform.levels import LOG, Settings
-from vsync.conform.log.events import listed
 from vsync.conform.log.rules import first_violation
 from vsync.conform.log.run import LogRun, RealTimeLogRun
+from vsync.conform.log.stalls import stall_of_log
 from vsync.conform.moves import Move, Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
-from vsync.conform.protocol import LOG_VERSION
+from vsync.conform.protocol import LOG_VERSION, shown
 from vsync.conform.run import BadNode, Engine, Made, RealTimeRun, Run, Step
+from vsync.conform.stalls import stall_of_group
 from vsync.traces.format import CONFORM, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 PROTOCOL_RULE: Final = "Protocol"
-SHOWN_MAX: Final = 200
 LAST_INPUTS: Final = 4
 FIRST_EVENT_LINE: Final = 2
 """The header of a trace is its first line."""
@@ -45,8 +45,9 @@ class Failure:
             harness, and `"protocol"` if the program crashed, hung or wrote something invalid.
         rule: The name of the guarantee or rule; `"Protocol"` for the last kind.
         sentence: What happened.
-        details: For the last kind, the node's last input and its last lines. For a log, the last inputs of the node
-            that broke the rule, or the list of each node.
+        details: For the last kind, the node's last input and its last lines. For a lack of progress, when the
+            faults ended, what each node did afterwards, and the usual causes. For a safety rule of a log, the last
+            inputs of the node that broke it.
         is_costly: Whether repeating the run takes long, as after a hang or a flood.
         needs_earlier_runs: Whether it shows only in processes that were used before, so that no replay has it.
         step: The index of the step in which it happened; -1 for the kind `"progress"`.
@@ -106,22 +107,34 @@ class RunResult:
 
 
 def play(
-    nodes: Nodes, settings: Settings, scenario: Scenario, continue_run: Callable[[Any], object] | None = None
+    nodes: Nodes,
+    settings: Settings,
+    scenario: Scenario,
+    continue_run: Callable[[Any], object] | None = None,
+    *,
+    has_overtime: bool = True,
+    before_step: Callable[[], object] = lambda: None,
 ) -> RunResult:
     """Make one run, and check it. The copies of the program are kept if it can be reset.
 
     `continue_run` may make more moves after those of the scenario. The result then has a scenario with all of them.
+    Without `has_overtime`, a log that makes no progress after the last move fails as soon as the patience is over.
+    `before_step` may raise an exception to abandon the run.
     """
     is_real = settings.real_time and isinstance(nodes, Processes)
     in_virtual_time, in_real_time = (LogRun, RealTimeLogRun) if settings.level == LOG else (Run, RealTimeRun)
     run: Run | LogRun = (in_real_time if is_real else in_virtual_time)(nodes, settings, scenario)  # type: ignore[arg-type]
+    run.before_step = before_step
+    if isinstance(run, LogRun):
+        run.has_overtime = has_overtime
     bad, broken = None, ""
     try:
         run.play(continue_run or (lambda run: None))
     except BadNode as error:
         bad, broken = _protocol_failure(run, error), error.node
-    stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
-    nodes.end_run(keep="reset" in run.features and not is_real, broken=broken)
+    finally:
+        stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
+        nodes.end_run(keep="reset" in run.features and not is_real, broken=broken)
     if isinstance(run, LogRun):
         check_result = _nothing_checked(settings, run.features)
         failure = _log_violation(run) or bad or _log_stuck(run)
@@ -189,12 +202,6 @@ def trace_file(trace: bytes) -> Iterator[Path]:
         yield Path(file.name)
 
 
-def shown(line: bytes) -> str:
-    """Return a line of a program as text, shortened if it is long."""
-    text = line[: 4 * SHOWN_MAX].decode(errors="replace").rstrip()
-    return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}..."
-
-
 def _trace(
     settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, str]
 ) -> bytes:
@@ -236,7 +243,8 @@ def _stuck(run: Run) -> Failure | None:
     if run.stuck is None:
         return None
     waited = f"{run.settings.patience_ms / 1000:g} s after the last fault, request and delivery"
-    return Failure(kind="progress", rule=run.stuck.rule, sentence=f"{run.stuck.sentence}, even {waited}")
+    sentence = f"{run.stuck.sentence}, even {waited}"
+    return Failure(kind="progress", rule=run.stuck.rule, sentence=sentence, details=tuple(stall_of_group(run)))
 
 
 def _log_violation(run: LogRun) -> Failure | None:
@@ -265,13 +273,16 @@ def _last_inputs(steps: list[Step]) -> Iterator[str]:
 
 
 def _log_stuck(run: LogRun) -> Failure | None:
-    if run.stuck is None:
+    """Return the lack of progress, and cut off the overtime, which is only more of the same."""
+    if run.stuck is None or run.stall is None:
         return None
+    del run.events[run.stall.events :], run.steps[run.stall.steps :]
     sentence = (
         f"{run.stuck.sentence}, although the clients try for {run.settings.patience_ms / 1000:g} s without faults"
     )
-    details = [f"{name} has {listed(run.lists[name])}" for name in run.running()]
-    return Failure(kind="progress", rule=run.stuck.rule, sentence=sentence, details=tuple(details))
+    if overtime_ms := run.now_ms - run.stall.ended_ms:
+        sentence += f". Another {overtime_ms / 1000:g} s, which this report leaves out, do not help"
+    return Failure(kind="progress", rule=run.stuck.rule, sentence=sentence, details=tuple(stall_of_log(run)))
 
 
 def _protocol_failure(run: Engine, error: BadNode) -> Failure:

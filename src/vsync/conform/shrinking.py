@@ -16,6 +16,7 @@ from msgspec.structs import asdict, replace
 
 from vsync.conform.levels import JOINS_MAX, LOG, NODES_MAX, Settings
 from vsync.conform.moves import (
+    FAULT_OF,
     MS_MAX,
     Burst,
     Commit,
@@ -57,6 +58,23 @@ class Goal(NamedTuple):
 def applied(result: RunResult) -> Scenario:
     """Return the scenario of a run without the moves that were skipped."""
     return Scenario(result.scenario.nodes, tuple(made.move for made in result.made))
+
+
+def is_same_failure(found: RunResult, smaller: RunResult) -> bool:
+    """Return whether a smaller run may replace the one that was found, whose bug must not be lost."""
+    assert found.failure is not None
+    if smaller.failure is None or smaller.failure.is_costly or smaller.failure.rule != found.failure.rule:
+        return False
+    # A cluster that has stopped working is not the same as one whose bootstrap a fault has interrupted.
+    if found.failure.rule == "Progress" and _works_at_first(found):
+        return _works_at_first(smaller)
+    return True
+
+
+def _works_at_first(result: RunResult) -> bool:
+    """Return whether a log acknowledges a request before the first fault."""
+    faults = (made.first_event for made in result.made if type(made.move) in FAULT_OF)
+    return any(event["log"] == "ok" for event in result.events[: next(faults, None)])
 
 
 def _moves_first(result: RunResult) -> tuple[int, ...]:
@@ -158,7 +176,10 @@ def _is_everywhere(move: Move) -> bool:
 
 def _with_fewer_nodes(result: RunResult) -> Iterator[Scenario]:
     scenario = applied(result)
-    if scenario.nodes > 2 and result.settings.nodes is None:
+    fewest = (
+        3 if result.settings.level == LOG else 2
+    )  # a log of two nodes tolerates no fault, so few libraries expect it
+    if scenario.nodes > fewest and result.settings.nodes is None:
         yield from (_without_node(scenario, gone) for gone in reversed(node_names(scenario.nodes)))
 
 

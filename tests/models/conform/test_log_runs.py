@@ -151,7 +151,7 @@ def test_progress_is_demanded_of_the_members_and_only_if_they_are_known(answer, 
             node.tell(answer, id=body["id"])
 
     result = play(speaking(step, "membership"), LOG, Scenario(3, (AddNode("n1"), RemoveNode("n2", "n3"))))
-    assert [line.split()[0] for line in (result.failure.details if result.failure else ())] == running
+    assert [line for line in (result.failure.details if result.failure else ()) if line in result.stderr] == running
     init = inputs(result, "n4")[0]["body"]
     assert (init["joining"], init["node_ids"]) == (True, ["n1", "n2", "n3", "n4"])
 

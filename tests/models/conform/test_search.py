@@ -1,11 +1,13 @@
 """The search follows the program: its steps, its timers and its sizes."""
 
+from itertools import chain, repeat
+
 import pytest
 
 from support.gossip_node import gossip_node
 from support.searches import searched_runs
 from vsync.conform import Extent, Scenario, Settings, protocol
-from vsync.conform.batches import Batch
+from vsync.conform.batches import Batch, each_draw
 from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import FAULT_OF, Burst, Crash, Delay, Lose, Multicast, Partition, Restart, Until, Wait
 from vsync.conform.novelty import Knowledge, Observations
@@ -154,3 +156,19 @@ def test_only_faults_that_had_an_effect_count_as_tried():
     extent = play(ReferenceNodes(repeater()), FIFO, Scenario(3, moves)).extent
     assert extent == Extent(fault_ms=50, messages=3, nodes=3, faults=frozenset({"loss"}))
     assert extent.absent_faults == ("delay", "reorder", "duplicate", "partition", "crash", "suspicion", "restart")
+
+
+def test_each_seed_begins_with_a_draw_of_its_own():
+    firsts = set()
+    for seed in range(3):
+        each_draw(seed, 1, (drawn := []).append)
+        firsts.add(drawn[0])
+    assert len(firsts) == 3
+
+
+def test_a_run_is_abandoned_when_the_time_is_over():
+    """The search must stop in the first drawn run, after a few of its steps."""
+    nodes, answers = ReferenceNodes(repeater()), chain([False] * 3, repeat(True))
+    first = play(nodes, FIFO, Scenario(3, (Multicast("n1"),)))
+    batch = Batch(nodes, first, is_repeatable=True, on_run=lambda _: None, must_stop=lambda: next(answers))
+    assert batch.search(0, 100).runs == 0

@@ -11,9 +11,9 @@ from vsync.check.results import Status
 from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch
 from vsync.conform.cost import ReferenceNodes
-from vsync.conform.moves import Crash, Delay, Join, Lose, Multicast, Partition, Wait
+from vsync.conform.moves import Crash, Delay, Flush, Join, Lose, Multicast, Partition, Wait
 from vsync.conform.protocol import HARNESS, Packet
-from vsync.conform.reference import ReferenceNode
+from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play, trace_file
 from vsync.conform.slicing import sliced
 from vsync_dev.conformance.mutant import program_for
@@ -109,3 +109,26 @@ def test_a_run_gets_the_result_of_its_file(name):
         of_file = result_of_file(run)
         assert run.check_result.violations == of_file.violations
         assert run.check_result.with_status(Status.HELD) == of_file.with_status(Status.HELD)
+
+
+def test_shrinking_keeps_the_guarantee_that_is_violated():
+    """One multicast would be enough to break another guarantee."""
+
+    class TwoBugs(Speaker):
+        has_flushed = False
+
+        def step(self, source, body):
+            if body["type"] == "init":
+                self.tell("features", features=["flush"])
+            elif body["type"] == "flush":
+                self.has_flushed = True
+            elif body["type"] == "multicast":
+                self.tell("multicast_ok", message=body["message"])
+                self.tell("deliver", message=body["message"], sender=self.name)
+                self.tell("deliver", message=body["message"] if self.has_flushed else "m99", sender=self.name)
+
+    nodes, settings = ReferenceNodes(TwoBugs), Settings(level="views", patience_ms=10)
+    found = play(nodes, settings, Scenario(2, (Wait(1), Flush("n1"), Multicast("n1"))))
+    assert play(nodes, settings, Scenario(2, (Multicast("n1"),))).failure.rule == "DeliveryIntegrity"
+    shrunk = Batch(nodes, found, is_repeatable=True, on_run=lambda _: None).shrink(found).failed
+    assert (shrunk.failure.rule, len(shrunk.made)) == ("NoDuplication", 2)

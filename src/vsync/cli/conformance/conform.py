@@ -72,7 +72,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--init", choices=STARTERS, metavar="LANGUAGE", help=f"write a starter instead: {', '.join(STARTERS)}")
     runs = f"how many runs; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
     add("--runs", type=positive, metavar="N", help=runs)
-    limit = "begin no run after this time, of the search or of shrinking (default: none)"
+    limit = "end the search and the shrinking after this time, and report what was found (default: none)"
     add("--time-limit", type=positive, metavar="SECONDS", help=limit)
     add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
     add(
@@ -96,7 +96,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--primitives", metavar="LIST", help=f"request only some of {', '.join(PRIMITIVES)} (default: all)")
     add_profile_options(parser)
     add("--real-time", action="store_true", help="the program has its own timers and writes no done; no shrinking")
-    patience = f"virtual time for progress after the faults (default: {DEFAULTS.patience_ms})"
+    patience = (
+        "virtual time for progress after the faults; a log fails only after ten times as long "
+        f"(default: {DEFAULTS.patience_ms})"
+    )
     add("--patience", type=positive, default=DEFAULTS.patience_ms, metavar="MS", help=patience)
     timeout = f"real time for one step of a node (default: {DEFAULTS.step_seconds:g})"
     add("--step-timeout", type=float, default=DEFAULTS.step_seconds, metavar="SECONDS", help=timeout)

@@ -1,5 +1,6 @@
 """The result of `vsync conform` for people, as JSON and as JUnit XML."""
 
+import re
 import textwrap
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -25,6 +26,8 @@ from vsync.conform.search import Report
 from vsync.traces.format import PRIMITIVES
 
 EVENTS_SHOWN_MAX = 24
+_LABEL = re.compile(r"( +(\w+  +)?)?")
+"""What a line of details begins with, and its continuation lines are indented by."""
 
 
 def show_report(report: Report, terminal: Terminal) -> None:
@@ -82,11 +85,17 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
     else:
         rule = (RULES | LOG_RULES)[failure.rule]
         terminal.show(Hanging("", Text.assemble((failure.rule, "bold red"), f" is broken. {rule}")))
-        if result.settings.level == LOG:
-            terminal.show(*(Hanging("  ", Text(line)) for line in failure.details))
-        else:
+        if result.settings.level != LOG:
             terminal.show(*(Hanging(f"  {node}  ", Text(history)) for node, history in _histories(result)))
         terminal.show(Text(f"However, {failure.sentence}.", style="bold"))
+        if failure.details:
+            terminal.show(Text(), *map(_hanging, failure.details))
+
+
+def _hanging(line: str) -> Hanging:
+    label = _LABEL.match(line)
+    assert label is not None
+    return Hanging(label[0], Text(line[label.end() :]))
 
 
 def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:

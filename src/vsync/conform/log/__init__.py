@@ -6,5 +6,5 @@ docs/reference/conform-log.md specifies the level.
 
 Begin with `run`, which plays the clients and the operator. It records what they see as the `events` of a trace, and
 `rules` checks those. `connections` makes the network behave as TCP does. `episodes` is the adversary that chooses the
-moves of a search, out of `actions`. `timeline` tells a run to people.
+moves of a search, out of `actions`. `timeline` tells a run to people, and `stalls` a lack of progress.
 """

@@ -13,7 +13,7 @@ from typing import Final
 from vsync.conform.levels import Settings
 from vsync.conform.log.actions import LogActions
 from vsync.conform.log.run import LogRun
-from vsync.conform.moves import ANY, Compact, Delay, Partition, Propose, Read, Restart, Scenario, Settle
+from vsync.conform.moves import ANY, Compact, Crash, Delay, Partition, Propose, Read, Restart, Scenario, Settle
 from vsync.conform.novelty import Knowledge, Signature
 from vsync.conform.protocol import Store
 from vsync.conform.run import Step
@@ -66,6 +66,7 @@ class LogAdversary(LogActions):
         weights = {
             self._depose_the_leader: 5 * can_cut,
             self._leave_a_follower_behind: 3 * can_cut,
+            self._need_a_lagging_voter: 1.5 * (can_cut and "crash" in self._faults),
             self._rotate_leaders: 4 * can_cut,
             self._vote_twice: 2 * (can_restart and "delay" in self._faults),
             self._forget_an_entry: 1.5 * (can_restart and can_cut),
@@ -110,6 +111,21 @@ class LogAdversary(LogActions):
         self._move_on(others)
         self._heal()
         self._disturb_catching_up(node)
+
+    def _need_a_lagging_voter(self) -> None:
+        """A partitioned follower misses entries, and campaigns in vain. Then the leader crashes for good.
+
+        The next leader may need the vote of that follower, which has the highest term but cannot win itself.
+        """
+        run = self._run
+        node = self._pick(self._others(run.leader))
+        self._cut([node])
+        self._commit(self._others(node))
+        for _ in range(self._pick((0, 2, 3))):
+            self._await_round([node], 1)
+        run.make(Crash(run.leader))
+        if self._odds(0.7):  # the partition ends just as another node campaigns
+            self._await_round(self._others(node), 1)
 
     def _move_on(self, majority: list[str]) -> None:
         """While some nodes are away, the others change their members, compact their logs and commit more."""

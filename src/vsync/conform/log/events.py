@@ -4,7 +4,8 @@ Each is a `mark`, so every tool for traces can read and draw it. Its `label` tel
 `log` says what kind of event it is:
 
 - `propose`, `read`, `add_node`, `remove_node`: a node gets the request `id`.
-- `ok`, `refused`: it answers. A read returns `entries`, and a proposal perhaps its `index`.
+- `ok`, `refused`: it answers. A read returns `entries`, and a proposal perhaps its `index`. A refusal may have
+  a `reason`.
 - `apply`: it appends `entry` at `index`. `snapshot`: its list becomes `entries`.
 - `duplicate`: the network duplicates one of its packets.
 - `crash`, `restart`, `stop`, `start`.

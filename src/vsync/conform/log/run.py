@@ -24,6 +24,24 @@ from vsync.conform.run import Engine, RealTime
 
 TRIES: Final = 40
 """How often the clients try again within the patience."""
+OVERTIME: Final = 9
+"""If the patience is over without progress, the run continues for so many times the patience before it fails.
+
+Elections with random timeouts can fail several times in a row, and among thousands of runs some do.
+"""
+OVERTIME_SHARE: Final = 0.8
+"""The overtime ends early at this share of a run's limits. Otherwise a busy program would be blamed for a flood."""
+REASON_MAX: Final = 100
+
+
+@attrs.frozen(kw_only=True)
+class Stall:
+    """A wait for progress in which the patience ran out: its first event, and how far the run was at its end."""
+
+    first_event: int
+    events: int
+    steps: int
+    ended_ms: int
 
 
 @attrs.define
@@ -33,6 +51,8 @@ class Request:
     name: str
     kind: str
     node: str
+    step: int
+    """The index of the step in which the node got it."""
     member: str = ""
     answer: str = ""
     is_open: bool = True
@@ -47,6 +67,8 @@ class LogRun(Engine):
         lists: The list of each node's state machine.
         requests: All requests, by their names.
         leader: The node that was first to report the latest entry. The harness takes it for the leader.
+        has_overtime: Whether a lack of progress after the last move gets `OVERTIME`. An earlier one always does.
+        stall: The wait for progress that is in its overtime, or has failed.
     """
 
     def __init__(self, nodes: Nodes, settings: Settings, scenario: Scenario) -> None:
@@ -55,6 +77,8 @@ class LogRun(Engine):
         self.lists: dict[str, list[str]] = {}
         self.requests: dict[str, Request] = {}
         self.leader = "n1"
+        self.has_overtime = True
+        self.stall: Stall | None = None
         self._founders = node_names(scenario.nodes)
         self._running: set[str] = set()
         self._crashed: set[str] = set()  # for good
@@ -190,7 +214,7 @@ class LogRun(Engine):
         letter = {"propose": "e", "read": "r"}.get(kind, "m")
         self._names[letter] += 1
         name = f"{letter}{self._names[letter]}"
-        request = self.requests[name] = Request(name, kind, node, member)
+        request = self.requests[name] = Request(name, kind, node, len(self.steps), member)
         labels = {
             "propose": f"gets the proposal {name}",
             "read": f"gets the read {name}",
@@ -210,42 +234,69 @@ class LogRun(Engine):
         asked: list[Request] = []
         turn = refusals = 0
         next_ms = self.now_ms
+        # At the usual rate, the overtime would make the log of a cluster that leaves one node behind very long.
+        period_ms = max(self.settings.patience_ms * (OVERTIME if self.stall else 1) // TRIES, 1)
         while True:
             first = next((each for each in asked if each.answer == "ok"), None)
-            if self.has_failed or self.now_ms >= end_ms or (first and is_done(first)):
+            if self.has_failed or self.now_ms >= end_ms or self._is_overtime_spent() or (first and is_done(first)):
                 return first
             is_refused = bool(asked) and asked[-1].answer == "refused"
             # After a refusal the next node is asked at once, but each only once, or no time would pass.
             if self.now_ms >= next_ms or (is_refused and refusals < len(nodes or self.nodes) - 1):
                 refusals = 0 if self.now_ms >= next_ms else refusals + 1
-                next_ms = self.now_ms + max(self.settings.patience_ms // TRIES, 1)
+                next_ms = self.now_ms + period_ms
                 targets = sorted(filter(self.is_running, nodes or self.members()), key=lambda name: name != self.leader)
                 if targets:
                     asked.append(self._ask(targets[turn % len(targets)], kind))
                     turn += 1
                 continue
             seen = len(self.events)
-            while len(self.events) == seen and self._next(min(next_ms, end_ms)):
+            while len(self.events) == seen and not self._is_overtime_spent() and self._next(min(next_ms, end_ms)):
                 pass
 
     def _settle(self) -> None:
         """Wait for the end of the faults. Then a proposal must reach all members, and a read must be answered."""
         self._resume()
-        while not self.has_failed and (self._restarting or self.now_ms < self._calm_ms()):
-            self._next(self._calm_ms())
+        while not self.has_failed and (self._restarting or self.now_ms < self.calm_ms()):
+            self._next(self.calm_ms())
+        if self.has_failed:
+            return
+        self._react("all faults have ended")
         self._armed.clear()  # or a new fault would begin
         patience_ms = self.settings.patience_ms
         # A removed node may still be needed to tell the others so. But it may also disturb their elections for ever.
         if not self._outsiders() or self._debt(patience_ms // 4):
             self._stop_outsiders()
             self.was_progress_due = self._is_progress_due()
-            debt = self._debt(patience_ms if self.was_progress_due else patience_ms // 4)
-            if debt and self.was_progress_due and not self.has_failed:
-                self.stuck, self.has_failed = Breach("Progress", debt), True
+            if self.was_progress_due:
+                self._demand_progress()
+            else:
+                self._debt(patience_ms // 4)
         self._stop_outsiders()
 
-    def _calm_ms(self) -> int:
-        return max(self._faults_until_ms, self._network.faults_until_ms)
+    def _demand_progress(self) -> None:
+        """Fail the run unless the cluster recovers within the patience, or within the overtime."""
+        first_event, self.waited_from_ms = len(self.events), self.now_ms
+        debt = self._debt(self.settings.patience_ms)
+        if not debt or self.has_failed:
+            return
+        self.stall = Stall(
+            first_event=first_event, events=len(self.events), steps=len(self.steps), ended_ms=self.now_ms
+        )
+        logged = {name: bytes(node.stderr) for name, node in self.nodes.items()}
+        if (self.has_overtime or self._moves_left) and not self._debt(OVERTIME * self.settings.patience_ms):
+            self.stall = None
+        elif not self.has_failed:
+            self.stuck, self.has_failed = Breach("Progress", debt), True
+            for name, node in self.nodes.items():  # the report ends before the overtime
+                node.stderr[:] = logged[name]
+
+    def _is_overtime_spent(self) -> bool:
+        return self.stall is not None and (
+            len(self.steps) > OVERTIME_SHARE * protocol.RUN_STEPS_MAX
+            or len(self.events) > OVERTIME_SHARE * protocol.RUN_EVENTS_MAX
+            or self._bytes > OVERTIME_SHARE * protocol.RUN_BYTES_MAX
+        )
 
     def _debt(self, ms: int) -> str:
         """Let the clients try for so long, and return what the cluster has not done for them."""
@@ -393,7 +444,10 @@ class LogRun(Engine):
         request.answer, request.is_open = protocol.type_of(answer), False
         change = f"the {'addition' if request.kind == 'add_node' else 'removal'} of {request.member}"
         what = change if request.member else request.name
-        if isinstance(answer, protocol.Refused):
+        if isinstance(answer, protocol.Refused) and answer.reason:
+            reason = " ".join(answer.reason.split())[:REASON_MAX]
+            self._record(node, "refused", f'refuses {what}: "{reason}"', id=request.name, reason=reason)
+        elif isinstance(answer, protocol.Refused):
             self._record(node, "refused", f"refuses {what}", id=request.name)
         elif request.kind == "read":
             if answer.entries is UNSET:

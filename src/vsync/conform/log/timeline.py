@@ -17,9 +17,9 @@ def timeline(made: Sequence[Made], events: Sequence[Event]) -> Iterator[str]:
     ends = [each.first_event for each in made[1:]] + [len(events)]
     effective = _effective_requests(events)
     yield from _lines(events[: made[0].first_event] if made else events)
-    for each, end in zip(made, ends, strict=False):
+    for number, (each, end) in enumerate(zip(made, ends, strict=False), 1):
         following = [*events[each.first_event : end]]
-        yield f"{each.at_ms:>5} ms  {_words(each.move, following)}"
+        heading = f"{each.at_ms:>5} ms  {_words(each.move, following)}"
         if isinstance(each.move, moves.Commit | moves.Settle):  # most of their tries come to nothing
             idle = {event["id"] for event in following if event["log"] in _REQUESTS} - effective
             following = [event for event in following if event.get("id") not in idle]
@@ -27,7 +27,27 @@ def timeline(made: Sequence[Made], events: Sequence[Event]) -> Iterator[str]:
             following = [event for event in following if event["log"] not in (*_REQUESTS, "start")]
         elif isinstance(each.move, moves.Crash | moves.Restart) and each.move.when == "now":
             following = following[1:]
+        if isinstance(each.move, moves.Settle):
+            yield from _settling(each, following)
+            continue
+        yield heading
         yield from _lines(following)
+        has_timed_out = isinstance(each.move, moves.Commit) and not any(event["log"] == "ok" for event in following)
+        if has_timed_out and number < len(made):  # the last may have been cut short by the failure
+            yield f"{made[number].at_ms:>5} ms    (none was acknowledged in that time)"
+
+
+def _settling(settle: Made, following: Sequence[Event]) -> Iterator[str]:
+    """Yield the two parts of a `Settle`: the wait for the end of the faults, and the check of progress."""
+    calm_ms = next((at_ms for at_ms, _ in settle.reactions), None)  # None if the run has failed before
+    if calm_ms != settle.at_ms:
+        yield f"{settle.at_ms:>5} ms  time passes until the faults have ended"
+    if calm_ms is None:
+        yield from _lines(following)
+        return
+    yield from _lines([event for event in following if event["at_ms"] < calm_ms])
+    yield f"{calm_ms:>5} ms  no fault is in effect; clients propose until all members have applied a new entry"
+    yield from _lines([event for event in following if event["at_ms"] >= calm_ms])
 
 
 def _effective_requests(events: Sequence[Event]) -> set[str]:
@@ -45,8 +65,6 @@ def _words(move: moves.Move, following: Sequence[Event]) -> str:
             return f"a client begins the read {following[0]['id']} at {node}"
         case moves.AddNode(node=node) if following:
             return f"{following[0]['process']} starts, and {node} is asked to add it"
-        case moves.Settle():
-            return "the faults run out, and clients try until the cluster has recovered"
         case moves.Partition(side=side, ms=ms, suspected=True):
             return f"a partition separates {', '.join(side)} for {ms} ms, and its connections are closed"
         case _:

@@ -49,6 +49,8 @@ class Engine(ABC):
         features: What the program has declared.
         stuck: What the nodes failed to do, if they had to make progress.
         was_progress_due: Whether they had to, at the end.
+        waited_from_ms: When the harness last began to wait for progress.
+        before_step: Called whenever time is to pass. It may raise an exception to abandon the run.
         has_failed: Whether the run is known to fail, so that it ends.
         packets: How many packets had arrived by the last delivery or install.
         delays: The longest chain of packets that has led to a delivery or an install.
@@ -65,6 +67,8 @@ class Engine(ABC):
         self.features: tuple[str, ...] = ()
         self.stuck: Breach | None = None
         self.was_progress_due = True
+        self.waited_from_ms = 0
+        self.before_step: Callable[[], object] = lambda: None
         self.has_failed = False
         self.now_ms = self.packets = self.delays = 0
         self._copies = nodes
@@ -72,6 +76,7 @@ class Engine(ABC):
         self._network = Network(is_lossy="loss" in self._faults)
         self._queue: list[tuple[int, int, Callable[[], object]]] = []
         self._allowed: dict[object, bool] = {}  # by kind of move
+        self._moves_left = len(scenario.moves)
         self._numbers = count()
         self._requests = count(1)
         self._timers: dict[tuple[str, str], int] = {}
@@ -89,6 +94,7 @@ class Engine(ABC):
         """Make the moves, let `continue_run` make more, and let the nodes settle. Raises BadNode."""
         self._begin()
         for move in self.scenario.moves:
+            self._moves_left -= 1
             self.make(move)
         continue_run(self)
         self._finish()
@@ -211,6 +217,10 @@ class Engine(ABC):
             faults=frozenset(faults | {RESTART for move in effective if isinstance(move, moves.Restart)}),
         )
 
+    def calm_ms(self) -> int:
+        """Return when the last of the faults so far ends."""
+        return max(self._faults_until_ms, self._network.faults_until_ms)
+
     def next_joiner(self) -> str:
         """Return the name that the next new node will have."""
         return f"n{len(self.nodes) + 1}"
@@ -252,7 +262,9 @@ class Engine(ABC):
         if not self.is_running(name):
             return
         self._armed.pop(name, None)
-        self._failures |= {crash} if crash else set()
+        if crash:
+            self._failures.add(crash)
+            self._faults_until_ms = max(self._faults_until_ms, self.now_ms)
         if isinstance(crash, moves.Restart):
             self._restarting.add(name)
             self._timers = {key: number for key, number in self._timers.items() if key[0] != name}
@@ -281,6 +293,7 @@ class Engine(ABC):
         """Carry out what is next, and return True; or let the time pass to `end_ms`, if nothing is due by then."""
         if self.has_failed:
             return False
+        self.before_step()
         if not self._queue or self._queue[0][0] > end_ms:
             self._set_time(max(self.now_ms, end_ms))
             return False

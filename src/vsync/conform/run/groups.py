@@ -177,7 +177,7 @@ class Run(Engine):
         self._resume()
         application, began_ms, seen = self.application, self.now_ms, (-1, -1)
         while self.paused is None:
-            calm_ms = max(began_ms, self._faults_until_ms, self._network.faults_until_ms)
+            calm_ms = max(began_ms, self.calm_ms())
             if self.now_ms < calm_ms or self._restarting:
                 self._next(calm_ms)
                 continue
@@ -190,7 +190,7 @@ class Run(Engine):
                 if not application.is_in_debt():
                     return
                 continue
-            since_ms = max(calm_ms, application.delivered_ms)
+            since_ms = self.waited_from_ms = max(calm_ms, application.delivered_ms)
             # Elections with random timeouts may fail many times in a row, and each of them stores a vote.
             since_ms = max(since_ms, min(self._stored_ms, since_ms + self.settings.patience_ms))
             if not self._next(since_ms + (self.settings.patience_ms if self.was_progress_due else BLOCKED_MS)):

@@ -38,6 +38,7 @@ class RealTime(Engine):
     def _next(self, end_ms: int) -> bool:
         if self.has_failed:
             return False
+        self.before_step()
         self._began = self._began or time.monotonic()
         due_ms = min(end_ms, self._queue[0][0]) if self._queue else end_ms
         running = self.running()

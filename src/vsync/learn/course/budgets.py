@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import msgspec
 
 from vsync.conform.moves import Multicast
-from vsync.conform.protocol import Deliver, Packet
-from vsync.conform.results import RunResult, shown
+from vsync.conform.protocol import Deliver, Packet, shown
+from vsync.conform.results import RunResult
 from vsync.learn.course.stages import Budget
 
 

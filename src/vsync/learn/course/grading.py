@@ -18,8 +18,7 @@ import attrs
 import msgspec
 
 from vsync.conform.processes import Processes
-from vsync.conform.protocol import Misbehaviour
-from vsync.conform.results import shown
+from vsync.conform.protocol import Misbehaviour, shown
 from vsync.learn.course.stages import PASSED, Assignment, StageResult
 from vsync.learn.course.submissions import (
     BadSubmission,
