@@ -16,7 +16,12 @@ from vsync.conform import Scenario, Settings
 SOURCE = Path(__file__).parent
 SETTINGS = Settings(level="log")
 
-_ADAPTERS = {"pysyncobj": "pysyncobj_node.py", "@markwylde/liferaft": "liferaft_node.js", "etcd": "etcd_node.go"}
+_ADAPTERS = {
+    "pysyncobj": "pysyncobj_node.py",
+    "consensual": "consensual_node.py",
+    "@markwylde/liferaft": "liferaft_node.js",
+    "etcd": "etcd_node.go",
+}
 
 # These releases of etcd are older than Go's modules, so they name no versions of what they import.
 _GO_MOD = """module libraries
@@ -82,8 +87,8 @@ def _command(folder: Path, library: str, release: str, source: str) -> list[str]
 def _installed(folder: Path, library: str, release: str) -> Path:
     target = folder / f"{Path(library).name}-{release}"
     target.mkdir(exist_ok=True)
-    if library == "pysyncobj":
-        pip = [sys.executable, "-m", "pip", "install", "--disable-pip-version-check", "--no-deps"]
+    if _ADAPTERS[library].endswith(".py"):
+        pip = [sys.executable, "-m", "pip", "install", "--disable-pip-version-check"]
         _run(target, *pip, "--target", ".", f"{library}=={release}")
     elif library == "etcd":  # Go fetches it when it builds
         shutil.copytree(SOURCE.parent / "designs" / "harness", target / "harness")
