@@ -315,14 +315,13 @@ class Layers:
         # would take it for a member that has them.
         if self.groups.failed_here:
             return True
-        # The site may have delivered them, while a process that waits for a state has not.
-        if self.deliveries.holds(sender, number):
-            return True
         multicasts = self.multicasts
         for_site = [m for m in multicasts.received.values() if self.who in m.to]
         undelivered = [m for m in for_site if not multicasts.has_delivered(m.id)]
         ids = (each.id for m in undelivered for each in multicasts_in(m.payload))  # a batch has several
-        return any(id.sender == sender and id.number <= number for id in ids)
+        site_lacks = any(id.sender == sender and id.number <= number for id in ids)
+        # The site may have delivered them, while a process that waits for a state has not.
+        return site_lacks or self.deliveries.holds(sender, number)
 
     # -- Up: what processes are told ------------------------------------------------------------
 

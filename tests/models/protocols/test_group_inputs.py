@@ -200,6 +200,15 @@ def test_a_crash_is_announced_once():
     assert groups.changes == [FailProcess(process=B)]
 
 
+def test_a_crash_during_a_join_is_announced():
+    """The process is in no group yet, but another site may be about to add it."""
+    groups = site()
+    groups.request(Joining(process=B, name="g", credentials="", create=False, with_state=False))
+    begun(groups)
+    groups.process_crashed(B)
+    assert groups.changes == [FailProcess(process=B)]
+
+
 def test_a_creator_that_fails_does_not_take_the_name():
     groups = site()
     failing = creation(Address(2, 1, 1, Kind.GROUP), FAR, "h")

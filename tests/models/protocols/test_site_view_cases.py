@@ -207,6 +207,14 @@ def test_a_view_is_taken_from_its_own_sites_and_from_those_of_the_one_before():
     assert site.message_received(FIVE, packets.Commitment(views=(view(5, FOUR),))) == [Cease()]
 
 
+def test_a_commitment_is_refused_if_its_own_views_show_that_the_sender_was_out():
+    """The receiver has not installed the view before the last, so only the message can tell."""
+    site = SiteViewsMachine(TWO, FIRST, recording=False)
+    with pytest.raises(RemoteProtocolError):
+        site.message_received(THREE, packets.Commitment(views=(WITHOUT_THREE, view(3, TWO, FOUR))))
+    assert site.view == FIRST
+
+
 # -- Forgotten views --------------------------------------------------------------------------------------
 
 

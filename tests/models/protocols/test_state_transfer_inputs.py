@@ -78,6 +78,15 @@ def test_a_forged_packet_is_refused(name):
         site.receive(HERE, FORGED[name])
 
 
+def test_the_next_donor_is_asked_for_all_blocks():
+    """It may have split its state differently, so the blocks of the failed donor are of no use."""
+    site = Site(THERE, [OLD], [OLD, OTHER], [OLD, OTHER, NEW])
+    site.receive(HERE, replace(BLOCK, view=3))
+    site.machine.site_view_installed([THERE, ELSEWHERE])
+    asked = StateAsked(group=GROUP, view=3, joiner=NEW, donor=OTHER, next=0, transfer=1)
+    assert payloads(site.install(OTHER, NEW)) == [asked]
+
+
 def test_a_bulk_channel_is_checked_too():
     with pytest.raises(RemoteProtocolError):
         joiner().machine.bulk_received(replace(BLOCK, number=3))

@@ -13,8 +13,8 @@ For example, q joins p in view 2:
 4. q says that it is done, and p forgets q and the snapshot.
 
 A member that has left the group, or crashed, remains a donor: its site still has the snapshots. If it lacks the one
-that is asked for, it declines. Here a *block* is one packet's worth of a snapshot, which ``blocks`` calls a piece. In
-the arguments, j and q are joiners, and k is the number of a view.
+that is asked for, it declines. Here a *block* is one packet's worth of a snapshot, which the module ``blocks`` calls a
+piece. In the arguments, j and q are joiners, and k is the number of a view.
 
 Spec: StateTransfer, the actions of donors.
 """

@@ -11,7 +11,8 @@ r would start a new one, like the creator of a group (``found``).
 
 A joiner is also a future donor of those who join after it, which is why the class extends ``Donor``. From there come
 ``complete``, which says whether it has its state; ``view``, the last view of the group; and ``snapshots``, the states
-that it keeps for younger joiners. Here a *block* is one packet's worth of a state, which ``blocks`` calls a piece.
+that it keeps for younger joiners. Here a *block* is one packet's worth of a state, which the module ``blocks`` calls a
+piece.
 
 Spec: StateTransfer, the actions of joiners.
 """
