@@ -17,7 +17,7 @@ from vsync.node.running import served
 from vsync_dev.exactly_once.clients import Application, Pace
 from vsync_dev.exactly_once.ledger import Report
 from vsync_dev.exactly_once.mutants import MUTANTS
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
 from vsync_dev.live.proxies import ProxiedLoop
 
 MEMBERS: Final = 3

@@ -2,7 +2,8 @@
 
 Most experiments have two modules. A driver starts the processes, injects the faults and collects the results. A member
 is the program of each process; it reports on standard output or in files, and ends when its standard input does, so it
-does not survive its driver. Begin with `speed` and `member`, the simplest pair.
+does not survive its driver. `commands` is how a driver asks a running member for a measurement. Begin with `speed` and
+`member`, the simplest pair.
 
     driver       member            subject                                     command
     speed        member            throughput, latency and failover            vsync dev bench
@@ -16,7 +17,8 @@ does not survive its driver. Begin with `speed` and `member`, the simplest pair.
 
 `compared` and `paired` measure beside other systems (`peers`) or another release. The contestants take turns, because
 the speed of a shared host drifts: measured one after the other, the same program could seem to have become slower.
-`recording_cost` compares nodes with and without the setting `record` in the same way.
+`recording_cost` compares nodes with and without the setting `record` in the same way. `other_release` starts a member
+program under another release.
 
 Three modules stand in for a network. `proxies` makes partitions on the loopback interface, without root. `hosts` puts
 each node into a network namespace of its own, and `delay_line` adds delay and loss between those. `faulty_disk`

@@ -30,7 +30,7 @@ from vsync.testing import History
 from vsync.testing.campaign.workloads import WORKLOADS, Workload
 from vsync.testing.campaign.workloads.hosting import Hosting
 from vsync_dev.live import faulty_disk
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
 from vsync_dev.live.proxies import ProxiedLoop
 
 CHAIN_SECONDS: Final = 0.03

@@ -1,6 +1,6 @@
 """A large logged map on three real nodes: its pauses and memory during a checkpoint, and while a member joins again.
 
-`python -m vsync_dev.live.large_map` is a member. Each line of its input is a command, and is answered by numbers.
+`python -m vsync_dev.live.large_map` is a member. Its commands are at the end of `main`.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import asyncio
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from attrs import frozen
 
@@ -18,8 +18,10 @@ from vsync.node import Node, run
 from vsync.node.values.bodies import encoded
 from vsync.testing.local import LocalCluster
 from vsync.tools.data.map_data import Put
-from vsync_dev.live.table import MEMBERS, ask, started
-from vsync_dev.live.table_member import VALUE, commands
+from vsync.tools.rpc.background import in_background
+from vsync_dev.live.commands import Handlers, ask, listen, obey
+from vsync_dev.live.table import MEMBERS, TIMEOUT_SECONDS, started
+from vsync_dev.live.table_member import VALUE
 from vsync_dev.live.transfer import peak_megabytes
 
 KEYS_AT_ONCE: Final = 2000
@@ -52,10 +54,14 @@ async def measure_large_map(keys: int) -> LargeMap:
         return LocalCluster(("-m", __name__), len(MEMBERS), directory=f"{folder}/{{number}}")
 
     async def longest_pause() -> float:
-        return max([(await ask(cluster, number, "pause"))[0] for number in MEMBERS])
+        return float(max(await ask(cluster, MEMBERS, "pause", timeout_seconds=TIMEOUT_SECONDS)))
+
+    async def ask_first(*command: object) -> Any:
+        (answer,) = await ask(cluster, MEMBERS[:1], *command, timeout_seconds=TIMEOUT_SECONDS)
+        return answer
 
     async def phase(command: str) -> Phase:
-        seconds, put_seconds = await ask(cluster, MEMBERS[0], command)
+        seconds, put_seconds = await ask_first(command)
         return Phase(seconds=seconds, pause_seconds=await longest_pause(), put_seconds=put_seconds)
 
     def peak() -> float:
@@ -64,11 +70,11 @@ async def measure_large_map(keys: int) -> LargeMap:
     async with started(make) as cluster:
         await cluster.start()
         await longest_pause()
-        await ask(cluster, MEMBERS[0], f"fill {keys}")
+        await ask_first("fill", keys)
         await longest_pause()
         checkpoint, before = await phase("checkpoint"), peak()
         await cluster.kill(MEMBERS[-1])
-        await ask(cluster, MEMBERS[0], "shrink")
+        await ask_first("shrink")
         await cluster.start(MEMBERS[-1])
         join = await phase("join")
         return LargeMap(keys=keys, checkpoint=checkpoint, join=join, peak_megabytes=max(before, peak()))
@@ -76,7 +82,8 @@ async def measure_large_map(keys: int) -> LargeMap:
 
 async def main(node: Node) -> None:
     """Serve the map, and carry out the commands."""
-    lines, service, longest = commands(), tools.Service(node, "large"), 0.0
+    listen()
+    service, longest = tools.Service(node, "large"), 0.0
     values, recovery = tools.Map(service, "values", bytes), tools.Recovery(service)
 
     @service.entry(requires="abcast")
@@ -104,24 +111,26 @@ async def main(node: Node) -> None:
             slowest = max(slowest, time.monotonic() - before)
         return time.monotonic() - began, slowest
 
-    watching = asyncio.create_task(watch_the_loop())
-    async with service:
+    async def fill_all(keys: int) -> None:
+        for first in range(0, keys, KEYS_AT_ONCE):
+            await service.ask("fill", (first, min(first + KEYS_AT_ONCE, keys)))
+
+    async def pause() -> float:
+        """Return the longest pause of the event loop since the last call."""
+        nonlocal longest
+        seconds, longest = longest, 0.0
+        return seconds
+
+    handlers: Handlers = {
+        "fill": fill_all,
+        "checkpoint": lambda: put_until(asyncio.create_task(service.ask("checkpoint")).done),
+        "shrink": lambda: put_until(lambda: len(service.members) < len(MEMBERS)),
+        "join": lambda: put_until(lambda: len(service.members) == len(MEMBERS)),
+        "pause": pause,
+    }
+    async with in_background(watch_the_loop), service:
         await service.until(lambda: len(service.members) == len(MEMBERS))
-        while not watching.done():
-            match await lines.get():
-                case ["fill", keys]:
-                    for first in range(0, int(keys), KEYS_AT_ONCE):
-                        await service.ask("fill", (first, min(first + KEYS_AT_ONCE, int(keys))))
-                    print(keys)
-                case ["checkpoint"]:
-                    print(*await put_until(asyncio.create_task(service.ask("checkpoint")).done))
-                case ["shrink"]:
-                    print(*await put_until(lambda: len(service.members) < len(MEMBERS)))
-                case ["join"]:
-                    print(*await put_until(lambda: len(service.members) == len(MEMBERS)))
-                case _:
-                    print(longest)
-                    longest = 0.0
+        await obey(handlers)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from random import Random
 from typing import Final
 
 from vsync.node import Excluded, Message, Node
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
 
 NODES: Final = 3
 SIZES: Final = (64, 20_000, 300_000, (1 << 20) - 100)

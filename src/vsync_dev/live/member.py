@@ -7,16 +7,15 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
 import struct
 import sys
-import threading
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final
 
 from vsync.node import Group, Message, Node, View, run
+from vsync_dev.live.commands import end_with_the_parent, listen, obey
 
 WARM_UP_SECONDS: Final = 0.5
 PAUSE_SECONDS: Final = 0.002
@@ -71,7 +70,7 @@ async def bursts(kind: str, node: Node) -> None:
 
         async def send() -> None:
             body, is_over = bytes(size), list[bool]()
-            loop.call_later(seconds, is_over.append, True)
+            asyncio.get_running_loop().call_later(seconds, is_over.append, True)
             while not is_over:
                 await multicast(body)
             await multicast(b"")
@@ -101,20 +100,12 @@ async def bursts(kind: str, node: Node) -> None:
     async def processor_seconds() -> float:
         return time.process_time()
 
-    loop, commands = asyncio.get_running_loop(), asyncio.Queue[str]()
-    end_with_the_parent(lambda line: loop.call_soon_threadsafe(commands.put_nowait, line))
-    measures: dict[str, Callable[..., Awaitable[object]]] = {
-        "flood": flood,
-        "latency": latency,
-        "processor": processor_seconds,
-    }
+    listen()
     async with node.join("g", messages=bytes) as group:
         await _wait_for_all(group, node)
         multicast = _multicast(group, kind)
         print(json.dumps("ready"))
-        while True:
-            name, *arguments = json.loads(await commands.get())
-            print(json.dumps(await measures[name](*arguments)))
+        await obey({"flood": flood, "latency": latency, "processor": processor_seconds})
 
 
 async def steady(node: Node) -> None:
@@ -140,18 +131,6 @@ async def _wait_for_all(group: Group, node: Node) -> None:
 
 def _multicast(group: Group, kind: str) -> Callable[[object], Awaitable[None]]:
     return partial(group.abcast, uniform=True) if kind == "uniform" else getattr(group, kind)
-
-
-def end_with_the_parent(on_line: Callable[[str], object] = lambda line: None) -> None:
-    """End this process when its standard input ends. Until then, a thread passes each line to `on_line`."""
-
-    def wait() -> None:
-        with open(0, "rb", buffering=0, closefd=False) as lines:
-            for line in lines:
-                on_line(line.decode())
-        os._exit(0)
-
-    threading.Thread(target=wait, daemon=True).start()
 
 
 if __name__ == "__main__":

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import json
 import math
 from collections import defaultdict
 from collections.abc import Sequence
@@ -19,12 +18,15 @@ from typing import Any, Final
 from attrs import evolve, frozen
 
 from vsync.testing.local import LocalCluster
+from vsync_dev.live.commands import answers_of, ask
 from vsync_dev.live.speed import System, percentiles
 
 PAIRS_PER_ROUND: Final = 4
 """An even number, so that each release goes first equally often."""
 BURST_MESSAGES: Final = 101
 """How many messages a burst sends one at a time, to measure latency."""
+QUIET_SECONDS: Final = 0.02
+"""The pause before a burst, so that the acknowledgements of the previous one do not count against it."""
 CONFIDENCE: Final = 0.95
 
 Pair = tuple[float, float]
@@ -63,7 +65,7 @@ async def measure_pairs(
         clusters = []
         for port, system in enumerate((this, other), start=this.port):
             cluster, _ = await running.enter_async_context(evolve(system, port=port).running(seconds, "bursts", kind))
-            await answers_of(cluster)
+            await answers_of(cluster, cluster.addresses)
             await _flood(cluster, 3, sizes[0], burst_seconds)  # warms it up
             clusters.append(cluster)
         for size in sizes:
@@ -81,26 +83,18 @@ async def _burst(cluster: LocalCluster, senders: int, size: int, seconds: float)
     """Measure the throughput with so many senders; with none, the latency."""
     if senders:
         return {"one_sends" if senders == 1 else "all_send": await _flood(cluster, senders, size, seconds)}
-    p50, p99 = percentiles(await ask(cluster, "latency", size, BURST_MESSAGES))
+    p50, p99 = percentiles(await ask_when_quiet(cluster, "latency", size, BURST_MESSAGES))
     return {"p50_seconds": p50, "p99_seconds": p99}
 
 
 async def _flood(cluster: LocalCluster, senders: int, size: int, seconds: float) -> float:
     """Messages per second, from the first multicast until the slowest member has read the last one."""
-    answers = await ask(cluster, "flood", size, senders, seconds)
+    answers = await ask_when_quiet(cluster, "flood", size, senders, seconds)
     began = min(began for _, began, _ in answers)
     return min(float(read / (ended - began)) for read, _, ended in answers)
 
 
-async def ask(cluster: LocalCluster, *command: object) -> list[Any]:
-    """Give each member a command of `bursts`, and return their answers."""
-    await asyncio.sleep(0.02)  # the acknowledgements of the previous burst must not count against this one
-    for process in cluster.processes.values():
-        assert process.stdin is not None
-        process.stdin.write(json.dumps(command).encode() + b"\n")
-    return await answers_of(cluster)
-
-
-async def answers_of(cluster: LocalCluster) -> list[Any]:
-    """Return the next value that each member prints."""
-    return [json.loads((await cluster.line())[1]) for _ in cluster.addresses]
+async def ask_when_quiet(cluster: LocalCluster, *command: object) -> list[Any]:
+    """Give all members a command of `bursts` after a pause, and return their answers."""
+    await asyncio.sleep(QUIET_SECONDS)
+    return await ask(cluster, cluster.addresses, *command)

@@ -13,14 +13,13 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from vsync.testing.local import LocalCluster
+from vsync_dev.live.paired import QUIET_SECONDS
 from vsync_dev.live.table import MEMBERS, System, gap_at, measured, started
 
 IN_FLIGHT: Final = (1, 32, 512)
 PLACES: Final = ("leader", "follower")
 BURSTS_PER_ROUND: Final = 4
 """An even number, so that of two systems each goes first equally often."""
-QUIET_SECONDS: Final = 0.02
-"""The pause before a burst, so that the acknowledgements of the previous one do not count against it."""
 GAP: Final = "follower killed"
 
 Samples = dict[str, dict[str, list[float]]]

@@ -15,7 +15,8 @@ from typing import Final
 from attrs import evolve
 
 from vsync.testing.local import LocalCluster
-from vsync_dev.live.paired import Ratio, answers_of, ask
+from vsync_dev.live.commands import answers_of
+from vsync_dev.live.paired import Ratio, ask_when_quiet
 from vsync_dev.live.speed import VSYNC
 
 BURST_SECONDS: Final = 0.2
@@ -28,7 +29,7 @@ async def measure(kind: str, size: int, pairs: int) -> None:
         clusters = []
         for system in evolve(VSYNC, command=("env", f"VSYNC_RECORD={folder}", *VSYNC.command)), VSYNC:
             cluster, _ = await stack.enter_async_context(system.running(20 * pairs, "bursts", kind))
-            await answers_of(cluster)
+            await answers_of(cluster, cluster.addresses)
             await _burst(cluster, size, 3)  # warms it up
             clusters.append(cluster)
         for senders in 1, 3:
@@ -42,9 +43,10 @@ async def measure(kind: str, size: int, pairs: int) -> None:
 
 async def _burst(cluster: LocalCluster, size: int, senders: int) -> tuple[float, float]:
     """Return the messages per second, and per second of the processor time of all nodes."""
-    before = sum(await ask(cluster, "processor"))
-    reads, begins, ends = zip(*await ask(cluster, "flood", size, senders, BURST_SECONDS), strict=True)
-    return min(reads) / (max(ends) - min(begins)), min(reads) / (sum(await ask(cluster, "processor")) - before)
+    before = sum(await ask_when_quiet(cluster, "processor"))
+    reads, begins, ends = zip(*await ask_when_quiet(cluster, "flood", size, senders, BURST_SECONDS), strict=True)
+    after = sum(await ask_when_quiet(cluster, "processor"))
+    return min(reads) / (max(ends) - min(begins)), min(reads) / (after - before)
 
 
 def main() -> None:

@@ -29,7 +29,7 @@ from vsync import tools
 from vsync.errors import EngineError
 from vsync.testing.local import LocalCluster
 from vsync_dev.live import faulty_disk
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
 
 VICTIM, CLIENT = 3, 2
 START_SECONDS: Final = 120

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import json
 import time
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
@@ -18,7 +17,9 @@ from attrs import evolve, frozen
 from vsync.errors import EngineError
 from vsync.testing.local import PYTHON, LocalCluster
 from vsync_dev.live import member
+from vsync_dev.live.commands import answers_of
 from vsync_dev.live.hosts import PORT, Hosts
+from vsync_dev.live.other_release import isolated, launcher
 
 LATENCY_MESSAGES: Final = 500
 STEADY_MESSAGES: Final = 600
@@ -50,14 +51,9 @@ class System:
     port: int = PORT  # at the hosts; it also tells apart the sockets of clusters that run at once
 
     def of_release(self, python: Path) -> System:
-        """This system of vsync, with the members and daemons of the release that is installed for another Python.
-
-        That Python runs isolated, so it cannot import this release through PYTHONPATH or the working directory. Both
-        releases run this one's `member.py`, which therefore may use only what the other one offers, too.
-        """
-        isolated = (str(python), "-u", "-I")
-        command = (*isolated, *self.command[len(self.python) :])
-        return evolve(self, name=f"{self.name} (other release)", command=command, python=isolated)
+        """This system of vsync, with the members and daemons of the release that is installed for another Python."""
+        command = (*launcher(python), *self.command[len(self.python) :])
+        return evolve(self, name=f"{self.name} (other release)", command=command, python=isolated(python))
 
     def throughput(self, kind: str, senders: int, size: int, seconds: int) -> float:
         """Messages per second at the slowest member, while so many senders multicast as fast as they can."""
@@ -90,7 +86,7 @@ class System:
 
     async def _printed(self, seconds: float, *arguments: object) -> list[Any]:
         async with self.running(seconds, *arguments) as (cluster, _):
-            return [json.loads((await cluster.line())[1]) for _ in cluster.addresses]
+            return await answers_of(cluster, cluster.addresses)
 
     @contextlib.asynccontextmanager
     async def running(self, seconds: float, *arguments: object) -> AsyncIterator[tuple[LocalCluster, LocalCluster]]:

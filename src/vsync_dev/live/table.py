@@ -21,6 +21,8 @@ from typing import Final, NamedTuple
 
 from vsync.errors import EngineError
 from vsync.testing.local import PYTHON, LocalCluster, free_addresses
+from vsync_dev.live.commands import ask
+from vsync_dev.live.other_release import launcher
 from vsync_dev.live.peers import HERE
 
 WORKLOADS: Final = {
@@ -58,7 +60,7 @@ def _vsync(folder: Path, python: Path | None = None) -> LocalCluster:
     arguments = (str(Path(__file__).with_name("table_member.py")),)
     cluster = LocalCluster(arguments, len(MEMBERS), directory=f"{folder}/{{number}}", trust_refusals="false")
     for command in cluster.commands.values() if python else ():
-        command[: len(PYTHON)] = str(python), "-u", "-I"  # isolated, since PYTHONPATH could name this release
+        command[: len(PYTHON)] = launcher(python)
     return cluster
 
 
@@ -136,23 +138,12 @@ async def started(make: Callable[[Path], AbstractAsyncContextManager[LocalCluste
             yield cluster
 
 
-async def ask(cluster: LocalCluster, number: int, line: str) -> list[float]:
-    """Give a line to a process, and return the numbers of its answer."""
-    stdin = cluster.processes[number].stdin
-    assert stdin is not None
-    stdin.write(f"{line}\n".encode())
-    try:
-        async with asyncio.timeout(TIMEOUT_SECONDS):
-            return list(map(float, (await cluster.line())[1].split()))
-    except TimeoutError:
-        raise EngineError(f"no answer to {line!r} within {TIMEOUT_SECONDS} s") from None
-
-
-async def measured(
-    system: System, cluster: LocalCluster, node: int, workload: str, in_flight: int = 1, seconds: float = 0
-) -> float:
-    """Run a workload at a node, and return its figure."""
-    return (await ask(cluster, system.client or node, f"{node} {workload} {in_flight} {seconds}"))[0]
+async def measured(system: System, cluster: LocalCluster, node: int, command: str, *arguments: float) -> float:
+    """Carry out a command of `table_member` at a node, and return its figure."""
+    if system.client:
+        arguments = (node, *arguments)  # one client serves all nodes, so it is told which to call
+    (figure,) = await ask(cluster, [system.client or node], command, *arguments, timeout_seconds=TIMEOUT_SECONDS)
+    return float(figure)
 
 
 async def gap_at(system: System, cluster: LocalCluster, node: int, *, killed: int) -> float:
@@ -162,7 +153,7 @@ async def gap_at(system: System, cluster: LocalCluster, node: int, *, killed: in
         await asyncio.sleep(GAP_SECONDS / 2)
         await cluster.kill(killed)
 
-    gap, _ = await asyncio.gather(measured(system, cluster, node, "gap", 1, GAP_SECONDS), kill())
+    gap, _ = await asyncio.gather(measured(system, cluster, node, "gap", GAP_SECONDS), kill())
     return gap
 
 

@@ -1,8 +1,12 @@
 """A member of the replicated table that `vsync_dev.live.table` and `puts` measure.
 
-Each line of the input is "NODE WORKLOAD IN_FLIGHT SECONDS", and is answered by a line with one number: the operations
-per second of a workload; for "leader", the node of the oldest member; for "gap", the longest time between two puts.
-Another release may run this file, so it uses only what that has, too.
+It answers each of its commands with one number:
+
+- ``[WORKLOAD, IN_FLIGHT, SECONDS]``: the operations per second of that workload.
+- ``["leader"]``: the node of the oldest member.
+- ``["gap", SECONDS]``: the longest time between two puts.
+
+Another release may run this file, so it uses only those parts of vsync that older releases have too.
 """
 
 from __future__ import annotations
@@ -10,13 +14,14 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
+from functools import partial
 from random import random
 from typing import Final
 
 from vsync import tools
 from vsync.node import Node, run
 from vsync.tools.data.boards import Table
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import listen, obey
 
 MEMBERS: Final = 3
 KEYS: Final = [f"key {number}" for number in range(1000)]
@@ -54,16 +59,9 @@ async def gap(operation: Operation, seconds: float) -> float:
     return longest
 
 
-def commands() -> asyncio.Queue[list[str]]:
-    """Return the words of each line of the input. The process ends with its input."""
-    loop, lines = asyncio.get_running_loop(), asyncio.Queue[list[str]]()
-    end_with_the_parent(lambda line: loop.call_soon_threadsafe(lines.put_nowait, line.split()))
-    return lines
-
-
 async def main(node: Node) -> None:
     """Serve the table in memory, with a log, and with transactions; and run the workloads that are asked for."""
-    lines = commands()
+    listen()
     services = plain, durable, bank = [tools.Service(node, name) for name in ("plain", "durable", "bank")]
     in_memory = tools.Replicated(plain, "table", Table)
     doors, store = tools.Semaphores(plain), tools.Store(bank, "accounts", bytes)
@@ -91,6 +89,9 @@ async def main(node: Node) -> None:
             if await balances.transact(seen, dict.fromkeys(seen, VALUE)):
                 return
 
+    async def leader() -> int:
+        return durable.members[0].site
+
     operations: dict[str, Operation] = {
         "put": lambda: values.put(any_key(), VALUE),
         "memory": lambda: in_memory.update({any_key(): VALUE}),
@@ -104,14 +105,8 @@ async def main(node: Node) -> None:
         for service in services:
             while len(service.members) < MEMBERS:
                 await asyncio.sleep(0.05)
-        while True:
-            _, workload, in_flight, seconds = await lines.get()
-            if workload == "leader":
-                print(durable.members[0].site)
-            elif workload == "gap":
-                print(await gap(operations["put"], float(seconds)))
-            else:
-                print(await rate(operations[workload], int(in_flight), float(seconds)))
+        loads = {workload: partial(rate, operation) for workload, operation in operations.items()}
+        await obey({**loads, "leader": leader, "gap": partial(gap, operations["put"])})
 
 
 if __name__ == "__main__":

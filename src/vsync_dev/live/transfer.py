@@ -10,16 +10,16 @@ Paper: Birman and Joseph 1987, section 3.8.
 from __future__ import annotations
 
 import asyncio
-import json
 import tempfile
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from attrs import frozen
 
 from vsync.errors import EngineError
 from vsync.testing.local import LocalCluster
 from vsync_dev.live import transfer_member
+from vsync_dev.live.commands import ask
 from vsync_dev.live.transfer_member import DONOR, JOINER
 
 ROLES: Final = {DONOR: "donor", JOINER: "joiner", 3: "third"}
@@ -79,16 +79,16 @@ async def measure_transfer(form: str, megabytes: int, *, at_daemons: bool) -> Tr
 
 async def _observe(members: LocalCluster, daemons: LocalCluster, form: str, megabytes: int) -> Transfer:
     at_daemons = bool(daemons.processes)
-    await _ask(members, "join", DONOR)
-    await _ask(members, "tick", *ROLES)
-    await _ask(members, "pause", *ROLES)
+    await ask(members, [DONOR], "join")
+    await ask(members, ROLES, "tick")
+    await ask(members, ROLES, "pause")
     await asyncio.sleep(QUIET_SECONDS)
-    quiet_pauses = await _ask(members, "pause", *ROLES)
-    (seconds,) = await _ask(members, "join", JOINER)
+    quiet_pauses = await ask(members, ROLES, "pause")
+    (seconds,) = await ask(members, [JOINER], "join")
     await asyncio.sleep(QUIET_SECONDS)
-    pauses = await _ask(members, "pause", *ROLES)
-    given, taken = await _ask(members, "checksum", DONOR, JOINER)
-    excluded = set().union(*await _ask(members, "excluded", *ROLES))
+    pauses = await ask(members, ROLES, "pause")
+    given, taken = await ask(members, [DONOR, JOINER], "checksum")
+    excluded = set().union(*await ask(members, ROLES, "excluded"))
     if taken != given or taken[0] != megabytes << 20:
         raise EngineError(
             f"{describe(form, at_daemons)}: the state of {megabytes << 20} bytes did not arrive intact. The donor has "
@@ -104,16 +104,6 @@ async def _observe(members: LocalCluster, daemons: LocalCluster, form: str, mega
         quiet_pause_seconds=max(quiet_pauses),
         peak_megabytes=_peaks(members, "") | _peaks(daemons, "'s daemon"),
     )
-
-
-async def _ask(members: LocalCluster, command: str, *numbers: int) -> list[Any]:
-    """Give these processes a command, and return their answers in the same order."""
-    for number in numbers:
-        commands = members.processes[number].stdin
-        assert commands is not None
-        commands.write(f"{command}\n".encode())
-    answers = dict([await members.line() for _ in numbers])
-    return [json.loads(answers[number]) for number in numbers]
 
 
 def _peaks(cluster: LocalCluster, suffix: str) -> dict[str, float]:

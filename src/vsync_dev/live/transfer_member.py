@@ -1,7 +1,6 @@
 """The program of the processes in `transfer.py`: `python transfer_member.py FORM MEGABYTES DIRECTORY`.
 
-Every process multicasts in the group `ticks`. It reads commands from standard input, one a line, and answers each with
-one line of JSON. The commands are the methods in ``Member.obey``. It ends with its standard input.
+Every process multicasts in the group `ticks`. Its commands are the methods in ``Member.handlers``.
 """
 
 from __future__ import annotations
@@ -9,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
-import json
 import os
 import sys
 import time
@@ -21,6 +19,7 @@ from typing import Final
 from vsync.node import Group, Message, Node, View
 from vsync.node.running import served
 from vsync.tools import Recovery, Replicated, Service
+from vsync_dev.live.commands import Handlers, obey
 
 FORMS: Final = ("state", "item", "logged item")
 """The state of a group, a ``Replicated`` item, and such an item with ``Recovery``."""
@@ -86,11 +85,9 @@ class Member:
                 self._has_state.set()
                 await asyncio.Event().wait()
 
-    async def obey(self) -> None:
-        """Answer the commands on standard input until it ends."""
-        commands = {each.__name__: each for each in (self.tick, self.join, self.pause, self.excluded, self.checksum)}
-        while line := await asyncio.to_thread(sys.stdin.readline):
-            print(json.dumps(await commands[line.strip()]()))
+    def handlers(self) -> Handlers:
+        """Return the commands by their names."""
+        return {each.__name__: each for each in (self.tick, self.join, self.pause, self.excluded, self.checksum)}
 
     # -- Commands -------------------------------------------------------------------------------
 
@@ -178,12 +175,12 @@ class Member:
 
 
 async def _run(member: Member) -> None:
-    obeying = asyncio.create_task(member.obey())
+    obeying = asyncio.create_task(obey(member.handlers()))
     serving = asyncio.create_task(served(member.main, Node()))
     (ended, *_), _ = await asyncio.wait([obeying, serving], return_when=asyncio.FIRST_COMPLETED)
     if error := ended.exception():
         print(repr(error), file=sys.stderr)
-    os._exit(1 if error else 0)  # an orderly exit would wait for the thread that reads standard input
+    os._exit(1 if error else 0)  # the node need not leave in order, since the driver kills all the others too
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ from vsync.learn.examples.twenty import front_end, relation
 from vsync.node import Group, Message, Node, run
 from vsync.tools.data.boards import Table
 from vsync.tools.rpc.background import in_background
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
 from vsync_dev.live.table_member import rate
 from vsync_dev.tools.applications import survives
 from vsync_dev.tools.scripting import wait_for_members

@@ -19,8 +19,10 @@ import vsync
 from vsync.cli import main
 from vsync.errors import EngineError, InputError
 from vsync_dev.live import compared, paired, peers, puts, speed, table, transfer, transfer_member
+from vsync_dev.live.commands import ask
 from vsync_dev.live.hosts import Hosts
 from vsync_dev.live.large_map import measure_large_map
+from vsync_dev.live.other_release import launcher
 from vsync_dev.live.paired import Ratio
 from vsync_dev.tools.live import rates
 
@@ -61,17 +63,16 @@ def test_a_damaged_state_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyP
 @pytest.mark.sockets
 def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch) -> None:
     """The third process is stopped until the others have excluded it; the transfer still completes."""
-    ask = transfer._ask
 
-    async def stop_the_third_first(members, command, *numbers):
-        if (command, numbers) == ("join", (transfer.JOINER,)):
+    async def stop_the_third_first(members, numbers, command):
+        if (numbers, command) == ([transfer.JOINER], "join"):
             members.processes[3].send_signal(signal.SIGSTOP)
-            while await ask(members, "excluded", transfer.DONOR) == [[]]:
+            while await ask(members, [transfer.DONOR], "excluded") == [[]]:
                 await asyncio.sleep(0.05)
             members.processes[3].send_signal(signal.SIGCONT)
-        return await ask(members, command, *numbers)
+        return await ask(members, numbers, command)
 
-    monkeypatch.setattr(transfer, "_ask", stop_the_third_first)
+    monkeypatch.setattr(transfer, "ask", stop_the_third_first)
     assert asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False)).exclusions >= 1
 
 
@@ -83,9 +84,10 @@ def test_pairs_cancel_the_drift_of_the_host(
 
     @contextlib.asynccontextmanager
     async def running(system: speed.System, *_: object):
-        yield "-I" in system.command, None
+        yield SimpleNamespace(is_other="-I" in system.command, addresses={}), None
 
-    async def burst(is_other: bool, senders: int, *_: object) -> dict[str, float]:
+    async def burst(cluster: SimpleNamespace, senders: int, *_: object) -> dict[str, float]:
+        is_other = cluster.is_other
         host = (2 + math.sin(len(turns) / 50)) * (9 if len(turns) % 101 == 0 else 1)
         turns.append(is_other)
         if senders:
@@ -94,8 +96,7 @@ def test_pairs_cancel_the_drift_of_the_host(
 
     monkeypatch.setattr(speed.System, "running", running)
     monkeypatch.setattr(paired, "_burst", burst)
-    for name in ("answers_of", "_flood"):
-        monkeypatch.setattr(paired, name, lambda *_: asyncio.sleep(0))
+    monkeypatch.setattr(paired, "_flood", lambda *_: asyncio.sleep(0))
     monkeypatch.setattr(speed.System, "throughput", lambda *_: 1.0)
     monkeypatch.setattr(speed.System, "latency", lambda *_: (1, 2))
     monkeypatch.setattr(speed.System, "gap", lambda system, **_: speed.Gap(1, 1))
@@ -207,6 +208,24 @@ def test_the_other_release_runs_its_own_members_and_daemons(tmp_path: Path, monk
     median, high = evolve(speed.VSYNC, sockets=str(tmp_path)).of_release(python).latency("abcast", 64)
     assert 0 < median <= high
     assert len(set(started.read_text().split())) == 6
+
+
+@pytest.mark.slow
+def test_the_other_release_gets_the_member_programs_of_this_one(tmp_path: Path) -> None:
+    """A program finds this tree's `vsync_dev`, although the other release has one, and the other release's `vsync`."""
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "other"], check=True)
+    (packages,) = tmp_path.glob("other/lib/*/site-packages")
+    for name in ("vsync", "vsync_dev"):
+        (packages / name).mkdir()
+        (packages / name / "__init__.py").touch()
+    program = tmp_path / "program.py"
+    program.write_text("import sys, vsync, vsync_dev.live as live; print(vsync.__file__, live.__file__, *sys.argv[1:])")
+    printed = subprocess.check_output([*launcher(tmp_path / "other/bin/python"), program, "word"], text=True)
+    assert printed.split() == [
+        str(packages / "vsync/__init__.py"),
+        str(Path(speed.__file__).with_name("__init__.py")),
+        "word",
+    ]
 
 
 def test_a_benchmark_names_the_program_that_it_lacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

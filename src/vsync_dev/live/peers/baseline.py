@@ -14,7 +14,8 @@ from typing import Any, Final
 from msgspec.msgpack import decode, encode
 
 from vsync.node.values.settings import split
-from vsync_dev.live.member import PAUSE_SECONDS, WARM_UP_SECONDS, end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
+from vsync_dev.live.member import PAUSE_SECONDS, WARM_UP_SECONDS
 
 BATCH, IN_FLIGHT = 256, 4
 LENGTH_BYTES: Final = 4

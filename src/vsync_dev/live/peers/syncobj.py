@@ -9,7 +9,8 @@ from typing import Final
 
 from pysyncobj import SyncObj, SyncObjConf, replicated
 
-from vsync_dev.live.member import PAUSE_SECONDS, STEADY_SECONDS, end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
+from vsync_dev.live.member import PAUSE_SECONDS, STEADY_SECONDS
 
 WINDOW: Final = 20_000
 WARM_UP_SECONDS: Final = 1

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import os
 import time
+from collections.abc import Callable
 from queue import SimpleQueue
 from typing import Final
 
 from pysyncobj import FAIL_REASON, SyncObj, SyncObjConf
 from pysyncobj.batteries import ReplDict
 
-from vsync_dev.live.member import end_with_the_parent
+from vsync_dev.live.commands import end_with_the_parent
 from vsync_dev.live.table_member import VALUE, any_key
 
 TICK_SECONDS: Final = 0.001
@@ -74,17 +76,15 @@ class Member:
 
 
 def main() -> None:
-    """Run the workloads that are asked for."""
+    """Carry out the commands. This cannot use `obey`, because the one thread must tick while it waits for them."""
     member, lines = Member(), SimpleQueue[str]()
+    handlers: dict[str, Callable[..., float]] = {"leader": member.leader, "gap": member.gap, "memory": member.rate}
     end_with_the_parent(lines.put)
     while True:
         while lines.empty():
             member.raft.doTick(TICK_SECONDS)
-        _, workload, in_flight, seconds = lines.get().split()
-        if workload == "leader":
-            print(member.leader())
-        else:
-            print(member.gap(float(seconds)) if workload == "gap" else member.rate(int(in_flight), float(seconds)))
+        name, *arguments = json.loads(lines.get())
+        print(json.dumps(handlers[name](*arguments)))
 
 
 if __name__ == "__main__":

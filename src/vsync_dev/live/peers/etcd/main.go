@@ -1,11 +1,12 @@
 // The workloads of table_member.py for etcd. The arguments are the endpoints of the three members.
 //
-// Each line of the input is "NODE WORKLOAD IN_FLIGHT SECONDS", and is answered by a line with one number.
+// It has the same commands, but their first argument is the node to call, as in ["put", NODE, IN_FLIGHT, SECONDS].
 package main
 
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log"
 	"math/rand"
@@ -117,18 +118,20 @@ func main() {
 		clients = append(clients, must(etcd.New(etcd.Config{Endpoints: []string{endpoint}, Logger: zap.NewNop()})))
 	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		var node, inFlight int
-		var workload string
-		var seconds float64
-		must(fmt.Sscan(lines.Text(), &node, &workload, &inFlight, &seconds))
-		duration := time.Duration(seconds * float64(time.Second))
-		switch workload {
+		var command []any
+		if err := json.Unmarshal(lines.Bytes(), &command); err != nil {
+			log.Fatal(err)
+		}
+		number := func(index int) float64 { return command[index].(float64) }
+		duration := func(index int) time.Duration { return time.Duration(number(index) * float64(time.Second)) }
+		client := clients[int(number(1))-1]
+		switch name := command[0].(string); name {
 		case "leader":
 			fmt.Println(leader(clients))
 		case "gap":
-			fmt.Println(gap(clients[node-1], duration))
+			fmt.Println(gap(client, duration(2)))
 		default:
-			fmt.Println(rate(clients[node-1], workload, inFlight, duration))
+			fmt.Println(rate(client, name, int(number(2)), duration(3)))
 		}
 	}
 }
