@@ -14,6 +14,7 @@ from attrs import frozen
 
 from vsync.learn.examples.nodes import STEPS
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
+from vsync.testing.campaign.node_logs import listening
 from vsync_dev.tools import applications, live, steps, workloads
 from vsync_dev.tools.scripting import partition_nodes
 
@@ -49,19 +50,17 @@ def run_workload(name_and_seed: tuple[str, int], *, record_steps: bool = False) 
     errors: list[str] = []
     counts = Counter[str]()
 
-    def collect(record: logging.LogRecord) -> bool:
-        if record.levelno >= logging.ERROR or {"entry", "traceback"} <= set(getattr(record, "fields", ())):
+    def collect(record: logging.LogRecord) -> None:
+        entry_has_raised = {"entry", "traceback"} <= set(getattr(record, "fields", ()))
+        if record.levelno >= logging.ERROR or entry_has_raised:
             errors.append(record.getMessage())
-        return False
 
-    logging.getLogger("vsync").addFilter(collect)
-    with steps.recorded() if record_steps else contextlib.nullcontext(set[str]()) as taken:
+    recording = steps.recorded() if record_steps else contextlib.nullcontext(set[str]())
+    with listening(collect, logging.WARNING), recording as taken:
         try:
             counts = (SIMULATED | LIVE)[name](seed)
         except Exception as error:
             errors.append(repr(error))
-        finally:
-            logging.getLogger("vsync").removeFilter(collect)
     return WorkloadRun(name=name, seed=seed, counts=counts, failure="".join(errors[:1]), steps=taken)
 
 

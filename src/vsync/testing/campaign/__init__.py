@@ -25,6 +25,7 @@ The faults:
 The checks, beyond the safety guarantees of ``vsync.check``:
 
 - ``progress`` checks the liveness guarantees while the cluster runs, and ``premises`` tracks when they apply.
+- ``node_logs`` hands a run what its nodes log. An error there fails the run.
 - ``site_memory`` measures the tables of a site, to find leaks, and takes snapshots of its state.
 - ``mutants`` plants bugs in nodes and tools, which the campaign has to notice.
 

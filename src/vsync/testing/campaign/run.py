@@ -7,13 +7,11 @@ cluster that need not recover by itself, the operator restarts all nodes; such a
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import gc
 import logging
 import tempfile
 import traceback
 from collections import Counter
-from collections.abc import Iterator
 from pathlib import Path
 from random import Random
 from typing import Any, Final, Protocol
@@ -33,6 +31,7 @@ from vsync.testing.campaign.faults import Faults
 from vsync.testing.campaign.group_calls import GroupCalls
 from vsync.testing.campaign.histories import RecordedClients
 from vsync.testing.campaign.node_changes import OLD_KEY
+from vsync.testing.campaign.node_logs import listening
 from vsync.testing.campaign.progress import Progress, Stuck
 from vsync.testing.campaign.scenarios import Scenarios
 from vsync.testing.campaign.workloads import WORKLOADS
@@ -108,7 +107,8 @@ class _NodeRun:
 
     def record(self) -> Recorded:
         stuck, error = "", ""
-        with self._listening(), asyncio.Runner(loop_factory=lambda: self.loop) as runner:
+        self.loop.set_exception_handler(self._callback_failed)
+        with listening(self._logged, logging.INFO), asyncio.Runner(loop_factory=lambda: self.loop) as runner:
             try:
                 runner.run(self.cluster.run(self._direct, SECONDS_MAX))
             except Stuck as raised:
@@ -215,20 +215,7 @@ class _NodeRun:
             text = text.replace(self.folder.name, "vsync-nodes")  # the only part of a path that the seed does not fix
             self.timeline.append(f"{self.loop.time():9.4f} {text}")
 
-    @contextlib.contextmanager
-    def _listening(self) -> Iterator[None]:
-        logger = logging.getLogger("vsync")
-        level = logger.level
-        logger.setLevel(logging.INFO)
-        logger.addFilter(self._logged)
-        self.loop.set_exception_handler(self._callback_failed)
-        try:
-            yield
-        finally:
-            logger.removeFilter(self._logged)
-            logger.setLevel(level)
-
-    def _logged(self, record: logging.LogRecord) -> bool:
+    def _logged(self, record: logging.LogRecord) -> None:
         self._note(f"    {record.getMessage()}")
         if record.levelno >= logging.ERROR and not self.is_over:
             fields = getattr(record, "fields", {})
@@ -237,7 +224,6 @@ class _NodeRun:
                 self.progress.check("NoWrongRefusal", f"{fields['node']} refuses what another node has sent: {last}")
             else:
                 self.errors.append(f"a node logs: {getattr(record, 'event', record.getMessage())} {last}".strip())
-        return False
 
     def _callback_failed(self, loop: object, context: dict[str, Any]) -> None:
         error = context.get("exception")
