@@ -460,3 +460,25 @@ def test_a_causal_context_does_not_narrow_the_destinations_of_a_message() -> Non
     }
     run = read_itf(json.dumps({"vars": [*state], "states": [state]}).encode(), name="it")
     assert [each["to"] for each in service_events(run, name="it")] == [["a", "b"]]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "words"),
+    [
+        ("implies =", "implis =", "did you mean implies"),
+        ('kind = "inductive"', 'kind = "induction"', "choose bounded or inductive"),
+        ('init = "Init"', "init = 1", "of type str"),
+        ('init = "Init"', "", "the key init is missing"),
+        ('start = "AgreedInit"', "", "the key start is missing"),
+        ('start = "AgreedInit"', 'start = ""', "start is empty"),
+        ('kind = "inductive"', 'kind = "inductive"\nlength = 3', "has no key 'length'"),
+        ('kind = "inductive"', 'kind = "bounded"\nlength = 3', "has no key 'start'"),
+        ('kind = "inductive"', 'kind = "bounded"\nlength = 0', "above 0"),
+    ],
+)
+def test_a_wrong_key_of_a_model_is_named(tmp_path: Path, old: str, new: str, words: str) -> None:
+    """The error names the model and the key."""
+    listed = ITF.with_name("apalache.toml").read_text(encoding="utf-8")
+    (path := tmp_path / "apalache.toml").write_text(listed.replace(old, new, 1), encoding="utf-8")
+    with pytest.raises(InputError, match=f"APAgreement: .*{words}"):
+        load_symbolic_models(path)

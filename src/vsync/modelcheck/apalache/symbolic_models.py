@@ -49,6 +49,7 @@ from vsync.modelcheck.apalache.apalache import (
 from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
 from vsync.modelcheck.apalache.itf import read_itf
 from vsync.modelcheck.catalog.results import APALACHE, find_results, read_results, update_results
+from vsync.modelcheck.catalog.table_keys import TableKeys
 from vsync.modelcheck.catalog.toml_files import tables_in, update_tables
 from vsync.modelcheck.tla.behaviours import write_trace
 from vsync.modelcheck.tla.sources import Sources
@@ -152,12 +153,15 @@ class SymbolicResult:
 
 # ----------------------------------------------------------------------------------------- reading the models
 
-_COMMON = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "tlc", "note")
-_OF_KIND = {"bounded": ("length",), "inductive": ("start",)}
-_OPTIONAL = {
-    "bounded": ("module", "apalache", "digest"),
-    "inductive": ("module", "apalache", "digest", "implies", "fails"),
-}
+_REQUIRED = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "tlc", "note")
+_OPTIONAL = ("module", "apalache", "digest", "start", "implies", "fails")
+_KEYS = TableKeys(
+    types={**dict.fromkeys((*_REQUIRED, *_OPTIONAL), (str,)), "length": (int,)},
+    required=_REQUIRED,
+    choices={"kind": KINDS, "verdict": VERDICTS},
+)
+_NEEDED_BY_KIND = {"bounded": "length", "inductive": "start"}
+_REFUSED_BY_KIND = {"bounded": ("start", "implies", "fails"), "inductive": ("length",)}
 
 
 def load_symbolic_models(path: Path) -> tuple[SymbolicModel, ...]:
@@ -238,21 +242,15 @@ def _questions(table: dict[str, Any]) -> tuple[Question, ...]:
 
 def _check_keys(name: str, table: dict[str, Any]) -> None:
     """Raises InputError for a key that is unknown or missing, or has an invalid value."""
-    for key, allowed in (("kind", KINDS), ("verdict", VERDICTS)):
-        if table.get(key) not in allowed:
-            raise InputError(f"{name}: {key} is {table.get(key)!r}, but must be {' or '.join(allowed)}")
-    required = (*_COMMON, *_OF_KIND[table["kind"]])
-    for key in required:
-        if key not in table:
-            raise InputError(f"{name}: the key {key} is missing: add it")
+    _KEYS.check(name, table)
+    kind = table["kind"]
+    if _NEEDED_BY_KIND[kind] not in table:
+        raise InputError(f"{name}: the key {_NEEDED_BY_KIND[kind]} is missing: add it")
     for key, value in table.items():
-        if key not in (*required, *_OPTIONAL[table["kind"]]):
-            raise InputError(f"{name}: a {table['kind']} model has no key {key!r}: remove it")
-        if key == "length":
-            if type(value) is not int or value < 1:
-                raise InputError(f"{name}: length is {value!r}, but must be a number of steps above 0")
-        elif not isinstance(value, str) or not value:
-            raise InputError(f"{name}: {key} is {value!r}, but must be a non-empty string")
+        if key in _REFUSED_BY_KIND[kind]:
+            raise InputError(f"{name}: a model of the kind {kind} has no key {key!r}: remove it")
+        if value == "":
+            raise InputError(f"{name}: {key} is empty: give it a value")
     if table["verdict"] == "holds" and "fails" in table:
         raise InputError(f"{name}: `fails` is not allowed where the verdict is 'holds': remove it")
 

@@ -60,6 +60,7 @@ from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
 from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, read_results
+from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
 from vsync.modelcheck.catalog.toml_files import tables_in
 from vsync.modelcheck.tla.configurations import Configuration, Listed, text_of
 from vsync.modelcheck.tla.sources import Sources
@@ -226,7 +227,7 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
             hint = f"did you mean {' or '.join(near)}?" if near else f"there are {', '.join(known)}"
             raise InputError(f"unknown model or module {name!r}: {hint}")
     if tier is not None and tier not in TIERS:
-        raise InputError(f"unknown tier {tier!r}: choose {_one_of(TIERS)}")
+        raise InputError(f"unknown tier {tier!r}: choose {one_of(TIERS)}")
     in_tier = [model for model in models if tier != "quick" or model.tier == "quick"]
     if not wanted:
         return tuple(in_tier)
@@ -269,7 +270,12 @@ _TYPES: dict[str, tuple[type, ...]] = {
     **dict.fromkeys(("reaches", "unreached"), (list,)),
     "fix": (dict,),
 }
-_REQUIRED = ("checks", "kind", "tier", "verdict", "note")
+_KEYS = TableKeys(
+    types=_TYPES,
+    required=("checks", "kind", "tier", "verdict", "note"),
+    choices={"kind": KINDS, "tier": TIERS, "verdict": VERDICTS},
+    checked_elsewhere=bases.KEYS,
+)
 
 
 class _Catalog:
@@ -298,7 +304,11 @@ class _Catalog:
         random = _random_runs(name, table)
         in_table = self._results is None or "states" in table or "depth" in table
         has_counts = table["verdict"] == "holds" and random is None
-        counts: Mapping[str, Any] = table if in_table else self._counts.get(name, {}) if has_counts else {}
+        counts: Mapping[str, Any] = {}
+        if in_table:
+            counts = table
+        elif has_counts:
+            counts = self._counts.get(name, {})
         config, module = self._configurations.source(name), self._module(name)
         listed = self._configurations.content(name).listed
         model = Model(
@@ -368,7 +378,7 @@ def _read_tables(path: Path) -> dict[str, dict[str, Any]]:
     """Returns the tables of one list of models. Raises InputError unless each has the keys of a model."""
     tables = tables_in(path)
     for name, table in tables.items():
-        _check_keys(name, table)
+        _KEYS.check(name, table)
     return tables
 
 
@@ -397,39 +407,13 @@ def _length(name: str, table: dict[str, Any]) -> str:
     """Returns a model's `length`. Without one, it follows from `seconds`, which release 0.1.0 wrote, or the verdict."""
     if "length" in table:
         if table["length"] not in LENGTHS:
-            raise InputError(f"{name}: unknown length {table['length']!r}: choose {_one_of(LENGTHS)}")
+            raise InputError(f"{name}: unknown length {table['length']!r}: choose {one_of(LENGTHS)}")
         return str(table["length"])
     if "seconds" in table:
         if table["seconds"] <= 15:
             return "brief"
         return "medium" if table["seconds"] < 60 else "long"
     return "brief" if (table["tier"], table["verdict"]) == ("quick", "violated") else "medium"
-
-
-def _check_keys(name: str, table: dict[str, Any]) -> None:
-    """Raises InputError for a key that is unknown, missing, or has a wrong value."""
-    for key, value in table.items():
-        if key in bases.KEYS:
-            continue
-        if key not in _TYPES:
-            near = difflib.get_close_matches(key.upper(), bases.KEYS, n=1, cutoff=0.8)
-            near = (
-                near
-                or difflib.get_close_matches(key, [*_TYPES, *bases.KEYS], n=1)
-                or [*sorted(_TYPES), "add", "remove"]
-            )
-            raise InputError(f"{name}: unknown key {key!r}: did you mean {_one_of(near)}?")
-        if not isinstance(value, _TYPES[key]) or (isinstance(value, bool) and _TYPES[key] != (bool,)):
-            wanted = _one_of([kind.__name__ for kind in _TYPES[key]])
-            raise InputError(f"{name}: {key} is {value!r}, but must be of type {wanted}")
-        if isinstance(value, int | float) and not isinstance(value, bool) and value <= 0:
-            raise InputError(f"{name}: {key} is {value!r}, but must be above 0: correct it or leave it out")
-    for key in _REQUIRED:
-        if table.get(key, "") == "":
-            raise InputError(f"{name}: the key {key} is missing or empty: add it")
-    for key, allowed in (("kind", KINDS), ("tier", TIERS), ("verdict", VERDICTS)):
-        if table[key] not in allowed:
-            raise InputError(f"{name}: unknown {key} {table[key]!r}: choose {_one_of(allowed)}")
 
 
 def _check_reaches(model: Model) -> None:
@@ -458,7 +442,3 @@ def _check_verdict(model: Model, listed: Listed) -> None:
             f"{model.name}: `by` is {model.by!r}, but its configuration checks "
             f"{', '.join(nameable) or 'nothing'}: correct one of them"
         )
-
-
-def _one_of(words: Sequence[str]) -> str:
-    return " or ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else words[0]
