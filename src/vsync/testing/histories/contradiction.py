@@ -14,6 +14,7 @@ import math
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Hashable, Iterable, Sequence
+from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
 from vsync.testing.histories.history import Operation
@@ -46,6 +47,7 @@ def smallest_contradiction(
             del candidates[math.isqrt(budget) // _LOCK_CHAIN_DIVISOR :]
             if not test.contradict(candidates):
                 return None
+        # `needed` and all candidates together contradict. The last of the fewest candidates that do so is necessary.
         while not test.contradict(needed):
             most = 1
             while most < len(candidates) and not test.contradict(needed + candidates[:most]):
@@ -64,37 +66,45 @@ class _OutOfBudget(Exception):
 
 
 class _Configuration(NamedTuple):
-    """A state, and the running operations that have led to it, as bits."""
+    """A state, and the running operations that have led to it.
+
+    Each running operation has a bit of its own. The bit is cleared everywhere when it ends, and then used again.
+    """
 
     state: Any
-    required: int
-    optional: int
+    required: int  # the required operations that have taken effect
+    optional: int  # the optional ones that have
 
 
 class _Test:
+    """Tests sets of operations for a contradiction. All tests draw on one budget."""
+
     def __init__(self, operations: Sequence[Operation], model: Model, budget: int) -> None:
         self._operations, self._model, self._budget = operations, model, budget
 
     def contradict(self, required: Sequence[Operation]) -> bool:
-        """Whether these operations have no order, whatever the others did."""
+        """Return whether these operations have no order, whatever the others did."""
         if not required:
             return False
         end = max(each.completed for each in required)
         used = [each for each in self._useful(required) if each.invoked < end]
         model, must = projected(self._model, used, required), {*required}
-        events = [(each.invoked, each) for each in used] + [(each.completed, each) for each in used]
-        running: dict[Operation, int] = {}
-        possible, fresh = [_Configuration(model.initial, 0, 0)], list[Operation]()
-        for position, operation in sorted((each for each in events if each[0] <= end), key=lambda each: each[0]):
+        events = [(each.invoked, each) for each in used]
+        events += [(each.completed, each) for each in used if each.completed <= end]
+        running: dict[Operation, int] = {}  # the bit of each
+        possible = [_Configuration(model.initial, 0, 0)]
+        fresh: list[Operation] = []  # those that have started since `possible` was last extended
+        for position, operation in sorted(events, key=itemgetter(0)):
             if position == operation.invoked:
                 taken = sum(running.values())
-                running[operation] = ~taken & taken + 1  # the lowest free bit
+                running[operation] = ~taken & (taken + 1)  # the lowest free bit
                 fresh.append(operation)
                 continue
             if fresh:
                 possible, fresh = self._extended(possible, fresh, running, must, model), []
             bit = running.pop(operation)
             self._budget -= len(possible) // 2
+            # A required operation must have taken effect by its end.
             possible = [
                 _Configuration(each.state, each.required & ~bit, each.optional & ~bit)
                 for each in possible
@@ -127,10 +137,11 @@ class _Test:
         model: Model,
     ) -> list[_Configuration]:
         """Add all that the running operations can lead to. The given ones are complete but for the ``fresh`` ones."""
+        # By state and required operations. In each list, no configuration has a subset of another's optional ones.
         known: dict[tuple[Hashable, int], list[_Configuration]] = {}
 
         def is_new(one: _Configuration) -> bool:
-            """It is not, if another has come as far with only some of its optional operations."""
+            """Add a configuration, unless another has come as far with only some of its optional operations."""
             alike = known.setdefault((hashable(one.state), one.required), [])
             self._budget -= len(alike) // 16
             if any(other.optional & ~one.optional == 0 for other in alike):

@@ -33,6 +33,7 @@ def check_durable(history: Iterable[Operation]) -> Verdict:
     for key, operations in by_key(history, "add", "read").items():
         adds = _adds(operations)
         reads = [each for each in operations if each.action == "read" and each.outcome == "ok"]
+        # By element: of the add and the reads that show it to be there, the one that has ended first.
         witnesses = {element: add for element, add in adds.items() if add.outcome == "ok"}
         for read in reads:  # in the order of their starts, so all that precede this one have been seen
             elements = Counter(map(hashable, read.result))

@@ -17,6 +17,8 @@ NAME: Final = "mutual exclusion"
 
 
 class _Hold(NamedTuple):
+    """A process certainly holds the lock from the end of `acquire` to the start of `last`."""
+
     acquire: Operation
     last: Operation
 
@@ -49,9 +51,9 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
 
 
 def _holds(operations: list[Operation]) -> list[_Hold]:
-    """The holds for which there is evidence, in the order of their beginnings."""
-    current: dict[str, Operation] = {}
-    last: dict[Operation, Operation] = {}
+    """Return the holds for which there is evidence, in the order of their beginnings."""
+    current: dict[str, Operation] = {}  # by process: the acquire that it has not released
+    last: dict[Operation, Operation] = {}  # by acquire: the last operation that shows that it still held
     for operation in operations:
         if operation.action == "acquire" and operation.outcome == "ok":
             current[operation.process] = operation
@@ -64,7 +66,7 @@ def _holds(operations: list[Operation]) -> list[_Hold]:
 
 
 def _too_many(holds: list[_Hold], permits: int) -> Verdict | None:
-    holding: list[_Hold] = []
+    holding: list[_Hold] = []  # those that last beyond the beginning of the present one
     for hold in holds:
         holding = [*(other for other in holding if hold.acquire.precedes(other.last)), hold]
         if len(holding) > permits:
@@ -75,7 +77,7 @@ def _too_many(holds: list[_Hold], permits: int) -> Verdict | None:
 
 
 def _token_out_of_order(grants: list[Operation], exclusive: list[_Hold]) -> Verdict | None:
-    """Tokens differ; they follow real time; and those of an exclusive lock follow the order of its holds."""
+    """Check that tokens differ and follow real time, and that those of an exclusive lock follow its holds."""
     first_to_end: Operation | None = None  # among those with a token that is at least as great
     previous: Operation | None = None
     for grant in sorted(grants, key=lambda each: each.result, reverse=True):

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Hashable
 from graphlib import CycleError, TopologicalSorter
-from typing import Generic, TypeVar
+from typing import Final, Generic, TypeVar
+
+_STARTS_MAX: Final = 20
+"""From how many vertices of a long cycle a shorter one is searched for."""
 
 Vertex = TypeVar("Vertex", bound=Hashable)
 Label = TypeVar("Label")
@@ -23,28 +26,31 @@ class Precedence(Generic[Vertex, Label]):
             self.edges.setdefault(source, {}).setdefault(target, label)
 
     def copy(self) -> Precedence[Vertex, Label]:
-        """A graph with the same edges."""
+        """Return a graph with the same edges."""
         other: Precedence[Vertex, Label] = Precedence()
         other.edges = {source: dict(targets) for source, targets in self.edges.items()}
         return other
 
     def cycle(self) -> list[tuple[Vertex, Vertex, Label]]:
-        """The edges of a short cycle, or none if the graph is acyclic."""
+        """Return the edges of a short cycle, each as source, target and label; none if the graph is acyclic."""
         try:
             TopologicalSorter(self.edges).prepare()
         except CycleError as error:
-            return min(map(self._shortest_cycle, error.args[1][:20]), key=len)
+            _, on_a_cycle = error.args
+            return min(map(self._shortest_cycle, on_a_cycle[:_STARTS_MAX]), key=len)
         return []
 
     def descendants(self, bits: dict[Vertex, int]) -> dict[Vertex, int]:
-        """For each vertex of an acyclic graph, the union of the ``bits`` of all vertices that come after it."""
+        """Return for each vertex of an acyclic graph the union of the ``bits`` of all vertices that come after it."""
         reach = dict.fromkeys(bits, 0)
-        for source in TopologicalSorter(self.edges).static_order():  # it takes targets for predecessors
+        # The sorter takes our targets for predecessors. So each target comes, and is complete, before its sources.
+        for source in TopologicalSorter(self.edges).static_order():
             for target in self.edges.get(source, ()):
                 reach[source] |= reach[target] | bits[target]
         return reach
 
     def _shortest_cycle(self, start: Vertex) -> list[tuple[Vertex, Vertex, Label]]:
+        """Return the shortest cycle through a vertex that is on one, by breadth-first search."""
         parents: dict[Vertex, Vertex] = {}
         queue = deque([start])
         while start not in parents:

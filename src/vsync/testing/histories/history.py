@@ -102,7 +102,7 @@ class Operation:
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        """A block that ends normally is ``ok``; ``Refused`` means failed; any other exception leaves it unknown."""
+        """Record a normal end as ``ok``, and ``Refused`` as failed. Any other exception leaves the outcome unknown."""
         if self.outcome == "unknown" and error is None:
             self.ok()
         elif self.outcome == "unknown" and isinstance(error, vsync.Refused):  # only this loads the node
@@ -110,7 +110,8 @@ class Operation:
 
     def __str__(self) -> str:
         target = "" if self.key is None else f"{self.key}."
-        call = f"{self.process}: {target}{self.action}({'' if self.argument is None else shorten(self.argument)})"
+        argument = "" if self.argument is None else shorten(self.argument)
+        call = f"{self.process}: {target}{self.action}({argument})"
         if self.outcome == "unknown":
             ending, times = "has an unknown outcome", f"from {self.start:.3f} s"
         else:

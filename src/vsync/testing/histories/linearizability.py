@@ -72,17 +72,30 @@ def _out_of_budget(key: object, budget: int) -> Verdict:
 
 
 class _Prefix(NamedTuple):
-    """The beginning of a linearization."""
+    """The beginning of a linearization.
+
+    It has all known operations before `first`, so bit 0 of `later` is never set. That keeps `later` short in a long
+    history, and gives each set of operations one form, as the cache of visited configurations needs.
+    """
 
     first: int  # the first of the known operations, by their ends, that it lacks
     later: int  # bit i: it has the known operation first + i
     unknown: int  # bit i: it has the unknown operation i
-    state: Any
-    last: Operation | None
-    before: _Prefix | None
+    state: Any  # the state of the model after it
+    last: Operation | None  # its last operation; None if it is empty
+    before: _Prefix | None  # the prefix without that operation
+
+
+class _Change(NamedTuple):
+    """An operation of the longest order that has changed the state."""
+
+    operation: Operation
+    fits: bool  # whether the unexplained result would be right directly after it
 
 
 class _Search:
+    """The search for a linearization of one key's operations. A *known* operation is one that has returned a result."""
+
     def __init__(self, operations: list[Operation], model: Model) -> None:
         self._exact = model
         self._known = sorted((each for each in operations if each.outcome == "ok"), key=lambda each: each.completed)
@@ -90,6 +103,8 @@ class _Search:
         self._model = projected(model, operations, self._known)
         self._fits = same if any(model.step is each.step for each in MODELS.values()) else describes
         self._running = _running_at_each_end(self._known)
+        # By `first`, `later` and state: the sets of unknown operations with which prefixes have come there. A prefix
+        # that has spent a superset of one of them has no choice left that the earlier one lacks.
         self._visited: dict[tuple[int, int, Hashable], list[int]] = {}
         self._longest = _Prefix(0, 0, 0, model.initial, None, None)
         self._steps = 0
@@ -97,9 +112,15 @@ class _Search:
         self._excused: Operation | None = None  # it may have any result
 
     def run(self, budget: int) -> bool | None:
-        """Whether there is a linearization; None if the budget does not suffice to tell."""
+        """Return whether there is a linearization; None if the budget does not suffice to tell."""
         order = itertools.count()
-        # An entry: the unknown operations in a row that it spends, its priority, and which kind of step is next.
+        # A min-heap of the prefixes that are still to be extended. Its entries are plain tuples, since there is one
+        # for each step of the search:
+        #   run         how many unknown operations in a row it spends, so that such detours come last
+        #   depth       minus the number of its known operations, so that the search goes deep first
+        #   order       a tie-breaker, without which prefixes would be compared
+        #   by_unknown  whether to extend it by an unknown operation, or by a known one
+        #   prefix      the prefix itself
         queue = [(0, 0, next(order), False, self._longest)]
         self._is_new(self._longest)
         while queue:
@@ -128,26 +149,29 @@ class _Search:
         self._model = self._exact
         prefix = self._repeated(prefix)
         previous = prefix.last or stuck
-        expected = self._step(prefix.state, stuck)[1]
-        changes = []  # the latest first
+        _, expected = self._step(prefix.state, stuck)
+        changes: list[_Change] = []  # the latest first
         while prefix.last and prefix.before:
             if not same(prefix.state, prefix.before.state):
-                changes.append((prefix.last, self._fits(self._step(prefix.state, stuck)[1], stuck.result)))
+                _, result = self._step(prefix.state, stuck)
+                changes.append(_Change(prefix.last, self._fits(result, stuck.result)))
             prefix = prefix.before
-        shown = [operation for operation, _ in changes[:1]]
-        if (fitting := next((index for index, (_, fits) in enumerate(changes) if fits), None)) is not None:
-            shown += [changes[fitting][0], changes[fitting - 1][0]]  # it would fit between these two
+        shown = [change.operation for change in changes[:1]]
+        fitting = next((index for index, change in enumerate(changes) if change.fits), None)
+        if fitting is not None:
+            shown += [changes[fitting].operation, changes[fitting - 1].operation]  # it would fit between these two
         reason = f"no order explains {stuck}; after the longest order, the model returns {shorten(expected)}"
         return attrs.evolve(violated(NAME, reason, [*shown, previous, first, stuck]), unexplained=stuck)
 
     def _repeated(self, prefix: _Prefix) -> _Prefix:
-        """Return a prefix with the states that the search has merged."""
+        """Return the same prefix with its exact states. The search may have used a model that merges some."""
         order = []
         while prefix.last and prefix.before:
             order.append(prefix.last)
             prefix = prefix.before
         for operation in reversed(order):
-            prefix = prefix._replace(state=self._step(prefix.state, operation)[0], last=operation, before=prefix)
+            state, _ = self._step(prefix.state, operation)
+            prefix = prefix._replace(state=state, last=operation, before=prefix)
         return prefix
 
     def _wrong_result(self) -> tuple[Operation, _Prefix] | None:
@@ -169,19 +193,21 @@ class _Search:
         return None
 
     def _with_known(self, prefix: _Prefix) -> Iterator[_Prefix]:
+        """Yield the new prefixes that are one known operation longer."""
         for index in self._running[prefix.first]:
-            bit, operation = 1 << index - prefix.first, self._known[index]
+            bit, operation = 1 << (index - prefix.first), self._known[index]
             if prefix.later & bit:
                 continue
             state, result = self._step(prefix.state, operation)
             if self._fits(result, operation.result) or operation is self._excused:
                 later = prefix.later | bit
-                done = (~later & later + 1).bit_length() - 1  # the number of ones at its low end
+                done = (~later & (later + 1)).bit_length() - 1  # the number of ones at its low end
                 longer = _Prefix(prefix.first + done, later >> done, prefix.unknown, state, operation, prefix)
                 if self._is_new(longer):
                     yield longer
 
     def _with_unknown(self, prefix: _Prefix) -> Iterator[_Prefix]:
+        """Yield the new prefixes that are one unknown operation longer."""
         deadline, tried = self._known[prefix.first].completed, set()
         for index, operation in enumerate(self._unknown):
             if operation.invoked > deadline:
@@ -190,7 +216,7 @@ class _Search:
             if prefix.unknown >> index & 1 or call in tried:  # equal calls are interchangeable once they have started
                 continue
             tried.add(call)
-            state = self._step(prefix.state, operation)[0]
+            state, _ = self._step(prefix.state, operation)
             longer = _Prefix(prefix.first, prefix.later, prefix.unknown | 1 << index, state, operation, prefix)
             if self._is_new(longer):
                 yield longer
@@ -200,8 +226,9 @@ class _Search:
         return self._model.step(state, operation.action, operation.argument)
 
     def _is_new(self, prefix: _Prefix) -> bool:
+        """Return whether no earlier prefix is as good as this one, and remember it in that case."""
         spent = self._visited.setdefault((prefix.first, prefix.later, hashable(prefix.state)), [])
-        self._steps += len(spent) // 16
+        self._steps += len(spent) // 16  # long lists take time too, which the budget must limit
         if any(other & prefix.unknown == other for other in spent):
             return False
         spent.append(prefix.unknown)
@@ -209,7 +236,7 @@ class _Search:
 
 
 def _running_at_each_end(known: list[Operation]) -> list[list[int]]:
-    """For each operation, by their ends: itself, and those that start before its end and end after it."""
+    """Return for each operation, by their ends, itself and those that start before its end and end after it."""
     starts = sorted(range(len(known)), key=lambda index: known[index].invoked, reverse=True)
     running: set[int] = set()
     lists = []

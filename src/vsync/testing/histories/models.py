@@ -57,7 +57,8 @@ def _key_value(value: Any, action: str, argument: Any) -> tuple[Any, Any]:
         case "delete":
             return None, None
         case "append":
-            return argument if value is None else value + argument, None
+            appended = argument if value is None else value + argument
+            return appended, None
         case "setdefault":
             return (argument, argument) if value is None else (value, value)
     raise ValueError(f"a key-value store has no action {action!r}: use get, put, delete, append or setdefault")
@@ -68,16 +69,17 @@ def _queue(elements: Any, action: str, argument: Any) -> tuple[Any, Any]:
         case "enqueue":
             return (*elements, argument), None
         case "dequeue":
-            return elements[1:], elements[0] if elements else None
+            head = elements[0] if elements else None
+            return elements[1:], head
     raise ValueError(f"a queue has no action {action!r}: use enqueue or dequeue")
 
 
 def _lock(held: bool, action: str, argument: Any) -> tuple[bool, str | None]:
     match action:
         case "acquire":
-            return True, "already held" if held else None
+            return True, ("already held" if held else None)
         case "release":
-            return False, None if held else "not held"
+            return False, (None if held else "not held")
     raise ValueError(f"a lock has no action {action!r}: use acquire or release")
 
 

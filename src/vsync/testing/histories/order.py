@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 from vsync.testing.histories.graph import Precedence
 from vsync.testing.histories.history import Operation
@@ -37,34 +37,41 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
         is_send = send.action == "send" and send.outcome != "failed"
         if is_send and sends.setdefault(hashable(send.argument), send) is not send:
             raise ValueError(f"the message {shorten(send.argument)} is sent twice: give each message a name of its own")
-    deliveries: dict[str, dict[Hashable, Operation]] = {}
+    deliveries: dict[str, dict[Hashable, Operation]] = {}  # by process and message, in the order of delivery
     for delivery in operations:
         if delivery.action == "deliver" and delivery.outcome == "ok":
             message = hashable(delivery.argument)
             if message not in sends or delivery.invoked < sends[message].invoked:
                 return violated(NAME, f"{shorten(message)} is delivered, but nobody had sent it", [delivery])
-            if (first := deliveries.setdefault(delivery.process, {}).setdefault(message, delivery)) is not delivery:
+            first = deliveries.setdefault(delivery.process, {}).setdefault(message, delivery)
+            if first is not delivery:
                 return violated(NAME, f"{delivery.process} delivers {shorten(message)} twice", [first, delivery])
     verdict = _check_causal(sends, deliveries)
     return _check_total(deliveries) if verdict and total else verdict
 
 
+class _Moment(NamedTuple):
+    """A point at which a send gets its causes, or at which a message enters the causal past of a process."""
+
+    position: float
+    starts_send: bool
+    operation: Operation
+
+
+class _Stretch(NamedTuple):
+    """A process delivers one message before another, perhaps with others in between."""
+
+    process: str
+    earlier: Hashable
+    later: Hashable
+
+
 def _check_causal(sends: dict[Hashable, Operation], deliveries: dict[str, dict[Hashable, Operation]]) -> Verdict:
+    # A set of messages is an integer, in which bit i stands for the i-th send.
     bits = {message: 1 << index for index, message in enumerate(sends)}
-    # A send gets its causes when it starts, and becomes a cause when it ends: concurrent sends are not ordered.
-    events: list[tuple[float, bool, Operation]] = [(each.invoked, True, each) for each in sends.values()]
-    events += [(each.completed, False, each) for each in sends.values() if each.outcome == "ok"]
-    events += [(each.invoked, False, each) for own in deliveries.values() for each in own.values()]
-    causes: dict[Hashable, int] = {}
-    past: dict[str, int] = {}
-    for _, is_start, operation in sorted(events, key=lambda event: event[0]):
-        message, known = hashable(operation.argument), past.get(operation.process, 0)
-        if is_start:
-            causes[message] = known
-        else:
-            past[operation.process] = known | causes[message] | bits[message]
+    causes = _causes(_moments(sends, deliveries), bits)
     for process, own in deliveries.items():
-        overtaken = 0
+        overtaken = 0  # the causes of all that the process has delivered so far; none of them may come later
         for message, delivery in own.items():
             if overtaken & bits[message]:
                 effect = next(other for other in own if causes[other] & bits[message])
@@ -74,16 +81,41 @@ def _check_causal(sends: dict[Hashable, Operation], deliveries: dict[str, dict[H
     return Verdict(property=NAME, status="holds")
 
 
+def _moments(sends: dict[Hashable, Operation], deliveries: dict[str, dict[Hashable, Operation]]) -> list[_Moment]:
+    """Return the starts of sends, the ends of successful sends, and the deliveries, in the order of the history."""
+    # A send gets its causes when it starts, and becomes a cause only when it ends. Otherwise two concurrent sends of
+    # one process would be ordered, although they may reach the node either way round.
+    moments = [_Moment(each.invoked, True, each) for each in sends.values()]
+    moments += [_Moment(each.completed, False, each) for each in sends.values() if each.outcome == "ok"]
+    moments += [_Moment(each.invoked, False, each) for own in deliveries.values() for each in own.values()]
+    return sorted(moments, key=lambda moment: moment.position)
+
+
+def _causes(moments: list[_Moment], bits: dict[Hashable, int]) -> dict[Hashable, int]:
+    """Return for each message the set of all that causally precede it."""
+    causes: dict[Hashable, int] = {}
+    past: dict[str, int] = {}  # by process: what it has sent or delivered so far, with all causes of that
+    for _, starts_send, operation in moments:
+        message, known = hashable(operation.argument), past.get(operation.process, 0)
+        if starts_send:
+            causes[message] = known
+        else:
+            past[operation.process] = known | causes[message] | bits[message]
+    return causes
+
+
 def _check_total(deliveries: dict[str, dict[Hashable, Operation]]) -> Verdict:
     graph: Precedence[Hashable, str] = Precedence()
     for process, own in deliveries.items():
         for earlier, later in pairwise(own):
             graph.add(earlier, later, process)
-    stretches: list[tuple[Hashable, Hashable, str]] = []  # consecutive edges of one process are shown as one
+    stretches: list[_Stretch] = []
     for earlier, later, process in graph.cycle():
-        continues = stretches and stretches[-1][2] == process
-        stretches.append((stretches.pop()[0] if continues else earlier, later, process))
+        if stretches and stretches[-1].process == process:  # consecutive edges of one process are shown as one
+            stretches[-1] = stretches[-1]._replace(later=later)
+        else:
+            stretches.append(_Stretch(process, earlier, later))
     if not stretches:
         return Verdict(property=NAME, status="holds")
-    reason = "; ".join(f"{process} delivers {shorten(a)} before {shorten(b)}" for a, b, process in stretches)
-    return violated(NAME, reason, [deliveries[process][each] for *pair, process in stretches for each in pair])
+    reason = "; ".join(f"{process} delivers {shorten(a)} before {shorten(b)}" for process, a, b in stretches)
+    return violated(NAME, reason, [deliveries[process][each] for process, a, b in stretches for each in (a, b)])

@@ -41,7 +41,9 @@ def projected(model: Model, operations: Sequence[Operation], checked: Sequence[O
 
         def is_observed(state: Any) -> bool:
             if type(state) is str:
-                return (place := bisect_left(texts, state)) < len(texts) and texts[place].startswith(state)
+                # If any of the sorted texts begins with the state, the first that is not less than it does.
+                place = bisect_left(texts, state)
+                return place < len(texts) and texts[place].startswith(state)
             if type(state) is list:
                 start = hashable(state)
                 return any(each[: len(state)] == start for each in lists)
@@ -53,8 +55,12 @@ def projected(model: Model, operations: Sequence[Operation], checked: Sequence[O
 
 
 def _keeping(model: Model, is_observed: Callable[[Any], bool]) -> Model:
+    """Return a model in which all states that are not observed are one."""
+
     def step(state: Any, action: str, argument: Any) -> tuple[Any, Any]:
         after, result = model.step(state, action, argument)
-        return after if after is state or is_observed(after) else _UNOBSERVED, result
+        if after is not state and not is_observed(after):
+            after = _UNOBSERVED
+        return after, result
 
     return Model(model.initial, step)

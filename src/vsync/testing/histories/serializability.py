@@ -98,8 +98,9 @@ class _Dependencies:
                 self._final[transaction][key] = value
 
     def _note_reads(self, transaction: Operation) -> dict[Hashable, Hashable]:
-        seen: dict[Hashable, Hashable] = {}
-        external = {}
+        """Add the edges from the writers that a transaction reads from, and return the values that it read of them."""
+        seen: dict[Hashable, Hashable] = {}  # by key: what it has last read or written
+        external = {}  # by key: what it has read before it wrote there
         for kind, key, value in _steps(transaction):
             if kind == "read" and key not in seen:
                 external[key] = value
@@ -153,7 +154,7 @@ def _steps(transaction: Operation) -> list[tuple[str, Hashable, Hashable]]:
 def _add_real_time(graph: _Graph, committed: list[Operation]) -> None:
     """Add an edge from each transaction to those that start after its end, except where others imply it."""
     ended = sorted(committed, key=lambda each: each.completed, reverse=True)
-    latest: list[Operation] = []
+    latest: list[Operation] = []  # the transactions that have ended, without those that precede another of them
     for transaction in committed:
         while ended and ended[-1].precedes(transaction):
             done = ended.pop()
@@ -164,11 +165,15 @@ def _add_real_time(graph: _Graph, committed: list[Operation]) -> None:
 
 def _search(dependencies: _Dependencies, budget: int) -> Verdict:
     """Order each pair of chains: first those that the graph forces, then by trying both ways."""
+    # A set of transactions is an integer, in which bit i stands for the i-th committed one.
     bits = {transaction: 1 << index for index, transaction in enumerate(dependencies.committed)}
-    pairs = (pair for chains in dependencies.chains.values() for pair in combinations(chains, 2))
-    if (steps := sum(len(chains) * (len(chains) - 1) // 2 for chains in dependencies.chains.values())) > budget:
+    # The pairs are counted before they are listed, since too many would fill the memory.
+    steps = sum(len(chains) * (len(chains) - 1) // 2 for chains in dependencies.chains.values())
+    if steps > budget:
         return _undecided(budget)
-    stack, cycles = [(dependencies.graph, list(pairs))], []
+    pairs = [pair for chains in dependencies.chains.values() for pair in combinations(chains, 2)]
+    stack = [(dependencies.graph, pairs)]  # the branches to try: each is a graph, and the pairs that it has not ordered
+    cycles = []  # why each of the branches so far has failed
     while stack:
         graph, choices = stack.pop()
         if cycle := graph.cycle():
@@ -176,17 +181,19 @@ def _search(dependencies: _Dependencies, budget: int) -> Verdict:
             continue
         if not choices:
             return Verdict(property=NAME, status="holds")
-        if (steps := steps + len(choices) + sum(map(len, graph.edges.values()))) > budget:
+        steps += len(choices) + sum(map(len, graph.edges.values()))
+        if steps > budget:
             return _undecided(budget)
         reach, free = graph.descendants(bits), []
         for one, other in choices:
+            # If the head of one chain precedes the tail of the other, the opposite order would close a cycle.
             if any(reach[one.head] & bits[each] for each in other.tail):
                 _put_before(graph, one, other)
             elif any(reach[other.head] & bits[each] for each in one.tail):
                 _put_before(graph, other, one)
             else:
                 free.append((one, other))
-        if len(free) < len(choices):
+        if len(free) < len(choices):  # the new edges may force further pairs
             stack.append((graph, free))
             continue
         one, other = free.pop()

@@ -86,14 +86,14 @@ def named(kind: str, form: Any) -> Any:
 
 
 def same(one: Any, other: Any) -> bool:
-    """Whether two values have the same types and content: True, 1 and 1.0 all differ, and NaN is NaN."""
+    """Return whether two values have the same types and content: True, 1 and 1.0 all differ, and NaN is NaN."""
     if type(one) in _SIMPLE:
         return type(one) is type(other) and one == other
     return one is other or hashable(one) == hashable(other)
 
 
 def describes(result: Any, value: Any) -> bool:
-    """Whether the result of a user's model is a recorded value. It may be that value's form in JSON."""
+    """Return whether the result of a user's model is a recorded value. It may be that value's form in JSON."""
     if same(result, value):
         return True
     if type(value) is bytes:
@@ -119,7 +119,7 @@ def describes(result: Any, value: Any) -> bool:
 
 
 def hashable(value: Any) -> Hashable:
-    """A value in a form that can be a member of a set, and that keeps its types apart."""
+    """Return a value in a form that can be a member of a set, and that keeps its types apart."""
     if type(value) in _SIMPLE:
         pass
     elif isinstance(value, _Named):
@@ -137,7 +137,7 @@ def hashable(value: Any) -> Hashable:
 
 
 def shorten(value: Any) -> str:
-    """The ``repr`` of a value, without its middle if it is long."""
+    """Return the ``repr`` of a value, without its middle if it is long."""
     text = repr(value)
     return text if len(text) <= _TEXT_MAX else f"{text[: _TEXT_MAX // 2]} ... {text[-_TEXT_MAX // 2 :]}"
 
@@ -154,7 +154,7 @@ def as_json(value: Any) -> Any:
 
 
 def is_json(value: Any) -> bool:
-    """Whether JSON can hold a recorded value as it is."""
+    """Return whether JSON can hold a recorded value as it is."""
     if type(value) is list:
         return all(map(is_json, value))
     if type(value) is dict:
@@ -201,6 +201,7 @@ def _as_key(key: Any) -> Any:
 
 
 def _unnamed(value: Any) -> Any:
+    """Return the plain dict, list, text or number behind a named value; any other value as it is."""
     if not isinstance(value, _Named):
         return value
     base = type(value).__bases__[1]
@@ -209,4 +210,5 @@ def _unnamed(value: Any) -> Any:
 
 @cache
 def _class_named(kind: str, base: type) -> type:
+    """Return the class that stands for a kind. The cache makes it one class, and not one for each value."""
     return type(kind, (_Named, base), {})

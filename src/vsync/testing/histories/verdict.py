@@ -43,8 +43,10 @@ class Verdict:
         return self.status == "holds"
 
     def __str__(self) -> str:
-        headline = f"{self.property} {'holds' if self else f'is {self.status}'}"
-        return "\n  ".join([f"{headline}: {self.reason}" if self.reason else headline, *map(str, self.operations)])
+        headline = f"{self.property} holds" if self else f"{self.property} is {self.status}"
+        if self.reason:
+            headline += f": {self.reason}"
+        return "\n  ".join([headline, *map(str, self.operations)])
 
     __repr__ = __str__  # what pytest prints for `assert check_...(history)`
 
@@ -58,13 +60,13 @@ class Undecided(AssertionError):
 
 
 def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict:
-    """The verdict that these operations violate a property."""
+    """Return the verdict that these operations violate a property."""
     ordered = sorted(set(operations), key=lambda operation: operation.invoked)
     return Verdict(property=name, status="violated", reason=reason, operations=tuple(ordered))
 
 
 def by_key(history: Iterable[Operation], *actions: str) -> dict[Hashable, list[Operation]]:
-    """The operations of each key in the order of their starts; only those with these actions, if any are given."""
+    """Return the operations of each key in the order of their starts; only those with these actions, if any."""
     parts: dict[Hashable, list[Operation]] = {}
     for operation in sorted(history, key=lambda operation: operation.invoked):
         if not actions or operation.action in actions:

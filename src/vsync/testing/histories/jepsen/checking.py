@@ -99,7 +99,7 @@ def _report_with_notes(history: JepsenHistory, request: Request, run: Run) -> Re
 
 
 def _require_known_workload(history: JepsenHistory, violated: Workload, request: Request, run: Run) -> None:
-    """A history that violates a guessed workload may be a correct run of another."""
+    """Raise InputError if a history that violates a guessed workload may be a correct run of another."""
     other = alternative_to(violated, history, run)
     if other and _report(history, other, request).verdict.status != "violated":
         raise InputError(
@@ -148,7 +148,7 @@ def _unknown_functions(history: JepsenHistory, workload: Workload) -> dict[str, 
 
 
 def _require_known_functions(history: JepsenHistory, workload: Workload, request: Request) -> None:
-    """An unknown function may write, so without it even a violation would prove nothing."""
+    """Raise InputError for an unknown function. It may write, so without it even a violation would prove nothing."""
     unknown = _unknown_functions(history, workload)
     if not unknown:
         return

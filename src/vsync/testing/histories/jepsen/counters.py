@@ -54,11 +54,13 @@ def check_final_sum(operations: Sequence[Operation], setting: Setting) -> Verdic
     certain = _initial(setting) + sum(each.argument for each in adds if each.outcome == "ok")
     if all(each.result == certain for each in reads):
         return setting.holds()
-    possible, steps = [(certain, certain)], 0
+    possible = [(certain, certain)]  # the sums that are possible so far, as sorted, disjoint ranges
+    steps = 0
     for each in adds:
         if each.outcome == "unknown":
             possible = _merged(possible + [(low + each.argument, high + each.argument) for low, high in possible])
-            if (steps := steps + len(possible)) > setting.budget:
+            steps += len(possible)
+            if steps > setting.budget:
                 return setting.undecided(f"the possible sums need more than {setting.budget:,} steps: raise the budget")
     wrong = [each for each in reads if not any(low <= each.result <= high for low, high in possible)]
     if not wrong:
@@ -130,10 +132,12 @@ def _sum_before(amounts: Iterable[tuple[float, int]]) -> Callable[[float], int]:
 
 
 def _merged(ranges: list[tuple[int, int]]) -> list[tuple[int, int]]:
+    """Return these ranges of integers in order, with those joined that overlap or touch."""
     merged: list[tuple[int, int]] = []
     for low, high in sorted(ranges):
         if merged and low <= merged[-1][1] + 1:
-            merged[-1] = merged[-1][0], max(high, merged[-1][1])
+            last_low, last_high = merged.pop()
+            merged.append((last_low, max(high, last_high)))
         else:
             merged.append((low, high))
     return merged

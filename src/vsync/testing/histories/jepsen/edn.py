@@ -85,7 +85,7 @@ class CutOff(ValueError):
 
 @lru_cache(1000)
 def keyword(name: str) -> Keyword:
-    """Return the keyword with this name."""
+    """Return the keyword with this name. A history repeats a few keywords, which the cache lets its entries share."""
     return Keyword(f":{name}")
 
 
@@ -178,7 +178,10 @@ def _tokens(blocks: Iterable[str]) -> Iterator[tuple[list[str], bool]]:
 
 
 class _Values(dict[str, Any]):
-    """The value of each token. Sharing them saves time, and most of the memory that the reads of a set would take."""
+    """A cache of each token's value. It saves time, and most of the memory that the reads of a set would take.
+
+    All occurrences of a token share one value, so a token that is a whole list or set is never stored.
+    """
 
     def __missing__(self, token: str) -> Any:
         if token.isdigit() and token.isascii() and token[0] != "0":
@@ -190,7 +193,7 @@ class _Values(dict[str, Any]):
             value = _SYNTAX
         else:
             value = _atom(token)
-        if len(self) >= _CACHED_MAX:  # each entry has a new time
+        if len(self) >= _CACHED_MAX:  # each entry has a new time, so the cache would grow with the file
             self.clear()
         if len(token) <= _CACHED_LENGTH_MAX:
             self[token] = value

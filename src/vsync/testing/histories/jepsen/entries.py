@@ -110,7 +110,10 @@ codecs.register_error("vsync-latin-1", _as_latin_1)
 
 @contextlib.contextmanager
 def _text_of(path: Path) -> Iterator[TextIO]:
-    """Java writes the system's error messages in the local code page. Latin-1 keeps different bytes different."""
+    """Open a file as UTF-8, and read its invalid bytes as Latin-1, which keeps different bytes different.
+
+    Java writes the system's error messages in the local code page.
+    """
     with (
         opened(path, may_be_cut=True) as file,
         io.TextIOWrapper(file, encoding="utf-8-sig", errors="vsync-latin-1") as text,
@@ -138,7 +141,7 @@ def _from_maps(maps: Iterable[tuple[int, Any]], fields: tuple[str, ...]) -> Iter
 
 
 def _is_transaction(value: Any) -> bool:
-    """Elle needs no :f, and a transaction is a vector of steps such as ``[:append key 1]``."""
+    """Return whether a value is a transaction for Elle: a vector of steps such as ``[:append key 1]``."""
     return type(value) is list and bool(value) and all(type(step) is list and len(step) == 3 for step in value)
 
 
@@ -214,7 +217,10 @@ def _lines(file: TextIO) -> Iterator[tuple[int, str]]:
 
 
 def _prefix_of_operations(path: Path) -> re.Pattern[str]:
-    """If Jepsen's own logger has written operations, only those count: a client may log the same ones again."""
+    """Return the pattern of what stands before an operation in a log.
+
+    If Jepsen's own logger has written operations, only those count, because a client may log the same ones again.
+    """
     with _text_of(path) as file:
         has_logger = any(_LOGGED_OPERATION.search(line) for _, line in _lines(file))
     return _AFTER_LOGGER if has_logger else _AFTER_ANY_PREFIX

@@ -73,7 +73,7 @@ def read_jepsen(path: Path, run: Run | None = None, *, expects_keys: bool = Fals
 
 
 def _loss_shown_by(run: Run, history: JepsenHistory) -> str:
-    """A file that is cut at the end of a line looks whole. Return a phrase if another file of its run has more."""
+    """Return a phrase if another file of the run has more. A file that is cut at the end of a line looks whole."""
     for copy in run.copies:
         if (entries := count_entries(copy)) > history.entries:
             return f"the history is cut off: it has {history.entries:,} of the {entries:,} entries in {copy.name}"

@@ -112,7 +112,7 @@ def _known_by(add: Operation, evidence: Operation) -> str:
 
 
 def _holds_if_any_stays(adds: dict[Hashable, Operation], reads: Sequence[Operation], setting: Setting) -> Verdict:
-    """Nothing is lost. That means something only if some element is in the latest read that could have it."""
+    """Return the verdict if nothing is lost. It holds only if an element is in the latest read that could have it."""
     waiting = sorted(adds, key=lambda element: adds[element].invoked, reverse=True)
     for read in reversed(reads):
         visible = []
