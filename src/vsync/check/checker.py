@@ -138,7 +138,7 @@ def check_file(
 
 
 def _names(given: Iterable[str]) -> tuple[str, ...]:
-    """Takes a single name as that, and not as its letters."""
+    """Returns the given names. A single string counts as one name, and not as a sequence of letters."""
     return (given,) if isinstance(given, str) else tuple(given)
 
 
@@ -220,7 +220,8 @@ class TraceChecker:
         groups: Iterable[str] = (),
         promised: Iterable[str] | None = None,
     ) -> None:
-        claimed, promised = None if claimed is None else tuple(claimed), tuple(promised or ())
+        claimed = None if claimed is None else tuple(claimed)
+        promised = tuple(promised or ())
         self._excluded = selected(guarantees, claimed, promised)
         self._unpromised = frozenset(() if claimed is None else GUARANTEES.keys() - {*claimed, *promised})
         self._raising = raising
@@ -252,7 +253,8 @@ class TraceChecker:
         self._observed.append(placed)
         observation, violations = self._whole.observe(placed)
         for group in placed.groups:
-            violations += self._group(group).observe(placed, observation)[1]
+            _, in_group = self._group(group).observe(placed, observation)
+            violations += in_group
         if violations and self._raising:
             raise GuaranteeViolated(violations)
         return violations
@@ -335,6 +337,7 @@ class _ScopeChecker:
     def observe(
         self, placed: Placed, in_whole: Observation | None = None
     ) -> tuple[Observation | None, list[Violation]]:
+        """Records an event, and returns its observation with the guarantees that it is the first to break here."""
         event = placed.event
         self.kinds[event.kind] += 1
         now = self.histories.record(event, placed.primitive, in_whole)

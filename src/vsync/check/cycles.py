@@ -1,5 +1,8 @@
 """Finds cycles in the union of sequences of message numbers.
 
+Each sequence is what one process has delivered. If p has a before b, q has b before c, and r has c before a, then no
+one order agrees with all three, although no two of them contradict each other.
+
 The sequences are merged: a message is taken when it is next in every sequence that has it. If none can be taken, the
 next messages wait for each other in a cycle. One of them is dropped, and merging continues.
 
@@ -15,6 +18,7 @@ from typing import Final
 
 LISTED_MAX: Final = 10_000
 """Longer sequences are filtered without an intermediate list, to save memory."""
+_NO_ENTRY: Final = -1
 
 
 class CycleFinder:
@@ -22,7 +26,9 @@ class CycleFinder:
 
     def __init__(self, messages: int) -> None:
         self._messages = messages
-        self._needed: list[int] = []  # how many sequences have yet to reach each message
+        # By message: how many sequences have yet to reach it. At 1 or less, the next one to come takes it. The list is
+        # kept between searches, because there is one for each view, and a new list would cost the whole trace's length.
+        self._needed: list[int] = []
 
     def cycles(self, given: list[array[int]], *, has_duplicates: bool) -> Iterator[list[int]]:
         """Yields the messages of each cycle. Equal sequences are merged only once.
@@ -30,22 +36,18 @@ class CycleFinder:
         The messages at even positions are the cycle: each comes before the previous one in some sequence. Each is
         followed by its successor in that sequence. `has_duplicates` says whether a sequence may have a message twice.
         """
-        different = [delivered for delivered, _ in groupby(sorted(filter(None, given)))]
-        sequences, needed = different, self._needed
+        sequences = [delivered for delivered, _ in groupby(sorted(filter(None, given)))]
         if has_duplicates:
-            sequences = [array("I", (m for m, _ in groupby(delivered))) for delivered in different]
-        elif len(different) < 2:
+            # A message that is delivered twice in a row contradicts no order, but would wait for itself.
+            sequences = [array("I", (m for m, _ in groupby(delivered))) for delivered in sequences]
+        elif len(sequences) < 2:
             return
-        for delivered in sequences if needed else ():
-            for m in delivered:
-                needed[m] = 0
-        needed += repeat(0, self._messages - len(needed))
-        for delivered in sequences:
-            for m in delivered:
-                needed[m] += 1
-        places, ready = [0] * len(sequences), [*range(len(sequences))]
-        waiting: dict[int, list[int]] = {}
-        holders = None
+        needed = self._count(sequences)
+        # Each sequence, by its index, is ready to advance, is waiting at one message, or has ended.
+        ready = [*range(len(sequences))]
+        waiting: dict[int, list[int]] = {}  # by message
+        places = [0] * len(sequences)  # where each sequence continues: just after the message at which it waits
+        holders = None  # made at the first cycle, since most traces have none
         while ready:
             number = ready.pop()
             delivered = sequences[number]
@@ -60,39 +62,73 @@ class CycleFinder:
                     ready += waiting.pop(m)
             if waiting and not ready:
                 holders = holders or _Holders(sequences)
-                m, cycle = holders.cycle(next(reversed(waiting)), places)
+                dropped, cycle = holders.cycle(next(reversed(waiting)), places)
                 yield cycle
-                needed[m], ready = 0, waiting.pop(m)
+                needed[dropped] = 0
+                ready = waiting.pop(dropped)
+
+    def _count(self, sequences: list[array[int]]) -> list[int]:
+        """Returns how often each message occurs in these sequences. The counts of other messages are stale."""
+        needed = self._needed
+        if needed:
+            for delivered in sequences:
+                for m in delivered:
+                    needed[m] = 0
+        else:
+            needed += repeat(0, self._messages)
+        for delivered in sequences:
+            for m in delivered:
+                needed[m] += 1
+        return needed
 
 
 class _Holders:
-    """Records which sequences have each message, and where, as linked lists in an array."""
+    """Records which sequences have each message, and where.
+
+    Each occurrence of a message is an *entry*: an index into three arrays, which take far less memory than an object
+    for each. The entries of one message form a linked list, from `_last` through `_earlier`.
+    """
 
     def __init__(self, sequences: list[array[int]]) -> None:
-        self.sequences = sequences
-        self.last: dict[int, int] = {}
-        self.entries = array("i")  # in threes: a sequence, a place in it, the entry before
+        self._sequences = sequences
+        self._last: dict[int, int] = {}  # the last entry of each message
+        self._number = array("i")  # the index of the entry's sequence
+        self._place = array("i")  # its place in that sequence
+        self._earlier = array("i")  # the entry before it with the same message
         for number, delivered in enumerate(sequences):
             for place, m in enumerate(delivered):
-                self.entries.extend((number, place, self.last.get(m, -1)))
-                self.last[m] = len(self.entries) - 3
+                self._earlier.append(self._last.get(m, _NO_ENTRY))
+                self._last[m] = len(self._number)
+                self._number.append(number)
+                self._place.append(place)
 
     def cycle(self, m: int, places: list[int]) -> tuple[int, list[int]]:
         """Returns a message on a cycle for which message `m` waits, and the messages that show the cycle."""
-        passed: dict[int, Sequence[int]] = {}
-        while m not in passed:
-            entry = self.last[m]
-            while self.entries[entry + 1] < places[self.entries[entry]]:
-                entry = self.entries[entry + 2]
-            number = self.entries[entry]
-            passed[m] = self.sequences[number][places[number] - 1 : places[number] + 1]
-            m = passed[m][0]
-        return m, [each for pair in [*passed.values()][[*passed].index(m) :] for each in pair]
+        # By message: the one at which a sequence waits before it can reach it, and the successor of that one there.
+        blocked_by: dict[int, Sequence[int]] = {}
+        while m not in blocked_by:
+            number = self._sequence_short_of(m, places)
+            waits_at = places[number] - 1
+            blocked_by[m] = self._sequences[number][waits_at : waits_at + 2]
+            m = self._sequences[number][waits_at]
+        # The messages before the first visit of m only lead to the cycle.
+        on_cycle = [*blocked_by.values()][[*blocked_by].index(m) :]
+        return m, [each for pair in on_cycle for each in pair]
+
+    def _sequence_short_of(self, m: int, places: list[int]) -> int:
+        """Returns a sequence that has yet to reach a message. There is one, or the message would have been taken."""
+        entry = self._last[m]
+        while self._place[entry] < places[self._number[entry]]:
+            entry = self._earlier[entry]
+        return self._number[entry]
 
 
 def only(flags: bytes, messages: Sequence[int]) -> array[int]:
     """Returns the messages whose flag is set; the same array if all are, which saves memory."""
-    kept = array(
-        "I", [m for m in messages if flags[m]] if len(messages) < LISTED_MAX else filter(flags.__getitem__, messages)
-    )
-    return messages if isinstance(messages, array) and len(kept) == len(messages) else kept
+    if len(messages) < LISTED_MAX:
+        kept = array("I", [m for m in messages if flags[m]])
+    else:
+        kept = array("I", filter(flags.__getitem__, messages))
+    if isinstance(messages, array) and len(kept) == len(messages):
+        return messages
+    return kept

@@ -252,10 +252,12 @@ class FileCheck:
 
     def _count_membership_violations(self, result: CheckResult) -> Counter[tuple[str, str]]:
         """Runs the checkers of violated membership guarantees again, this time past their first violation."""
-        times, broken = Counter[tuple[str, str]](), [key for key in result.first_events if key[1] in MEMBERSHIP]
-        histories = {group: Histories() for group, _ in broken}
-        checkers = {key: GUARANTEES[key[1]]() for key in broken}
-        for event in self.normalized.events(messages=()) if broken else ():
+        times = Counter[tuple[str, str]]()
+        checkers = {(group, name): GUARANTEES[name]() for group, name in result.first_events if name in MEMBERSHIP}
+        if not checkers:
+            return times
+        histories = {group: Histories() for group, _ in checkers}
+        for event in self.normalized.events(messages=()):
             group = getattr(event, "group", DEFAULT_GROUP)
             if group in histories and (now := histories[group].record(event)):
                 for name in MEMBERSHIP:
@@ -275,9 +277,11 @@ class _Pass:
 
     @cached_property
     def suspects(self) -> Suspects:
+        """What the prefilter finds. It runs at most once, and for a short trace only if violations must be counted."""
         return find_suspects(self.normalized)
 
     def _findings(self) -> list[Finding]:
+        """Checks the trace in the cheapest way that its length and its guarantees allow."""
         normalized, size = self.normalized, self.normalized.compact.kinds.total()
         if GUARANTEES.keys() - normalized.excluded.keys() - COVERED:
             return self._run_checker(normalized.events())
@@ -302,7 +306,9 @@ class _Pass:
         yield from (self._of_prefilter(name, DEFAULT_GROUP) for name in across)
         names = [name for name, each in GUARANTEES.items() if not each.across_groups]
         for group, (_, kinds, cases) in groups.items():
-            for name in () if group.endswith(VIEW_UNKNOWN) else names:
+            if group.endswith(VIEW_UNKNOWN):
+                continue
+            for name in names:
                 if name in cases:
                     yield unbroken(name, kinds=kinds, cases=cases[name], excluded=self.normalized.excluded, group=group)
                 else:
@@ -318,7 +324,9 @@ class _Pass:
         """Returns the finding for a guarantee about messages that no suspect violates."""
         found, excluded = self.suspects, self.normalized.excluded
         kinds = self.normalized.compact.kinds if GUARANTEES[name].across_groups else found.kinds[group]
-        doubt = found.inconclusive or "too many messages are in doubt" * (found.times[group, name] > KEPT_MAX)
+        doubt = found.inconclusive
+        if not doubt and found.times[group, name] > KEPT_MAX:  # the checker has not seen all suspects
+            doubt = "too many messages are in doubt"
         if doubt and name not in excluded and not lacking(name, kinds):
             excluded = {name: f"the trace is long, and {doubt}"}
         return unbroken(name, kinds=kinds, cases=found.cases[group, name], excluded=excluded, group=group)

@@ -69,14 +69,16 @@ def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[
     outside = [span for span in views.pop(0, ()) if not span.first and not isinstance(span.end, Left)]
     numbers = [*views]
     member_of: dict[str, list[int]] = defaultdict(list)
-    for number, own in views.items() if outside else ():
-        for name in own[0].view.members:
-            member_of[name].append(number)
+    if outside:
+        for number, own in views.items():
+            for name in own[0].view.members:
+                member_of[name].append(number)
     late = []
     for span in outside:
-        its = member_of[span.log.name]
-        shown = span.next.view.id if span.next else max(its, default=0)
-        if shown and (min(its, default=shown) < shown or shown == numbers[0] > 1):
+        its_views = member_of[span.log.name]
+        # The view at which its log seems to begin: the first that it installs, or else the last that names it.
+        shown = span.next.view.id if span.next else max(its_views, default=0)
+        if shown and (min(its_views, default=shown) < shown or shown == numbers[0] > 1):
             late.append(span)
     if numbers and numbers[0] > 1:
         first = views[numbers[0]]
@@ -91,6 +93,7 @@ def note_late_starts(compact: CompactTrace, spans: list[Span], ends: Collection[
 
 def ending_early(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:
     """Yields the members of a group whose logs are missing, or end before one of their views."""
+    # By process: the view in which its log ends. One that has left the group is behind no view.
     reached = {span.log.name: span.view.id or inf for span in spans}
     for view in {span.view for span in spans}:
         for name in view.members:
@@ -110,21 +113,29 @@ class Hidden:
     def look_at(self, spans: list[Span]) -> None:
         """Adds what is hidden in one group."""
         views = by_view(spans)
-        earliest: dict[str, int] = {}
+        latest = max(views, default=0)
+        if not latest:
+            return
+        earliest: dict[str, int] = {}  # by process: the first view that has it as a member
         for number, own in views.items():
             for name in own[0].view.members:
                 earliest.setdefault(name, number)
-        previous, latest = None, max(views, default=0)
-        for span in spans if latest else ():
-            is_first, previous, log = span.log is not previous, span.log, span.log
-            gaps = log.gaps[0 if is_first else bisect_left(log.gaps, span.first) : bisect_left(log.gaps, span.last)]
+        previous = None
+        for span in spans:
+            log = span.log
+            # The first span of a log also answers for the gaps before it.
+            first_gap = bisect_left(log.gaps, span.first) if log is previous else 0
+            gaps = log.gaps[first_gap : bisect_left(log.gaps, span.last)]
+            previous = log
             if not gaps:
                 continue
             if gaps[0] < span.first:
                 self.installs |= earliest.get(log.name, inf) < span.view.id
             within = [gap for gap in gaps if gap >= span.first]
             following = span.next.view.id if span.next and span.next.view.id else latest + 1
-            if within and (not self.numbered or not span.view.id or following != span.view.id + 1):
+            has_no_view_between = self.numbered and span.view.id and following == span.view.id + 1
+            # If the gap may hide an install, the view of everything after it is unknown.
+            if within and not has_no_view_between:
                 self.installs |= span.end is not None
                 after = {m for of in (log.delivered, log.sent, log.safe) for m in of.between(within[0], span.last)}
                 self.messages |= after.intersection((*span.delivered, *span.sent, *span.safe))
@@ -135,12 +146,13 @@ class Hidden:
         """Adds the messages that a span lacks and that may be in a gap, given the order of their senders."""
         compact, log = self.compact, span.log
         lacking = {m for other in view for own in (other.delivered, other.sent) for m in own}.difference(span.delivered)
-        lacking.difference_update(log.sent.between(gaps[-1], inf))
+        lacking.difference_update(log.sent.between(gaps[-1], inf))  # it cannot have delivered these in a gap
         if not lacking:
             return
         place = {m: place for other in view for place, m in enumerate(other.sent)}
 
         def reached(messages: Sequence[int]) -> dict[tuple[int, int], int]:
+            """Returns, by sender and route, the place of the last of these messages among the sender's multicasts."""
             return {(compact.sender[m], compact.route[m]): place[m] for m in messages if m in place}
 
         before = reached(log.delivered.between(span.first, gaps[0]))

@@ -73,12 +73,13 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
     """
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         checked = with_runs_merged(check_separately(files, options, Path(scratch)), options, Path(scratch))
-    results = []
+    results: list[tuple[str, CheckResult]] = []
     for each in (*checked, *skipped_traces([name], [path for _, path in files])):
         if each.check_result is None:
             raise InputError(each.error if each.file in each.error else f"{each.file}: {each.error}")
         results.append((each.file, each.check_result))
-    file, result = min(results, key=lambda each: (each[1].accepted, each[1].holds))
+    ranks = [(result.accepted, result.holds) for _, result in results]
+    file, result = results[ranks.index(min(ranks))]
     if len(results) == 1:
         return result
     return attrs.evolve(result, notes=(f"Of {len(results)} traces, this is the result for {file}.", *result.notes))
@@ -177,7 +178,8 @@ def with_runs_merged(results: list[CheckedTrace], options: CheckOptions, scratch
             files = {each.file: Path(each.path) for each in logs}
             merged = check_merged([*files.items()], options, Path(tempfile.mkdtemp(dir=scratch)), None)
             folder = os.path.relpath(os.path.commonpath([path.absolute().parent for path in files.values()]))
-            merged = attrs.evolve(merged, file=f"{merged.file}{f' ({name})' if name else ''} in {folder}")
+            title = f"{merged.file} ({name})" if name else merged.file
+            merged = attrs.evolve(merged, file=f"{title} in {folder}")
             results = [*(each for each in results if each.file not in files), merged]
     return results
 
@@ -187,7 +189,7 @@ def _runs_among(logs: list[CheckedTrace], *, is_named: bool, depth: int = 0) -> 
 
     The logs of one run have different processes, or are different parts. Its name or its views must connect them.
     """
-    if not logs[1:]:
+    if len(logs) < 2:
         return
     logged = [name for each in logs for name in ([each.part] if each.part else each.processes.logged)]
     absent = {process for each in logs for process in each.processes.absent}

@@ -103,8 +103,9 @@ class NormalizedTrace:
         if self._may_lack_processes:
             self.incomplete.update({*filter(None, compact.reported_sender)}.difference(compact.logs))
         self.has_gaps = any(log.gaps for log in logs)
-        for spans in self.groups.values() if self.has_gaps else ():
-            hidden.look_at(spans)
+        if self.has_gaps:
+            for spans in self.groups.values():
+                hidden.look_at(spans)
         if is_minimised:
             hidden.messages.update(self._marked_as_hidden())
         hidden.messages.update(unaddressed)
@@ -121,7 +122,7 @@ class NormalizedTrace:
             self.excluded.setdefault("TransitionalSet", 'the installs do not say who "came_with" each process')
 
     def is_excused(self, m: int) -> bool:
-        """Whether the multicast of a message is missing, and may be in a missing part of a log."""
+        """Says whether the multicast of a message is missing, and may be in a missing part of a log."""
         if self.compact.sender[m] != NOBODY:
             return False
         if reported_sender := self.compact.reported_sender[m]:
@@ -152,9 +153,14 @@ class NormalizedTrace:
             return
         senders = filter(None, (compact.reported_sender[m] for m in excused))
         names = sorted((self.incomplete - self._only_cut_short).union(senders))
-        who = listed([*names[:NAMED_MAX], *([f"{len(names) - NAMED_MAX} more"] if names[NAMED_MAX:] else [])])
-        subject = f"The logs of {who} are" if names[1:] else f"The log of {who} is" if names else "A log is"
-        yield f"{subject} missing or incomplete."
+        if len(names) > NAMED_MAX:
+            names[NAMED_MAX:] = [f"{len(names) - NAMED_MAX} more"]
+        if len(names) > 1:
+            yield f"The logs of {listed(names)} are missing or incomplete."
+        elif names:
+            yield f"The log of {listed(names)} is missing or incomplete."
+        else:
+            yield "A log is missing or incomplete."
         if excused:
             yield f"Not checked: who multicast {len(excused):,} of the messages, and in which order."
         if self.hidden_count:
@@ -204,12 +210,14 @@ class NormalizedTrace:
         return kind(**attrs.asdict(event, recurse=False) | changes)
 
     def _reroute(self, hidden: set[int], one_order: bool) -> None:
+        """Makes ABCASTs uniform if they are in `one_order`, and moves the `hidden` messages to groups without views."""
         compact = self.compact
         if one_order or hidden:
             routes = [
                 replace(r, primitive=UNIFORM) if one_order and r.primitive == ABCAST else r for r in compact.routes
             ]
-            self.route = array("I", map([*map(compact.number_of, routes)].__getitem__, compact.route))
+            new_numbers = [*map(compact.number_of, routes)]  # by the old number of each route
+            self.route = array("I", map(new_numbers.__getitem__, compact.route))
             for m in hidden:
                 route = routes[compact.route[m]]
                 self.route[m] = compact.number_of(
@@ -219,7 +227,9 @@ class NormalizedTrace:
             self.groups = spans_of(compact, self.route)
 
     def _take_out_queued(self) -> set[int]:
-        queued, sent_in = set[int](), [0] * len(self.route)
+        """Takes out the multicasts that were made in no view, or delivered only in others than their own."""
+        queued = set[int]()
+        sent_in = [0] * len(self.route)  # by message: the view of its multicast in the present group, or else 0
         for spans in self.groups.values():
             for span in spans:
                 for m in span.sent:
@@ -228,9 +238,11 @@ class NormalizedTrace:
             for span in spans:
                 number = span.view.id
                 late.update([m for m in span.delivered if sent_in[m] and sent_in[m] != number])
-                queued.update(() if number else span.sent)
-            for span in spans if late else ():  # a message delivered in its sending view has not waited
-                late -= {m for m in late.intersection(span.delivered) if sent_in[m] == span.view.id}
+                if not number:
+                    queued.update(span.sent)
+            if late:
+                for span in spans:  # a message that anybody has delivered in its sending view has not waited
+                    late -= {m for m in late.intersection(span.delivered) if sent_in[m] == span.view.id}
             queued |= late
             for span in spans:
                 for m in span.sent:
@@ -245,7 +257,9 @@ class NormalizedTrace:
         them, or with `any_sender` anybody's. Without this, a late message would be reported as lost.
         """
         waiting = set[int]()
-        for spans in self.groups.values() if self.incomplete else ():
+        if not self.incomplete:
+            return waiting
+        for spans in self.groups.values():
             for own in by_view(spans).values():
                 senders = [s for s in own if s.end and s.sent and (any_sender or s.log.name in self.incomplete)]
                 delivered = {m for span in own for m in span.delivered} if senders else set()
@@ -258,6 +272,7 @@ class NormalizedTrace:
         return waiting
 
     def _take_out(self, queued: set[int]) -> None:
+        """Removes these multicasts from their spans, so that no view answers for them."""
         for span in (span for spans in self.groups.values() for span in spans if not queued.isdisjoint(span.sent)):
             others = array("I", (m for m in span.sent if m not in queued))
             span.queued += len(span.sent) - len(others)

@@ -93,7 +93,7 @@ def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
             f"unknown profile {profile!r}: choose from {', '.join(PROFILES)}, in the header or with --profile"
         )
     without = (*options.without, *(header.without or ()))
-    selected([*without, *options.promises], None)
+    selected([*without, *options.promises], None)  # raises for an unknown name, and registers a custom one
     more = {*options.promises, *(header.promises or ())}
     promised = {*PROFILES[profile], *more, *(header.guarantees or ()), *(options.guarantees or ())}
     one_order = profile != PRIMARY and "StrongTotalOrder" in promised

@@ -73,7 +73,7 @@ class Ending:
         return "VirtualSynchrony" in self.unpromised
 
     def concerns(self, guarantee: str) -> bool:
-        """Whether a conflict with this guarantee counts, given what the system promises."""
+        """Says whether a conflict with this guarantee counts, given what the system promises."""
         return _PRESUPPOSED_AT_END.get(guarantee) not in self.unpromised
 
 
@@ -384,37 +384,46 @@ def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, 
     A violation follows from another if its events include the one that breaks the other guarantee, and both are in the
     same group, or one of them concerns all groups.
     """
+    # By guarantee and line: the groups in which the event on that line is the first to break it.
     breaking: defaultdict[str, defaultdict[int, set[str]]] = defaultdict(lambda: defaultdict(set))
     for (group, name), violation in violations.items():
         breaking[name][violation.line].add(group)
     following: dict[tuple[str, str], str] = {}
     for weaker, stronger in FOLLOWS.items():
-        for (group, name), violation in violations.items() if weaker in breaking else ():
+        if weaker not in breaking:
+            continue
+        for (group, name), violation in violations.items():
             across = GUARANTEES[weaker].across_groups or GUARANTEES[name].across_groups
             where = {each for line in violation.lines for each in breaking[weaker].get(line, ())}
-            if name in stronger and (where if across else group in where):
+            shares_the_event = bool(where) if across else group in where
+            if name in stronger and shares_the_event:
                 following.setdefault((group, name), weaker)
     return following
 
 
 def disagreement(check_result: "CheckResult | TlcCheckResult", other: "CheckResult | TlcCheckResult") -> str | None:
-    """Returns how two result of one trace differ, or None if they agree.
+    """Returns how two results of one trace differ, or None if they agree.
 
     They agree if they find the same guarantees violated, each first by the same event; or, if none is, the same
     conflicts.
     """
     differences = []
     found = check_result.first_events.keys() | other.first_events.keys()
-    for key in sorted(key for key in found if not GUARANTEES[key[1]].own):
-        one, two = check_result.first_events.get(key), other.first_events.get(key)
-        if one != two:
-            group, name = key
-            where = f" in group {group}" if group != DEFAULT_GROUP else ""
-            differences.append(f"{name}{where}: {_broken_at(one)} against {_broken_at(two)}")
-    for group, name in () if found else sorted(check_result.in_conflict ^ other.in_conflict):
-        verdicts = ["in conflict at the end", "held"][:: 1 if (group, name) in check_result.in_conflict else -1]
-        differences.append(f"{name}{f' in group {group}' if group else ''}: {' against '.join(verdicts)}")
+    for group, name in sorted(found):
+        one, two = check_result.first_events.get((group, name)), other.first_events.get((group, name))
+        if one != two and not GUARANTEES[name].own:
+            differences.append(f"{_in_group(name, group)}: {_broken_at(one)} against {_broken_at(two)}")
+    if not found:
+        for group, name in sorted(check_result.in_conflict ^ other.in_conflict):
+            if (group, name) in check_result.in_conflict:
+                differences.append(f"{_in_group(name, group)}: in conflict at the end against held")
+            else:
+                differences.append(f"{_in_group(name, group)}: held against in conflict at the end")
     return "; ".join(differences) or None
+
+
+def _in_group(name: str, group: str) -> str:
+    return name if group == DEFAULT_GROUP else f"{name} in group {group}"
 
 
 def _broken_at(line: int | None) -> str:

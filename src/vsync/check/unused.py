@@ -92,4 +92,6 @@ def unknown_events(reader: TraceReader) -> dict[str, str]:
 
 def _some(names: Iterable[str]) -> str:
     ordered = sorted(names)
-    return listed(ordered[:NAMED_MAX] + (["others"] if ordered[NAMED_MAX:] else []))
+    if len(ordered) > NAMED_MAX:
+        ordered[NAMED_MAX:] = ["others"]
+    return listed(ordered)

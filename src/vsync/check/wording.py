@@ -6,7 +6,7 @@ they are in question, the sender of a message if a receiver was told a wrong one
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 import attrs
 
@@ -28,8 +28,14 @@ from vsync.traces.record import Record
 
 KindOfEvent = TypeVar("KindOfEvent", bound=ServiceEvent)
 Found = TypeVar("Found")
-Move = tuple[Installed, Installed]
-"""The installs by which a process goes from one view to the next."""
+
+
+class Move(NamedTuple):
+    """The installs by which a process goes from one view to the next."""
+
+    source: Installed
+    target: Installed
+
 
 ABOUT_MEMBERS: Final = {
     "SelfInclusion",
@@ -64,7 +70,7 @@ def told(
     if (group := recorded_group(event)) != getattr(event, "group", DEFAULT_GROUP):
         event = attrs.evolve(event, group=group)  # type: ignore[arg-type]
     sentence = str(sentence_of(event, members=False, within=within))
-    where = f" in view {view.id}" if view is not None and view.id else _outside(view)
+    where = _where(view)
     match event:
         case Installed() if members:
             return f"{sentence}, with the members {listed(event.view.members)}"
@@ -76,8 +82,10 @@ def told(
     return sentence
 
 
-def _outside(view: View | None) -> str:
-    return "" if view is None else ", and is in no view"
+def _where(view: View | None) -> str:
+    if view is None:
+        return ""
+    return f" in view {view.id}" if view.id else ", and is in no view"
 
 
 def at(*events: ServiceEvent) -> str:
@@ -119,7 +127,7 @@ class Evidence:
         return turn.view if isinstance(turn, Installed) else View(id=0, members=())
 
     def are_processes(self, names: Sequence[str]) -> bool:
-        """Whether each of these names has one of the events, or is a member of one of their views."""
+        """Says whether each of these names has one of the events, or is a member of one of their views."""
         return {*self.processes}.union(*(event.view.members for event in self.of(Installed))).issuperset(names)
 
     def number(self, event: ServiceEvent) -> int:
@@ -146,7 +154,8 @@ class Evidence:
     def moves(self) -> Iterator[Move]:
         """Yields the installs by which processes go from one view to the next."""
         for process in self.processes:
-            yield from pairwise(self.of(Installed, process))
+            for source, target in pairwise(self.of(Installed, process)):
+                yield Move(source, target)
 
 
 def first(events: Iterable[Found]) -> Found:

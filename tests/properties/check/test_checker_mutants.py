@@ -79,7 +79,7 @@ def only_abcasts_of_the_group_itself(patch: pytest.MonkeyPatch) -> None:
 def neighbours_only(patch: pytest.MonkeyPatch) -> None:
     right = total_order._crossed
 
-    def crossed(one: list[Delivery], two: list[Delivery]) -> list[Delivery] | None:
+    def crossed(one: list[Delivery], two: list[Delivery]) -> Any:
         return right(one[-2:], two[-2:])
 
     patch.setattr(total_order, "_crossed", crossed)
@@ -146,7 +146,7 @@ def who_leaves_is_excused(patch: pytest.MonkeyPatch) -> None:
 
 @bug("SafeIndication")
 def told_too_late_to_matter(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(no_loss.SafeIndication, "_becomes_due", lambda self, now, due, histories: None)
+    patch.setattr(no_loss.SafeIndication, "_becomes_due", lambda self, now, due: None)
 
 
 @bug("SafeIndication")
@@ -158,8 +158,8 @@ def strangers_may_be_told(patch: pytest.MonkeyPatch) -> None:
 def who_moved_earlier_is_excused(patch: pytest.MonkeyPatch) -> None:
     right = no_loss.UniformAgreement._becomes_due
 
-    def becomes_due(self: Any, now: Any, due: Any, histories: Any) -> None:
-        right(self, now, due, histories)
+    def becomes_due(self: Any, now: Any, due: Any) -> None:
+        right(self, now, due)
 
     patch.setattr(no_loss.UniformAgreement, "_becomes_due", becomes_due)
 

@@ -36,6 +36,7 @@ from vsync.traces.groups import key_of
 from vsync.traces.record import Record, causally_sorted
 
 EVENTS_MAX = 1_000_000
+"""How many events the search for one explanation may check in total."""
 
 
 @attrs.frozen(kw_only=True)

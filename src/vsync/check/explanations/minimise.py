@@ -70,7 +70,9 @@ class ViolationTest:
         self._deliveries_in_view = "install" in needs
         self._multicasts_in_view = {"install", "multicast"} <= needs
         self._with_multicasts = "multicast" in needs
+        # By the line of an event: the install or leave before it in the whole trace. That is the same for every call.
         self._last_changes: dict[int, ServiceEvent | None] = {}
+        # With `alone`: the guarantees that the whole trace breaks.
         self._broken = {name for _, name in check_events(record.events).first_events} if alone else None
 
     def __call__(self, lines: Collection[int]) -> bool:
@@ -90,7 +92,7 @@ class ViolationTest:
         return self._record.only(lines)
 
     def _broken_in_context(self, events: Sequence[ServiceEvent]) -> bool:
-        """Whether these events break the guarantee, and still do so with all related events put back.
+        """Says whether these events break the guarantee, and still do so with all related events put back.
 
         With these, the guarantee might be broken for another reason, which the given events do not show. So the
         violation must consist of given events; only that it ends with a process that moves to another view may be
@@ -104,8 +106,8 @@ class ViolationTest:
         in_context = violation_by(self._only(whole), self._guarantee, self._group)
         if in_context is None or not lines.issuperset(in_context.others):
             return False
-        ends = [self._record.at_line[violation.line] for violation in (found, in_context)]
-        same_move = ends[0].process == ends[1].process and all(isinstance(end, Installed) for end in ends)
+        one, two = self._record.at_line[found.line], self._record.at_line[in_context.line]
+        same_move = one.process == two.process and isinstance(one, Installed) and isinstance(two, Installed)
         return in_context.line in lines or same_move
 
     def _valid_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
@@ -114,28 +116,30 @@ class ViolationTest:
         return (self._group, self._guarantee) in found and all(name in broken for _, name in check_result.first_events)
 
     def _in_their_views(self, events: Sequence[ServiceEvent]) -> bool:
-        now: dict[str, ServiceEvent] = {}
+        """Says whether leaving out the other events has moved none of these into another view."""
+        changes: dict[str, ServiceEvent] = {}  # by process: its last install or leave among these events
         for event in events:
-            change, is_change = (
-                now.get(event.process),
-                isinstance(event, Installed | Left) and event.group == self._group,
-            )
-            asked = (isinstance(event, Delivered | ToldSafe) and self._deliveries_in_view) or (
-                isinstance(event, Multicasted) and self._multicasts_in_view
-            )
-            if is_change and isinstance(change, Installed) and change is not self._last_change(event):
-                return False
-            if (
-                asked
-                and change is not self._last_change(event)
-                and (change or isinstance(self._last_change(event), Installed))
-            ):
-                return False
-            if is_change:
-                now[event.process] = event
+            change = changes.get(event.process)
+            if isinstance(event, Installed | Left) and event.group == self._group:
+                # If a view in between were left out, the process would seem to skip it.
+                if isinstance(change, Installed) and change is not self._last_change(event):
+                    return False
+                changes[event.process] = event
+            elif self._needs_its_view(event):
+                original = self._last_change(event)
+                # Without any install, it is in no view, just as after a leave.
+                is_in_no_view_in_both = change is None and not isinstance(original, Installed)
+                if change is not original and not is_in_no_view_in_both:
+                    return False
         return True
 
+    def _needs_its_view(self, event: ServiceEvent) -> bool:
+        if isinstance(event, Multicasted):
+            return self._multicasts_in_view
+        return isinstance(event, Delivered | ToldSafe) and self._deliveries_in_view
+
     def _multicast_if_they_were(self, events: Sequence[ServiceEvent]) -> bool:
+        """Says whether each delivery has kept its multicast. Without that, the message would look invented."""
         if not self._with_multicasts:
             return True
         multicast = {key_of(event) for event in events if isinstance(event, Multicasted)}
@@ -228,7 +232,8 @@ def minimised(
     if violation.unless:
         deliveries = (e for e in record.events if isinstance(e, Delivered) and e.group in (violation.group, ""))
         named = record.only(violation.lines)
-        named += [] if any(isinstance(e, Delivered) for e in named) else [*islice(deliveries, 1)]
+        if not any(isinstance(e, Delivered) for e in named):
+            named += islice(deliveries, 1)
         keys = {key_of(event) for event in named if isinstance(event, AboutMessage)}
         return [event.line for event in record.events if not isinstance(event, AboutMessage) or key_of(event) in keys]
     breaks = ViolationTest(record, violation.guarantee, violation.group, alone=True)

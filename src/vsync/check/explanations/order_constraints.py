@@ -20,6 +20,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from importlib.util import find_spec
 from itertools import pairwise
+from typing import NamedTuple
 
 import attrs
 
@@ -53,11 +54,13 @@ def contradiction(reasons: Sequence[Before]) -> list[Before]:
     while core and len(core) < len(given):
         given = _in_cycles(core)
         core = _core(given, minimal=False) or core
-    return core if _is_one_cycle(core) else _core(core, minimal=True) or core
+    if _is_one_cycle(core):
+        return core
+    return _core(core, minimal=True) or core
 
 
 def _is_one_cycle(core: Sequence[Before]) -> bool:
-    """Whether the constraints are one plain cycle, of which none can be left out."""
+    """Says whether the constraints are one plain cycle, of which none can be left out."""
     before = {reason.later: reason.earlier for reason in core if len(reason.earlier) == 1}
     return len(before) == len(core) and len({*_cycles(before).values()}) == 1
 
@@ -103,8 +106,11 @@ def _in_cycles(reasons: Sequence[Before]) -> list[Before]:
 
 
 def _cycles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int]:
-    """Returns the number of the strongly connected component of each node."""
-    finished: list[Hashable] = []
+    """Returns the number of the strongly connected component of each node.
+
+    This is Kosaraju's algorithm. It keeps its own stacks, because a long trace would exceed the recursion limit.
+    """
+    finished: list[Hashable] = []  # the nodes in the order in which a depth-first search is done with them
     before: defaultdict[Hashable, list[Hashable]] = defaultdict(list)
     for each, following in after.items():
         for other in following:
@@ -122,6 +128,7 @@ def _cycles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int]
             else:
                 seen.add(other)
                 waiting.append((other, iter(after.get(other, ()))))
+    # Against the edges, the node that was finished last reaches exactly its own component.
     cycle: dict[Hashable, int] = {}
     for number, start in enumerate(reversed(finished)):
         reached = [start] if start not in cycle else []
@@ -222,6 +229,13 @@ def _events(core: Iterable[Before]) -> list[ServiceEvent]:
 # --------------------------------------------------------------------------------------- causes and their effects
 
 
+class _Link(NamedTuple):
+    """How a multicast follows from the one before it in a chain."""
+
+    seen: Multicasted | Delivered  # the event by which its sender had that message
+    cause: Multicasted  # the multicast of that message
+
+
 def shortest_chain(record: Record, cause: Multicasted, effects: Iterable[Multicasted]) -> list[Multicasted | Delivered]:
     """Returns the shortest chain of events by which `cause` may have caused one of `effects`, both included.
 
@@ -229,8 +243,8 @@ def shortest_chain(record: Record, cause: Multicasted, effects: Iterable[Multica
     no chain.
     """
     wanted = {effect.line for effect in effects}
-    came_by: dict[int, tuple[Multicasted | Delivered, Multicasted]] = {}
-    earliest: dict[str, int] = {}
+    came_by: dict[int, _Link] = {}  # by the line of each multicast that the breadth-first search has reached
+    earliest: dict[str, int] = {}  # by process: the place in its log from which on all its multicasts are reached
     level = [cause]
     while level:
         following: list[Multicasted] = []
@@ -248,7 +262,7 @@ def _sent_after(
     record: Record,
     seen: Multicasted | Delivered,
     multicast: Multicasted,
-    came_by: dict[int, tuple[Multicasted | Delivered, Multicasted]],
+    came_by: dict[int, _Link],
     earliest: dict[str, int],
 ) -> list[Multicasted]:
     """Returns the multicasts of a process after `seen` that the search has not reached before."""
@@ -257,15 +271,13 @@ def _sent_after(
     sent: list[Multicasted] = []
     for event in own[place + 1 : earliest.get(seen.process, len(own))]:
         if isinstance(event, Multicasted) and event.line not in came_by:
-            came_by[event.line] = (seen, multicast)
+            came_by[event.line] = _Link(seen, multicast)
             sent.append(event)
     earliest[seen.process] = min(place + 1, earliest.get(seen.process, place + 1))
     return sent
 
 
-def _chain_to(
-    cause: Multicasted, effect: Multicasted, came_by: dict[int, tuple[Multicasted | Delivered, Multicasted]]
-) -> list[Multicasted | Delivered]:
+def _chain_to(cause: Multicasted, effect: Multicasted, came_by: dict[int, _Link]) -> list[Multicasted | Delivered]:
     chain: list[Multicasted | Delivered] = [effect]
     while effect is not cause:
         seen, effect = came_by[effect.line]

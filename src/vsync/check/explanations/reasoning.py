@@ -103,20 +103,15 @@ def _primary_component(evidence: Evidence) -> Argument:
 
 
 def _successive(evidence: Evidence) -> Move | None:
-    """The installs of two successive views that have a member in common, if there are such."""
-    pairs = permutations(evidence.of(Installed), 2)
-    return next(
-        (
-            (one, two)
-            for one, two in pairs
-            if two.view.id == one.view.id + 1 and not set(one.view.members).isdisjoint(two.view.members)
-        ),
-        None,
-    )
+    """Returns the installs of two successive views that have a member in common, if there are such."""
+    for one, two in permutations(evidence.of(Installed), 2):
+        if two.view.id == one.view.id + 1 and not set(one.view.members).isdisjoint(two.view.members):
+            return Move(one, two)
+    return None
 
 
 def _no_survivor(evidence: Evidence, source: Installed, target: Installed, ends: Sequence[ServiceEvent]) -> Argument:
-    """No member of both views goes from the first to the second."""
+    """Returns the argument that no member of both views goes from the first to the second."""
     both = [name for name in source.view.members if name in target.view.members]
     rejoined = [i for i in evidence.of(Installed) if i.view.id == target.view.id and i.process in both]
     done = [f"{e.process} {'crashes' if isinstance(e, Crashed) else 'leaves'} {at(e)}" for e in ends]
@@ -139,7 +134,7 @@ def _agreement_on_successors(evidence: Evidence) -> Argument:
     one, two = first(
         (one, two)
         for one, two in combinations(evidence.moves(), 2)
-        if one[0].view.id == two[0].view.id and one[1].view.id != two[1].view.id
+        if one.source.view.id == two.source.view.id and one.target.view.id != two.target.view.id
     )
     source, target = (install.view.id for install in one)
     return [f"{_goes(one)}, so every process that moves on from view {source} must go to view {target}"], _goes(two)
@@ -182,16 +177,16 @@ def _transitional_set(evidence: Evidence) -> Argument:
         (one, two)
         for one in evidence.moves()
         for two in evidence.moves()
-        if two[0].process in one[0].view.members
-        and one[1].view.id == two[1].view.id
-        and one[0].view.id != two[0].view.id
+        if two.source.process in one.source.view.members
+        and one.target.view.id == two.target.view.id
+        and one.source.view.id != two.source.view.id
     )
-    source, target, q = one[0].view.id, one[1].view.id, two[0].process
+    source, target, q = one.source.view.id, one.target.view.id, two.source.process
     return [
         _goes(one),
-        f"{q} is a member of view {source}, too, and goes to view {target} as well {at(two[1])}, so it must come from "
-        f"view {source}",
-    ], f"{q} comes from view {two[0].view.id} {at(two[0])}"
+        f"{q} is a member of view {source}, too, and goes to view {target} as well {at(two.target)}, so it must "
+        f"come from view {source}",
+    ], f"{q} comes from view {two.source.view.id} {at(two.source)}"
 
 
 # -------------------------------------------------------------------------------------------------- multicast
@@ -278,13 +273,13 @@ def _delivers_there(evidence: Evidence, delivery: Delivered) -> str:
 
 def _virtual_synchrony(evidence: Evidence) -> Argument:
     delivery = evidence.one(Delivered)
-    having = first(move for move in evidence.moves() if move[0].process == delivery.process)
-    lacking = first(move for move in evidence.moves() if move[0].process != delivery.process)
-    view, q, m = having[0].view.id, lacking[0].process, delivery.message
+    having = first(move for move in evidence.moves() if move.source.process == delivery.process)
+    lacking = first(move for move in evidence.moves() if move.source.process != delivery.process)
+    view, q, m = having.source.view.id, lacking.source.process, delivery.message
     return [
         _go_together((having, lacking)),
         f"{delivery.process} delivers {m} in view {view} {at(delivery)}, so {q} must deliver it in view {view}, too",
-    ], f"{q} moves to view {lacking[1].view.id} {at(lacking[1])} without having delivered {m} in view {view}"
+    ], f"{q} moves to view {lacking.target.view.id} {at(lacking.target)} without having delivered {m} in view {view}"
 
 
 def _go_together(moves: Sequence[Move]) -> str:
@@ -435,6 +430,7 @@ def _chain(evidence: Evidence, cause: Multicasted) -> list[str]:
 
 
 def _next_of_chain(evidence: Evidence, cause: Multicasted) -> tuple[Multicasted | None, Delivered | None]:
+    """Returns a multicast that directly follows from this one, and the delivery that connects them, if any."""
     for multicast in evidence.of(Multicasted):
         before = evidence.events[: evidence.events.index(multicast)]
         if multicast is cause:
@@ -490,12 +486,13 @@ def _abcast_order(evidence: Evidence) -> Argument:
 
 
 def _one_order(evidence: Evidence) -> Argument:
-    """The argument for deliveries that form a cycle, two successive ones a process; it ends with the last pair."""
+    """Returns the argument for a cycle of deliveries, in which each process has two. It ends with the last pair."""
     pairs = [pair for p in evidence.processes for pair in pairwise(evidence.of(Delivered, p))]
     pairs.sort(key=lambda pair: pair[1].line)
     cycle = pairs[-1:]
-    for _ in pairs[:-1]:
-        cycle.insert(0, first(pair for pair in pairs if key_of(pair[1]) == key_of(cycle[0][0]) and pair not in cycle))
+    for _ in pairs[:-1]:  # the cycle grows backwards, by a pair that ends with the message at its start
+        start, _ = cycle[0]
+        cycle.insert(0, first((a, b) for a, b in pairs if key_of(b) == key_of(start) and (a, b) not in cycle))
     steps = [_delivers_before(one, two) for one, two in cycle[:-1]]
     one, two = cycle[-1]
     if len(steps) == 1:
@@ -504,7 +501,7 @@ def _one_order(evidence: Evidence) -> Argument:
 
 
 def _differing_predecessors(evidence: Evidence) -> Argument:
-    """The argument for Reliable Total Order and GBCAST Order."""
+    """Returns the argument for Reliable Total Order and GBCAST Order."""
     deliveries = evidence.of(Delivered)
     if len(deliveries) == 2 and key_of(deliveries[0]) != key_of(deliveries[1]):
         a, b = deliveries

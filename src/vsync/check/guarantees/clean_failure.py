@@ -29,8 +29,9 @@ class Sightings:
 
     def __init__(self) -> None:
         self.seen: defaultdict[str, dict[str, Sighting]] = defaultdict(dict)
-        """By observer and failed process."""
+        """By observer and failed process: the first sighting."""
         self._views: defaultdict[str, dict[str, Installed]] = defaultdict(dict)
+        """By process and group: the install of its present view."""
         self._excluded: defaultdict[str, list[Sighting]] = defaultdict(list)
         """By process: its exclusions, which are failures if it turns out to have crashed."""
         self._crashed: dict[str, dict[str, int]] = {}
@@ -41,21 +42,31 @@ class Sightings:
         own, possible = self._views[event.process], list[Sighting]()
         match event:
             case Installed():
-                before, own[event.group] = own.get(event.group), event
+                before = own.get(event.group)
+                own[event.group] = event
                 if before is not None and before.view.members != event.view.members:
                     for name in sorted({*before.view.members}.difference(event.view.members)):
                         sighting = Sighting(name, before, event, place)
-                        (possible if name in self._crashed else self._excluded[name]).append(sighting)
+                        if name in self._crashed:
+                            possible.append(sighting)
+                        else:
+                            self._excluded[name].append(sighting)
             case Left():
                 own.pop(event.group, None)
             case Crashed():
                 leaving = event.leaving or ()
                 self._crashed[event.process] = {group: e.view.id for group, e in own.items() if group not in leaving}
                 possible = self._excluded.pop(event.process, [])
-        failures = [each for each in possible if self._is_failure(each)]
-        return [each for each in failures if self.seen[each.install.process].setdefault(each.failed, each) is each]
+        new = []
+        for sighting in filter(self._is_failure, possible):
+            seen = self.seen[sighting.install.process]
+            if sighting.failed not in seen:
+                seen[sighting.failed] = sighting
+                new.append(sighting)
+        return new
 
     def _is_failure(self, exclusion: Sighting) -> bool:
+        """Says whether a crashed process was excluded because of its crash, and not because it had left."""
         last = self._crashed[exclusion.failed].get(exclusion.install.group)
         return last is not None and last <= exclusion.before.view.id
 
@@ -83,6 +94,7 @@ class CleanFailureAcrossGroups(Checker):
                 if multicast.sender in seen:
                     return self._too_late(now, seen[multicast.sender], multicast, now.delivery, histories)
             return None
+        # A crash may come late in the trace, so the observer may already have delivered what it must not.
         for sighting in self._sightings.note(now.event, now.process.place):
             deliveries = histories.processes[sighting.install.process].deliveries
             if not deliveries or deliveries[-1].place < sighting.place:

@@ -12,6 +12,7 @@ Spec: VSGroups!FailureOrder. Paper: Birman and Joseph 1987, section 2.4.
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 import attrs
 
@@ -44,6 +45,14 @@ class Step:
         return f"{self.by} sees the failure of {self.first} (line {one}) before that of {self.second} (line {two})"
 
 
+class _Exclusion(NamedTuple):
+    """An observer has installed a view without a member. That is a failure only if the member turns out to crash."""
+
+    seen: _Seen
+    group: str
+    before: int  # the number of the observer's last view with that member
+
+
 @attrs.define(eq=False)
 class _Observer:
     """What one process sees: its views, and the failures."""
@@ -54,7 +63,7 @@ class _Observer:
     known: set[str] = attrs.field(factory=set)
     """The processes that it has seen fail."""
     failures: list[_Seen] = attrs.field(factory=list)
-    """The same in order; without the first ones, if nothing can come between them any more."""
+    """Those failures in the order of their lines; without the first ones, if nothing can come between them any more."""
     compared: bool = False
     """Whether two of them came one after the other."""
     waiting: int = 0
@@ -66,11 +75,12 @@ class Failures:
 
     def __init__(self) -> None:
         self._observers: defaultdict[str, _Observer] = defaultdict(_Observer)
-        self._excluded: defaultdict[str, list[tuple[_Seen, str, int]]] = defaultdict(list)
-        """By process: who has excluded it from which group after which view, if it may have left that."""
+        self._excluded: defaultdict[str, list[_Exclusion]] = defaultdict(list)
+        """By process: its exclusions that no leave or crash explains yet. Each counts in an observer's `waiting`."""
         self._crashed: dict[str, dict[str, int]] = {}
         """By crashed process: its last view in each group in which it was then."""
         self._after: defaultdict[str, dict[str, Step]] = defaultdict(dict)
+        """The graph: by failed process, those whose failures somebody has seen directly after it."""
         self._compared = 0
         """How many processes have seen two failures, one after the other."""
 
@@ -92,7 +102,7 @@ class Failures:
                 if self._has_failed(name, event.group, before.id) and (cycle := self._sees(seen)):
                     return cycle
             elif before.id > self._observers[name].left.get(event.group, 0):
-                self._excluded[name].append((seen, event.group, before.id))
+                self._excluded[name].append(_Exclusion(seen, event.group, before.id))
                 observer.waiting += 1
         return ()
 
@@ -103,11 +113,10 @@ class Failures:
         if view is None:
             return
         own.left[event.group] = view.id
-        for each in list(self._excluded.get(event.process, ())):
-            seen, group, before = each
-            if group == event.group and before <= view.id:
-                self._excluded[event.process].remove(each)
-                self._observers[seen.by].waiting -= 1
+        for exclusion in list(self._excluded.get(event.process, ())):
+            if exclusion.group == event.group and exclusion.before <= view.id:
+                self._excluded[event.process].remove(exclusion)
+                self._observers[exclusion.seen.by].waiting -= 1
 
     def crashed(self, event: Crashed) -> Sequence[Step]:
         """Notes that a process has crashed, which others may have seen already; returns a cycle, if any."""
@@ -115,7 +124,7 @@ class Failures:
         own = self._observers.pop(name, None)
         views = own.views.items() if own else ()
         self._crashed[name] = {group: view.id for group, view in views if group not in leaving}
-        if own and own.waiting:
+        if own and own.waiting:  # what it has seen still counts, if those members turn out to have crashed
             self._observers[name] = own
         for seen, group, before in self._excluded.pop(name, ()):
             self._observers[seen.by].waiting -= 1
@@ -135,12 +144,14 @@ class Failures:
             return ()
         observer.known.add(seen.failed)
         own = observer.failures
+        # An exclusion becomes a failure only at the crash, so it may belong before failures that are known already.
         place = len(own)
         while place and own[place - 1].line > seen.line:
             place -= 1
         earlier = [each for each in own[:place] if each.done < seen.done]
         later = [each for each in own[place:] if each.done > seen.done]
         own.insert(place, seen)
+        # Only the nearest failures on each side get an edge. The graph has the others through those.
         pairs = [(each, seen) for each in earlier if each.done == earlier[-1].done]
         pairs += [(seen, each) for each in later if each.done == later[0].done]
         if pairs and not observer.compared:
@@ -150,6 +161,7 @@ class Failures:
             step = Step(by=seen.by, first=one.failed, second=two.failed, lines=(one.line, two.line))
             self._after[one.failed].setdefault(two.failed, step)
         if not observer.waiting:
+            # New failures can only come at the end. Their neighbours are the last ones, or else those before them.
             kept = sorted({each.done for each in own})[-2:]
             observer.failures = [each for each in own if each.done in kept]
         return next((cycle for one, two in pairs if (cycle := self._cycle(one.failed, two.failed))), ())
@@ -157,7 +169,8 @@ class Failures:
     def _cycle(self, end: str, start: str) -> Sequence[Step]:
         """Returns a shortest cycle through a new edge, or nothing."""
         ways: dict[str, tuple[Step, ...]] = {start: ()}
-        for name in (queue := [start]):
+        queue = [start]
+        for name in queue:
             for other, step in self._after.get(name, {}).items():
                 if other not in ways:
                     ways[other] = (*ways[name], step)

@@ -4,7 +4,7 @@ Spec: VSProperties, "Membership". Paper: 2.4, 3.2; names of Chockler, Keidar, Vi
 Specifications, ACM Computing Surveys 33(4), 2001.
 """
 
-from bisect import bisect_right, insort
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Sequence
 from functools import partial
 
@@ -98,6 +98,7 @@ class PrimaryComponentMembership(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._installed: dict[int, Installed] = {}
+        """The first install of each view number."""
         self._numbers: list[int] = []
         """The numbers of the installed views, in order."""
         self._leaps: dict[tuple[int, int], dict[str, Move]] = {}
@@ -165,17 +166,17 @@ class PrimaryComponentMembership(Checker):
     def _goes_past(self, now: Observation, new: bool) -> Violation | None:
         """Returns the violation if a process goes from one view to another, and others have installed one between."""
         if now.move is not None:
-            ends = now.move.source.view.id, now.move.target.view.id
-            if ends[1] > ends[0] + 1:
-                self._leaps.setdefault(ends, {})[now.process.name] = now.move
-                for number in self._numbers[slice(*(bisect_right(self._numbers, end) for end in ends))]:
-                    if number < ends[1] and now.process.name not in self._installed[number].view.members:
+            source, target = now.move.source.view.id, now.move.target.view.id
+            if target > source + 1:
+                self._leaps.setdefault((source, target), {})[now.process.name] = now.move
+                for number in self._numbers[bisect_right(self._numbers, source) : bisect_left(self._numbers, target)]:
+                    if now.process.name not in self._installed[number].view.members:
                         return self._past(now, now.move, self._installed[number])
+        # The view that a process went past may appear in the trace only after its move.
         if new and now.view.id != self._numbers[-1]:
             for (source, target), moves in self._leaps.items():
-                left_out = moves.keys() - set(now.view.members) if source < now.view.id < target else ()
-                for name in sorted(left_out):
-                    return self._past(now, moves[name], self._installed[now.view.id])
+                if source < now.view.id < target and (left_out := moves.keys() - set(now.view.members)):
+                    return self._past(now, moves[min(left_out)], self._installed[now.view.id])
         return None
 
     def _past(self, now: Observation, move: Move, passed: Installed) -> Violation:
@@ -213,6 +214,7 @@ class AgreementOnSuccessors(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._move_from: dict[int, Move] = {}
+        """By the number of a view: the first move from it."""
         self._moves_to: dict[int, dict[View, Move]] = {}
         """By the number of a view: from which views processes have come to it."""
         self._entered: dict[int, dict[str, Installed]] = {}
@@ -221,28 +223,40 @@ class AgreementOnSuccessors(Checker):
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         if not isinstance(now.event, Installed):
             return None
-        return self._rejoins(now, now.event) or (self._goes_elsewhere(now, now.move) if now.move else None)
+        violation = self._rejoins(now, now.event)
+        if violation is None and now.move is not None:
+            violation = self._goes_elsewhere(now, now.move)
+        return violation
 
     def _rejoins(self, now: Observation, event: Installed) -> Violation | None:
+        """Returns the violation if one process moves to a view that another member of its old one enters anew.
+
+        The two installs may come in either order, so each is compared with the earlier ones of the other kind.
+        """
         entered = self._entered.setdefault(event.view.id, {})
         moves = self._moves_to.setdefault(event.view.id, {})
         if now.move is None:
             entered[event.process] = event
+            for move in moves.values():
+                if event.process in move.source.view.members:
+                    return self._enters_anew(now, move, event)
         else:
             moves.setdefault(now.move.source.view, now.move)
-        for move in moves.values() if now.move is None else (now.move,):
-            for name in move.source.view.members:
-                if name in entered and (now.move is not None or name == event.process):
-                    return self.violation(
-                        f"{move.process} goes from {move.source.view} ({at(move.source)}) to view "
-                        f"{move.target.view.id} ({at(move.target)}), but {name}, a member of the first, enters the "
-                        f"second from no view ({at(entered[name])})",
-                        event,
-                        move.source,
-                        move.target,
-                        entered[name],
-                    )
+            for name in now.move.source.view.members:
+                if name in entered:
+                    return self._enters_anew(now, now.move, entered[name])
         return None
+
+    def _enters_anew(self, now: Observation, move: Move, entry: Installed) -> Violation:
+        return self.violation(
+            f"{move.process} goes from {move.source.view} ({at(move.source)}) to view "
+            f"{move.target.view.id} ({at(move.target)}), but {entry.process}, a member of the first, enters the "
+            f"second from no view ({at(entry)})",
+            now.event,
+            move.source,
+            move.target,
+            entry,
+        )
 
     def _goes_elsewhere(self, now: Observation, move: Move) -> Violation | None:
         other = self._move_from.setdefault(move.source.view.id, move)
@@ -275,7 +289,9 @@ class TransitionalSet(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._moves_to: dict[int, dict[View, dict[object, Move]]] = {}
+        """By the number of a view, then by the view before it: the moves, one for each process and what it was told."""
         self._told = False
+        """Whether any process has been told who came with it."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         move = now.move
@@ -285,13 +301,16 @@ class TransitionalSet(Checker):
         self.cases += bool(by_source)
         self._told |= move.target.came_with is not None
         for source, others in by_source.items():
-            for other in others.values() if self._told or source.id != move.source.view.id else ():
+            # Processes from the same view can be wrong about each other only if they are told something.
+            if source.id == move.source.view.id and not self._told:
+                continue
+            for other in others.values():
                 for one, two in ((move, other), (other, move)):
-                    if _is_misled(one, two):
-                        told = one.target.came_with is not None
-                        return (
-                            self._misinformed(now, one, two) if told else self._from_different_views(now, move, other)
-                        )
+                    if not _is_misled(one, two):
+                        continue
+                    if one.target.came_with is not None:
+                        return self._misinformed(now, one, two)
+                    return self._from_different_views(now, move, other)
         by_source.setdefault(move.source.view, {})[move.process, move.target.came_with] = move
         return None
 
@@ -322,10 +341,11 @@ class TransitionalSet(Checker):
 
 
 def _is_misled(one: Move, two: Move) -> bool:
-    """Whether the first of two processes that go to one view is wrong about where the second comes from."""
+    """Says whether the first of two processes that go to one view is wrong about where the second comes from."""
     here, there = one.source.view, two.source.view
     if one.target.came_with is not None:
-        return (two.process in (one.process, *one.target.came_with)) != (here.id == there.id)
+        is_told_together = two.process in (one.process, *one.target.came_with)
+        return is_told_together != (here.id == there.id)
     was_partitioned = here.id < there.id < two.target.view.id and one.process not in there.members
     return two.process in here.members and here.id != there.id and not was_partitioned
 
@@ -393,7 +413,7 @@ class RankByAge(Checker):
 
 
 def ordered_by_age(before: Sequence[str], after: Sequence[str]) -> bool:
-    """Whether the members that stay from one view to the next stand first, and in the same order."""
+    """Says whether the members that stay from one view to the next stand first, and in the same order."""
     remaining = set(after)
     stay = [name for name in before if name in remaining]
     return list(after[: len(stay)]) == stay

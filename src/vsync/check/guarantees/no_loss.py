@@ -20,6 +20,7 @@ from vsync.check.guarantees.past import (
     Multicast,
     Observation,
     Process,
+    ViewEnd,
     crash_in,
 )
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
@@ -37,7 +38,7 @@ class VirtualSynchrony(Checker):
 
     def __init__(self) -> None:
         super().__init__()
-        self._moves: dict[object, Move] = {}
+        self._moves: dict[object, Move] = {}  # the first move of each way; all later ones are compared with it
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         move = now.move
@@ -96,7 +97,7 @@ class Atomicity(Checker):
         )
 
     def explained_by(self, histories: Histories) -> str:
-        """If all senders have delivered their messages in the end, nothing was lost: some came in a later view."""
+        """Blames SendingViewDelivery if all senders have delivered their messages in the end, so that none is lost."""
         for name, process in histories.processes.items():
             left = max((place for place, event in process.ends if isinstance(event, Installed | Left)), default=0)
             for multicast in process.multicasts:
@@ -130,7 +131,7 @@ class _StableReport:
     ends: int
 
     def has_since(self, member: str, view: View) -> bool:
-        """Whether `member` was in all views of the process since `view`. Spec: VSProperties!Remaining."""
+        """Says whether `member` was in all views of the process since `view`. Spec: VSProperties!Remaining."""
         installed = (event.view for _, event in self.process.ends[: self.ends] if isinstance(event, Installed))
         return member in self.installed.view.members and all(
             member in each.members for each in installed if each.id > view.id
@@ -143,39 +144,37 @@ class _AllDeliver(Checker, ABC):
     def __init__(self) -> None:
         super().__init__()
         self._due: dict[int, dict[View, dict[MessageKey, _Due]]] = {}
-        self._gone: dict[tuple[str, int], list[tuple[int, ServiceEvent]]] = {}
-        """The places in its history at which a process left a view."""
+        """The messages that are due, by the number of a view and then by the view, since numbers may be shared."""
+        self._gone: dict[tuple[str, int], list[ViewEnd]] = {}
+        """By process and view number: where it has left that view. A message may become due after that."""
 
     @abstractmethod
     def _without_it(self, now: Observation, end: ServiceEvent, due: _Due) -> Violation:
         """Returns the violation that a member left the view, by the event `end`, without the message."""
 
-    def _becomes_due(self, now: Observation, due: _Due, histories: Histories) -> Violation | None:
+    def _becomes_due(self, now: Observation, due: _Due) -> Violation | None:
         """Notes that a message is due; returns the violation if a member has left the view without it."""
         view = due.shown.view
         self._due.setdefault(view.id, {}).setdefault(view, {})[due.message.key] = due
         for member in view.members:
             for place, end in self._gone.get((member, view.id), ()):
                 self.cases += 1
-                if not _had_delivered(histories.processes[member], due.message, place):
+                if not due.message.is_delivered_by(member, place):
                     return self._without_it(now, end, due)
         return None
 
     def _leaves(self, now: Observation, source: Installed) -> Violation | None:
         """Notes that a process leaves a view; returns the violation if it lacks a message that is due."""
-        place, view_id = now.process.ends[-1][0], source.view.id
-        self._gone.setdefault((now.process.name, view_id), []).append((place, now.event))
+        name, place, view_id = now.process.name, now.process.ends[-1].place, source.view.id
+        self._gone.setdefault((name, view_id), []).append(ViewEnd(place, now.event))
         for view, messages in self._due.get(view_id, {}).items():
-            for due in messages.values() if now.process.name in view.members else ():
+            if name not in view.members:
+                continue
+            for due in messages.values():
                 self.cases += 1
-                if not _had_delivered(now.process, due.message, place):
+                if not due.message.is_delivered_by(name, place):
                     return self._without_it(now, now.event, due)
         return None
-
-
-def _had_delivered(process: Process, message: Message, place: int) -> bool:
-    delivery = message.deliveries.get(process.name)
-    return delivery is not None and delivery.place < place
 
 
 @guarantee("VSProperties!UniformAgreement")
@@ -197,7 +196,7 @@ class UniformAgreement(_AllDeliver):
         if delivery is None or delivery.primitive != UNIFORM or (delivery.message.key, now.view) in self._delivered:
             return None
         self._delivered.add((delivery.message.key, now.view))
-        return self._becomes_due(now, _Due(message=delivery.message, shown=delivery), histories)
+        return self._becomes_due(now, _Due(message=delivery.message, shown=delivery))
 
     def _without_it(self, now: Observation, end: ServiceEvent, due: _Due) -> Violation:
         return self.violation(
@@ -223,6 +222,7 @@ class SafeIndication(_AllDeliver):
     def __init__(self) -> None:
         super().__init__()
         self._safe: dict[MessageKey, ToldSafe] = {}
+        """The first report that each message is stable."""
         self._shown: dict[MessageKey, dict[View, Multicast | Delivery]] = {}
         """The first multicast or delivery of a message in each view."""
         self._lacking: _Due | None = None
@@ -236,16 +236,18 @@ class SafeIndication(_AllDeliver):
         return self._without_crash(now, histories) or self._reported_despite_crash(now, histories)
 
     def _without_crash(self, now: Observation, histories: Histories) -> Violation | None:
+        """Returns the violation if a member has left a view without a message that is reported as stable."""
         source, shown = _left_view(now), now.delivery or now.multicast
         if source is not None:
             return self._leaves(now, source)
         if isinstance(now.event, ToldSafe) and now.told_safe is not None:
             return self._reported(now, now.event, now.told_safe, histories)
-        if shown is None or self._shown.setdefault(shown.message.key, {}).setdefault(shown.view, shown) is not shown:
+        if shown is None:
             return None
-        if shown.message.key not in self._safe:
+        first_in_view = self._shown.setdefault(shown.message.key, {}).setdefault(shown.view, shown)
+        if first_in_view is not shown or shown.message.key not in self._safe:
             return None
-        return self._becomes_due(now, _Due(message=shown.message, shown=shown), histories)
+        return self._becomes_due(now, _Due(message=shown.message, shown=shown))
 
     def _reported(self, now: Observation, event: ToldSafe, message: Message, histories: Histories) -> Violation | None:
         if now.installed is None and not _has_seen(event.process, message, histories):
@@ -256,7 +258,7 @@ class SafeIndication(_AllDeliver):
             )
         if self._safe.setdefault(message.key, event) is event:
             for shown in self._shown.get(message.key, {}).values():
-                violation = self._becomes_due(now, _Due(message=message, shown=shown), histories)
+                violation = self._becomes_due(now, _Due(message=message, shown=shown))
                 if violation is not None:
                     return violation
         return None
@@ -287,7 +289,9 @@ class SafeIndication(_AllDeliver):
         """Returns the violation if one of these processes has crashed without a message that counted as stable."""
         lacking = [(member, crash_in(histories, member)) for member in members if member not in message.deliveries]
         crashes = {member: crash for member, crash in lacking if crash is not None}
-        for report in self._reports.get(message.key, {}).values() if crashes else ():
+        if not crashes:
+            return None
+        for report in self._reports.get(message.key, {}).values():
             for shown in self._shown.get(message.key, {}).values():
                 for member, crash in crashes.items():
                     if member in shown.view.members and report.has_since(member, shown.view):
@@ -319,7 +323,7 @@ class SafeIndication(_AllDeliver):
         )
 
     def explained_by(self, histories: Histories) -> str:
-        """If the message was delivered in the end, but not in the view of its multicast, then it only came late."""
+        """Blames SendingViewDelivery if the message was delivered in the end, only not in the view of its multicast."""
         if self._lacking is None or not isinstance(self._lacking.shown, Multicast):
             return ""
         views = {delivery.view.id for delivery in self._lacking.message.deliveries.values()}

@@ -57,7 +57,7 @@ class FIFO(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._latest: dict[tuple[str, str, str], int] = {}
-        """The highest number that a process has delivered among the messages of a sender and of a primitive."""
+        """By receiver, sender and primitive: the highest number among the multicasts that were delivered."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
@@ -73,7 +73,7 @@ class FIFO(Checker):
                 self._latest.get((receiver, sender, kind), 0) for kind in _ORDERED_WITH[multicast.event.primitive]
             )
             self.cases += any((receiver, sender, kind) in self._latest for kind in _ALL)
-            if latest > multicast.number:
+            if latest > multicast.number:  # the summary only says that a later one may have been delivered
                 for earlier in now.process.deliveries:
                     for after in _others(earlier, multicast):
                         if after.number > multicast.number:
@@ -83,6 +83,7 @@ class FIFO(Checker):
         return None
 
     def _multicast_afterwards(self, now: Observation, multicast: Multicast, histories: Histories) -> Violation | None:
+        """Checks the deliveries that came before this multicast in the trace. They could not be checked then."""
         for name, first in multicast.message.deliveries.items():
             for later in histories.processes[name].deliveries:
                 for before in _others(later, multicast):
@@ -132,7 +133,7 @@ class ReliableFIFO(Checker):
         self._reached: defaultdict[str, dict[tuple[str, int], Multicast]] = defaultdict(dict)
         """For each process: the last message of each sender and view that it delivered since it last left a view."""
         self._complete: dict[tuple[str, str, int], int] = {}
-        """How many of a sender's multicasts in a view a process had delivered without a gap."""
+        """By receiver, sender and view: how many of the first multicasts are known to be delivered without a gap."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
@@ -151,10 +152,12 @@ class ReliableFIFO(Checker):
             reached[multicast.sender, multicast.view.id] = multicast
 
     def _done(self, now: Observation, histories: Histories) -> Violation | None:
+        """Looks for gaps before the messages that a process has delivered, now that it leaves a view."""
         name = now.process.name
         for (sender, view_id), last in self._reached.pop(name, {}).items():
             if not now.process.was_in(view_id, now.process.place):
-                if view_id:  # else it was multicast in no view
+                # The process may still install that view, and the gap counts then. 0 stands for no view.
+                if view_id:
                     self._reached[name][sender, view_id] = last
                 continue
             sent = histories.sent[view_id][sender]
@@ -175,8 +178,8 @@ class ReliableFIFO(Checker):
                 self._reach(name, multicast)
                 continue
             for before in histories.sent[multicast.view.id][multicast.sender]:
-                if before is not multicast and not _delivered_by(name, before.message, end[0]):
-                    return self._skipped(multicast.event, end[1], before, multicast, delivery)
+                if before is not multicast and not before.message.is_delivered_by(name, end.place):
+                    return self._skipped(multicast.event, end.event, before, multicast, delivery)
         return None
 
     def _skipped(
@@ -207,7 +210,7 @@ class Causal(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._causes: defaultdict[tuple[str, str], Past] = defaultdict(dict)
-        """What may have caused the messages of a primitive that a process delivered."""
+        """By receiver and primitive: the union of the causal pasts of the delivered messages."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
@@ -308,7 +311,7 @@ class ReliableCausal(Checker):
         self._views: defaultdict[str, dict[int, bool]] = defaultdict(dict)
         """The views of the messages that a process delivered since it last left one; whether any had a cause."""
         self._complete: dict[tuple[str, str, int], int] = {}
-        """How many of a sender's multicasts in a view a process had delivered without a gap."""
+        """By receiver, sender and view: how many of the first multicasts are known to be delivered without a gap."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
@@ -326,9 +329,11 @@ class ReliableCausal(Checker):
         add_past(self._causes[process], multicast)
 
     def _done(self, now: Observation, histories: Histories) -> Violation | None:
+        """Looks for causes that a process has not delivered, now that it leaves a view."""
         causes = self._causes[now.process.name]
         for view_id, caused in self._views.pop(now.process.name, {}).items():
             if not now.process.was_in(view_id, now.process.place):
+                # The process may still install that view, and the gap counts then. 0 stands for no view.
                 if view_id:
                     self._views[now.process.name][view_id] = caused
                 continue
@@ -356,6 +361,7 @@ class ReliableCausal(Checker):
                     break
                 if name not in multicast.message.deliveries:
                     yield multicast
+        # A message with several marks may be among the causes although its sender's count does not reach it.
         for message in histories.irregular:
             if name not in message.deliveries and message.within(causes):
                 yield from (multicast for multicast in message.multicasts if multicast.view.id == view_id)
@@ -371,8 +377,8 @@ class ReliableCausal(Checker):
         for cause, effect in pairs:
             for name, delivery in effect.message.deliveries.items():
                 end = histories.processes[name].end_after(delivery.place, view_id)
-                if end is not None and not _delivered_by(name, cause.message, end[0]):
-                    return self._skipped(multicast.event, end[1], cause, effect, delivery, histories)
+                if end is not None and not cause.message.is_delivered_by(name, end.place):
+                    return self._skipped(multicast.event, end.event, cause, effect, delivery, histories)
         return None
 
     def _skipped(
@@ -394,9 +400,3 @@ class ReliableCausal(Checker):
             *histories.chain(cause.message, effect),
             delivery.event,
         )
-
-
-def _delivered_by(process: str, message: Message, place: int) -> bool:
-    """Says whether a process had delivered a message before a place in its history."""
-    delivery = message.deliveries.get(process)
-    return delivery is not None and delivery.place < place

@@ -19,6 +19,7 @@ Spec: VSProperties, "Histories"; VSGroups. Paper: 2.4; Birman, Schiper, Stephens
 
 from collections import defaultdict
 from collections.abc import Iterator
+from typing import NamedTuple
 
 import attrs
 
@@ -43,10 +44,18 @@ from vsync.traces.groups import MessageKey
 ABCASTS = (ABCAST, UNIFORM)
 
 Component = tuple[str, bool]
-"""The multicasts of a process; or, if True, its deliveries of messages that nobody had multicast yet."""
+"""A process and a flag. With False it stands for the process's multicasts; with True, for its deliveries of messages
+that nobody had multicast yet. It is a plain tuple, because several are made for each event."""
 
 Past = dict[Component, int]
 """A set of messages: for each component, how many of its first messages are in the set."""
+
+
+class ViewEnd(NamedTuple):
+    """An install, a leave or a crash, and its position in the history of its process."""
+
+    place: int
+    event: ServiceEvent
 
 
 @attrs.define(kw_only=True, eq=False)
@@ -118,6 +127,11 @@ class Message:
         """Says whether `past` contains this message."""
         return any(past.get(component, 0) >= count for component, count in self.marks)
 
+    def is_delivered_by(self, process: str, place: int) -> bool:
+        """Says whether a process had delivered this message before a place in its history."""
+        delivery = self.deliveries.get(process)
+        return delivery is not None and delivery.place < place
+
 
 @attrs.frozen(kw_only=True, eq=False)
 class Move:
@@ -150,9 +164,10 @@ class Process:
     deliveries: list[Delivery] = attrs.field(factory=list)
     abcasts: list[Delivery] = attrs.field(factory=list)
     """Its deliveries of ABCASTs; only in the histories of all groups."""
-    ends: list[tuple[int, ServiceEvent]] = attrs.field(factory=list)
-    """Its installs, leaves and its crash, each with its position."""
+    ends: list[ViewEnd] = attrs.field(factory=list)
+    """Its installs, its leaves and its crash, in order."""
     past: Past = attrs.field(factory=dict)
+    """Everything that may have caused its next multicast; only in the histories of all groups."""
     news: Past = attrs.field(factory=dict)
     """What has been added to its past since its last multicast."""
     unsent: int = 0
@@ -168,17 +183,21 @@ class Process:
 
     def was_in(self, view_id: int, place: int) -> bool:
         """Says whether the process had installed a view with this number before `place`, and not left since."""
-        for earlier, event in reversed(self.ends):
-            if earlier < place and not (isinstance(event, Installed) and event.view.id != view_id):
-                return isinstance(event, Installed)
+        for end in reversed(self.ends):
+            if end.place >= place:
+                continue
+            if not isinstance(end.event, Installed):
+                return False
+            if end.event.view.id == view_id:
+                return True
         return False
 
-    def end_after(self, place: int, view_id: int) -> tuple[int, ServiceEvent] | None:
+    def end_after(self, place: int, view_id: int) -> ViewEnd | None:
         """Returns the first event after `place` by which the process left a view, with its place.
 
         Only events count before which the process had installed a view with this number, and not left since.
         """
-        return next((end for end in self.ends if end[0] > place and self.was_in(view_id, end[0])), None)
+        return next((end for end in self.ends if end.place > place and self.was_in(view_id, end.place)), None)
 
 
 @attrs.define(kw_only=True, eq=False)
@@ -215,7 +234,7 @@ class Histories:
         self.messages: dict[MessageKey, Message] = {}
         self.sent: defaultdict[int, dict[str, list[Multicast]]] = defaultdict(dict)
         """The multicasts in each view, by sender, in the sender's order."""
-        self._irregular: dict[MessageKey, Message] = {}
+        self._irregular: dict[MessageKey, Message] = {}  # filled only in the histories of all groups
 
     @property
     def irregular(self) -> list[Message]:
@@ -302,12 +321,12 @@ class Histories:
         process.installed = event
         process.since_install = len(process.deliveries)
         process.abcasts_since_install = len(process.abcasts_of_all_groups)
-        process.ends.append((process.place, event))
+        process.ends.append(ViewEnd(process.place, event))
         return Observation(event=event, process=process, installed=event, move=move, ends=True)
 
     def _ended(self, event: Left | Crashed, process: Process) -> Observation:
         observation = Observation(event=event, process=process, installed=process.installed, ends=True)
-        process.ends.append((process.place, event))
+        process.ends.append(ViewEnd(process.place, event))
         if isinstance(event, Left):
             process.installed = None
         return observation
@@ -315,16 +334,20 @@ class Histories:
     def _multicasted(self, event: Multicasted, in_whole: Observation | None) -> Observation:
         process, message = self._process(event.process), self._message(event)
         whole = in_whole.multicast if in_whole else None
-        last = process.multicasts[-1] if process.multicasts and whole is None else None
         belated = in_whole.belated if in_whole else bool(message.marks)
+        if whole is not None:
+            number, news, previous = whole.number, whole.news, whole.previous
+        else:
+            number, news = len(process.multicasts) + 1, process.news
+            previous = process.multicasts[-1] if process.multicasts else None
         multicast = Multicast(
             event=event,
             message=message,
-            number=whole.number if whole else len(process.multicasts) + 1,
+            number=number,
             place=process.place,
             installed=process.installed,
-            news=whole.news if whole else process.news,
-            previous=whole.previous if whole else last,
+            news=news,
+            previous=previous,
             whole=whole,
         )
         process.multicasts.append(multicast)
@@ -337,11 +360,14 @@ class Histories:
         )
 
     def _include_own(self, multicast: Multicast, process: Process, belated: bool) -> None:
+        """Adds a multicast to the past of its sender."""
         message = multicast.message
         self._mark(message, (process.name, False), multicast.number)
         process.past[process.name, False] = multicast.number
+        # The multicast keeps the old dict, so the process needs a new one.
         process.news = {(process.name, False): multicast.number}
         if belated:
+            # Whoever has the message already did not get this multicast's causes with it.
             for holder in self._holders(message):
                 for each in message.multicasts:
                     _include(holder, each)
@@ -359,6 +385,7 @@ class Histories:
         return Observation(event=event, process=process, installed=process.installed, delivery=delivery)
 
     def _include_seen(self, delivery: Delivery, process: Process) -> None:
+        """Adds a delivered message, and all its causes, to the past of the process."""
         message = delivery.message
         if delivery.primitive in ABCASTS:
             process.abcasts.append(delivery)
@@ -372,6 +399,7 @@ class Histories:
     # -- helpers
 
     def _process(self, name: str) -> Process:
+        """Returns the history of a process, advanced by one place for the event that is being recorded."""
         process = self.processes.get(name)
         if process is None:
             whole = self.whole.processes[name] if self.whole else None
@@ -403,7 +431,9 @@ class Histories:
 def crash_in(histories: Histories, process: str) -> ServiceEvent | None:
     """Returns the crash of a process, whether it was ever in the group of these histories or not."""
     own = (histories.whole or histories).processes.get(process)
-    return own.ends[-1][1] if own and own.ends and isinstance(own.ends[-1][1], Crashed) else None
+    if own and own.ends and isinstance(own.ends[-1].event, Crashed):
+        return own.ends[-1].event
+    return None
 
 
 def add_past(past: Past, multicast: Multicast) -> Past:

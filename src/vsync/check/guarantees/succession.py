@@ -13,6 +13,7 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable
 from heapq import heappop, heappush
+from math import inf
 from typing import NamedTuple
 
 import attrs
@@ -31,42 +32,61 @@ class NoSurvivor(NamedTuple):
     ends: tuple[ServiceEvent, ...]
 
 
+class _Fate(NamedTuple):
+    """Whether a member has survived from one view to the next, and the event that decides it."""
+
+    survived: bool
+    event: ServiceEvent
+
+
 class _Install(NamedTuple):
-    place: int
+    place: int  # its position among the installs and leaves of its process
     event: Installed
-    moved: bool
-    """Whether the process came from another view."""
+    moved: bool  # whether the process came from another view
+
+
+class _Leave(NamedTuple):
+    place: int  # its position among the installs and leaves of its process
+    event: Left
 
 
 @attrs.define(eq=False)
 class _ViewHistory:
-    """What a process has done in the group: its installs of a view later than all before, and its leaves."""
+    """What one process has done in the group."""
 
-    place: int = 0
-    numbers: list[int] = attrs.field(factory=list)
+    place: int = 0  # how many installs and leaves it has made
+    # Its installs of a view later than all before. So `numbers`, which has their view numbers, can be bisected.
     installs: list[_Install] = attrs.field(factory=list)
-    left: dict[int, tuple[int, Left]] = attrs.field(factory=dict)
+    numbers: list[int] = attrs.field(factory=list)
+    left: dict[int, _Leave] = attrs.field(factory=dict)  # its first leave in each view, by the view's number
 
-    def end(self, source: int, target: int) -> tuple[bool, ServiceEvent] | None:
-        """Returns whether the process survived from one view to another and the deciding event; None if still open."""
-        index = bisect_left(self.numbers, target)
-        install = self.installs[index] if index < len(self.installs) else None
-        left = self.left.get(source)
-        if install is not None and (left is None or install.place < left[0]):
-            return install.moved, install.event
-        return (False, left[1]) if left else None
+    def fate_after(self, view: int) -> _Fate | None:
+        """Returns whether the process has survived from this view to the next; None if no install or leave says so."""
+        index = bisect_left(self.numbers, view + 1)
+        leave = self.left.get(view)
+        if index < len(self.installs):
+            install = self.installs[index]
+            if leave is None or install.place < leave.place:
+                return _Fate(survived=install.moved, event=install.event)
+        if leave is not None:
+            return _Fate(survived=False, event=leave.event)
+        return None
 
 
 class Succession:
-    """The views of one group, and who survives from each to the next."""
+    """The views of one group, and who survives from each to the next.
+
+    A pair of successive views goes by the number of the first. Once both views are installed somewhere, the pair is
+    either decided or in `_watched`. Each method returns the first pair that the event leaves without a survivor.
+    """
 
     def __init__(self) -> None:
-        self._views: dict[int, Installed] = {}
+        self._views: dict[int, Installed] = {}  # the first install of each view
         self._histories: defaultdict[str, _ViewHistory] = defaultdict(_ViewHistory)
-        self._watched: dict[int, str] = {}
-        """By the number of the first view of a pair: the member that may still survive it."""
+        self._watched: dict[int, str] = {}  # for each undecided pair, a member that may still survive it
+        # The inverse of `_watched`: the pairs of each process, in a min-heap. An install or a leave decides all pairs
+        # up to some view, so it pops just those. An entry counts only if `_watched` names the same process.
         self._watching: defaultdict[str, list[int]] = defaultdict(list)
-        """The same by process, as heaps. Some of these pairs may no longer be watched."""
 
     def installed(self, event: Installed, moved: bool, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes an install; ``moved`` says whether its process came from another view."""
@@ -75,26 +95,28 @@ class Succession:
         if not history.numbers or number > history.numbers[-1]:
             history.numbers.append(number)
             history.installs.append(_Install(history.place, event, moved))
-        new = self._views.setdefault(number, event) is event
-        return self._recheck(event.process, number - 1, crash_of) or (
-            (self._find(number - 1, crash_of) or self._find(number, crash_of)) if new else None
-        )
+        is_new_view = self._views.setdefault(number, event) is event
+        broken = self._recheck(event.process, number - 1, crash_of)
+        if broken or not is_new_view:
+            return broken
+        # The logs of the processes may be merged in any order, so the view after this one may be known already.
+        return self._find(number - 1, crash_of) or self._find(number, crash_of)
 
     def left(self, event: Left, view: int, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes that a process leaves the group in this view."""
         history = self._histories[event.process]
         history.place += 1
-        history.left.setdefault(view, (history.place, event))
+        history.left.setdefault(view, _Leave(history.place, event))
         return self._recheck(event.process, view, crash_of)
 
     def crashed(self, event: Crashed, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes a crash, which ``crash_of`` knows already."""
-        return self._recheck(event.process, None, crash_of)
+        return self._recheck(event.process, inf, crash_of)
 
-    def _recheck(self, process: str, last: int | None, crash_of: CrashOf) -> NoSurvivor | None:
-        """Rechecks the pairs for which this process is watched, up to view `last` or all of them."""
+    def _recheck(self, process: str, last: float, crash_of: CrashOf) -> NoSurvivor | None:
+        """Rechecks the pairs for which this process is watched, up to the pair `last`."""
         watching = self._watching[process]
-        while watching and (last is None or watching[0] <= last):
+        while watching and watching[0] <= last:
             number = heappop(watching)
             if self._watched.get(number) == process:
                 del self._watched[number]
@@ -109,13 +131,21 @@ class Succession:
             return None
         ends: list[ServiceEvent] = []
         for name in set(target.view.members).intersection(source.view.members):
-            end = self._histories[name].end(number, number + 1) if name in self._histories else None
-            crash = crash_of(name) if end is None else None
-            if end is None and crash is None:
+            fate = self._fate_of(name, number, crash_of)
+            if fate is None:
                 self._watched[number] = name
                 heappush(self._watching[name], number)
                 return None
-            if end is not None and end[0]:
+            if fate.survived:
                 return None
-            ends += [end[1]] if end else [crash] if crash else []
+            ends.append(fate.event)
         return NoSurvivor(source, target, tuple(sorted(ends, key=lambda event: event.line)))
+
+    def _fate_of(self, name: str, view: int, crash_of: CrashOf) -> _Fate | None:
+        """Returns whether a member has survived from this view to the next; None if it still may."""
+        # A member that has reached the next view has survived, even if it has crashed since.
+        if name in self._histories and (fate := self._histories[name].fate_after(view)):
+            return fate
+        if crash := crash_of(name):
+            return _Fate(survived=False, event=crash)
+        return None

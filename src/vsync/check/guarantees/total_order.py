@@ -16,6 +16,7 @@ Kelly, A Dynamic Topological Sort Algorithm for Directed Acyclic Graphs, 2006 (t
 from collections import defaultdict
 from collections.abc import Callable
 from itertools import pairwise
+from typing import NamedTuple
 
 from vsync.check.guarantees.past import ABCASTS, Delivery, Histories, Move, Observation
 from vsync.check.guarantees.properties import Checker, Violation, at, guarantee
@@ -24,6 +25,22 @@ from vsync.traces.groups import MessageKey
 
 _Pair = tuple[Delivery, Delivery]
 """Two deliveries by one process, one after the other."""
+
+
+class _Crossing(NamedTuple):
+    """One process delivers the message a before b, and another one b before a."""
+
+    a_here: Delivery
+    b_here: Delivery
+    b_there: Delivery
+    a_there: Delivery
+
+
+class _FirstDelivery(NamedTuple):
+    """The first delivery of a message, with which all later ones are compared."""
+
+    delivery: Delivery
+    before: int  # what its process had delivered in that view by then, as a bit set of `_Seen`
 
 
 def _describe_cycle(cycle: list[_Pair]) -> str:
@@ -35,11 +52,11 @@ def _describe_cycle(cycle: list[_Pair]) -> str:
 
 
 class _Together:
-    """Processes that went from one view to another: one for each sequence of ABCASTs, and the order of all ABCASTs."""
+    """The processes that went together from one view to another."""
 
     def __init__(self) -> None:
-        self.moves: dict[tuple[MessageKey, ...], Move] = {}
-        self.order = _Order()
+        self.moves: dict[tuple[MessageKey, ...], Move] = {}  # one for each sequence of ABCASTs that they delivered
+        self.order = _Order()  # agrees with all those sequences
 
     def have_two_of(self, sequence: tuple[MessageKey, ...]) -> bool:
         """Says whether two of these ABCASTs were delivered by other processes that went the same way."""
@@ -75,14 +92,13 @@ class WeakTotalOrder(Checker):
         cycle = together.order.all_follow(move.abcasts)
         return None if cycle is None else self._in_a_cycle(now, move, together, cycle)
 
-    def _in_different_orders(self, now: Observation, move: Move, other: Move, crossed: list[Delivery]) -> Violation:
-        first, second, *_ = (delivery.message.id for delivery in crossed)
-        here, there = crossed[:2], crossed[2:]
+    def _in_different_orders(self, now: Observation, move: Move, other: Move, crossed: _Crossing) -> Violation:
+        a, b = crossed.a_here.message.id, crossed.b_here.message.id
         return self.violation(
             f"{move.process} and {other.process} go together from view {move.source.view.id} to "
             f"{move.target.view} ({at(move.target)} and {at(other.target)}), but {move.process} has delivered "
-            f"{first} before {second} ({at(here[0].event)} and {at(here[1].event)}), and {other.process} "
-            f"{second} before {first} ({at(there[0].event)} and {at(there[1].event)})",
+            f"{a} before {b} ({at(crossed.a_here.event)} and {at(crossed.b_here.event)}), and {other.process} "
+            f"{b} before {a} ({at(crossed.b_there.event)} and {at(crossed.a_there.event)})",
             now.event,
             move.source,
             other.source,
@@ -91,7 +107,7 @@ class WeakTotalOrder(Checker):
         )
 
     def _in_a_cycle(self, now: Observation, move: Move, together: _Together, cycle: list[_Pair]) -> Violation:
-        involved = {pair[0].event.process for pair in cycle}
+        involved = {earlier.event.process for earlier, _ in cycle}
         others = [other for other in together.moves.values() if other.process in involved and other is not move]
         names = ", ".join(each.process for each in (move, *others))
         return self.violation(
@@ -104,22 +120,23 @@ class WeakTotalOrder(Checker):
         )
 
 
-def _crossed(one: list[Delivery], two: list[Delivery]) -> list[Delivery] | None:
+def _crossed(one: list[Delivery], two: list[Delivery]) -> _Crossing | None:
     """Returns two deliveries of `one` and two of `two` with the same messages in opposite order, if there are any."""
+    # The first and the last place of each message in `two`. They differ if it is delivered twice.
     first: dict[MessageKey, int] = {}
     last: dict[MessageKey, int] = {}
     for place, delivery in enumerate(two):
         first.setdefault(delivery.message.key, place)
         last[delivery.message.key] = place
     common = [delivery for delivery in one if delivery.message.key in first]
-    places = [(first[d.message.key], last[d.message.key]) for d in common]
-    if all(before[1] < after[0] for before, after in pairwise(places)):
+    # In a correct trace, neighbours agree. That spares the quadratic search below.
+    if all(last[earlier.message.key] < first[later.message.key] for earlier, later in pairwise(common)):
         return None
     for i, earlier in enumerate(common):
         for later in common[i + 1 :]:
             a, b = earlier.message.key, later.message.key
             if a != b and first[b] < last[a]:
-                return [earlier, later, two[first[b]], two[last[a]]]
+                return _Crossing(earlier, later, two[first[b]], two[last[a]])
     return None
 
 
@@ -152,12 +169,14 @@ class ABCASTOrder(Checker):
         return None
 
     def _moves(self, now: Observation) -> Violation | None:
+        """Adds the ABCASTs that a process has delivered since its last move to the order. Only now do they count."""
         name, abcasts = now.process.name, now.process.abcasts
         compared = self._compared.get(name, 0)
         if len(abcasts) < 2 or len(abcasts) == compared:
             return None
         self.cases += not compared and bool(self._compared)
         self._compared[name] = len(abcasts)
+        # The last ABCAST of the earlier move is included, or nothing would order the new ones after the old ones.
         cycle = self._order.all_follow(abcasts[max(compared - 1, 0) :])
         if cycle is None:
             return None
@@ -181,6 +200,7 @@ class StrongTotalOrder(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._last: dict[str, Delivery] = {}
+        """By process: its last delivery of a uniform ABCAST."""
         self._order = _Order()
         self._sharing: defaultdict[str, set[str]] = defaultdict(set)
         """By process: the others with which it has a uniform ABCAST in common."""
@@ -210,10 +230,14 @@ class StrongTotalOrder(Checker):
 
 
 class _Order:
-    """The messages in a list in which each stands behind those that it follows."""
+    """A graph of which message follows which, and a list of the messages that agrees with it.
+
+    `_place` numbers the messages from 0, without gaps. Until the graph has a cycle, each edge leads to a greater place.
+    """
 
     def __init__(self) -> None:
         self._place: dict[MessageKey, int] = {}
+        # The edges by their sources, and the same by their targets. Each has the first two deliveries that showed it.
         self._after: defaultdict[MessageKey, dict[MessageKey, _Pair]] = defaultdict(dict)
         self._before: defaultdict[MessageKey, dict[MessageKey, _Pair]] = defaultdict(dict)
 
@@ -222,15 +246,17 @@ class _Order:
         self._place.setdefault(message, len(self._place))
 
     def has(self, message: MessageKey) -> bool:
-        """Whether a message is in the list."""
+        """Says whether a message is in the list."""
         return message in self._place
 
     def all_follow(self, deliveries: list[Delivery]) -> list[_Pair] | None:
         """Makes each of a process's deliveries follow the one before; returns the cycle if that closes one."""
         for delivery in deliveries:
             self.add(delivery.message.key)
-        different = [pair for pair in pairwise(deliveries) if pair[0].message is not pair[1].message]
-        return next((cycle for pair in different if (cycle := self.follows(*pair)) is not None), None)
+        for earlier, later in pairwise(deliveries):
+            if earlier.message is not later.message and (cycle := self.follows(earlier, later)) is not None:
+                return cycle
+        return None
 
     def follows(self, earlier: Delivery, later: Delivery) -> list[_Pair] | None:
         """Makes the message of `later` follow that of `earlier`; returns the cycle if that closes one."""
@@ -239,9 +265,11 @@ class _Order:
         self._before[b].setdefault(a, (earlier, later))
         if self._place[a] < self._place[b]:
             return None
+        # Edges lead to greater places, so a path from b back to a stays between the places of the two.
         beyond = self._reached(b, self._after, lambda place: place <= self._place[a])
         if a in beyond:
             return _joined([(earlier, later), *self._path(b, a, beyond)])
+        # There is no cycle. So a and what precedes it can move in front of b and what follows it, in the same places.
         behind = self._reached(a, self._before, lambda place: place >= self._place[b])
         moved = [*sorted(behind, key=self._place.__getitem__), *sorted(beyond, key=self._place.__getitem__)]
         for message, place in zip(moved, sorted(self._place[each] for each in moved), strict=True):
@@ -274,24 +302,35 @@ class _Order:
 
 
 def _joined(cycle: list[_Pair]) -> list[_Pair]:
-    """Returns a cycle in which successive deliveries of one process are joined."""
+    """Returns a cycle in which successive deliveries of one process are joined: a, b and b, c become a, c."""
     joined: list[_Pair] = []
     for earlier, later in cycle:
-        if joined and joined[-1][1] is earlier:
-            joined[-1] = (joined[-1][0], later)
+        if joined and _continues(joined[-1], (earlier, later)):
+            start, _ = joined.pop()
+            joined.append((start, later))
         else:
             joined.append((earlier, later))
-    if len(joined) > 1 and joined[-1][1] is joined[0][0]:
-        joined[0] = (joined.pop()[0], joined[0][1])
+    if len(joined) > 1 and _continues(joined[-1], joined[0]):
+        (start, _), (_, end) = joined.pop(), joined[0]
+        joined[0] = (start, end)
     return joined
 
 
+def _continues(one: _Pair, two: _Pair) -> bool:
+    """Says whether the second pair begins with the delivery that ends the first."""
+    return one[1] is two[0]
+
+
 class _Seen:
-    """The messages that each process delivered in each view, as integers with one bit for each message."""
+    """The messages that each process has delivered in each view, as bit sets.
+
+    Bit i stands for the i-th message that anybody has delivered in the view. So sets of different views cannot be
+    compared, and the keys of `_bits[view]` are in the order of their bits.
+    """
 
     def __init__(self) -> None:
-        self._bits: defaultdict[int, dict[MessageKey, int]] = defaultdict(dict)
-        self._of: defaultdict[tuple[str, int], int] = defaultdict(int)
+        self._bits: defaultdict[int, dict[MessageKey, int]] = defaultdict(dict)  # by view: the bit of each message
+        self._of: defaultdict[tuple[str, int], int] = defaultdict(int)  # by process and view: the set
 
     def add(self, delivery: Delivery) -> int:
         """Adds a delivery, and returns what the process had delivered before it in the same view."""
@@ -303,7 +342,7 @@ class _Seen:
     def in_one_only(self, one: int, two: int, view_id: int) -> MessageKey:
         """Returns the first message that only one of two different sets contains."""
         odd = one ^ two
-        bit = (odd & -odd).bit_length() - 1
+        bit = (odd & -odd).bit_length() - 1  # the lowest that is set
         return list(self._bits[view_id])[bit]
 
 
@@ -327,7 +366,8 @@ class ReliableTotalOrder(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._seen = _Seen()
-        self._first: dict[tuple[int, MessageKey], tuple[Delivery, int]] = {}
+        self._first: dict[tuple[int, MessageKey], _FirstDelivery] = {}
+        """By view and message."""
         self._at_rank: dict[tuple[int, int], Delivery] = {}
         """By view and rank: the first delivery of a uniform ABCAST after so many others."""
 
@@ -337,7 +377,9 @@ class ReliableTotalOrder(Checker):
             return None
         before = self._seen.add(delivery)
         key = (delivery.view.id, delivery.message.key)
-        first, before_first = self._first.setdefault(key, (delivery, before))
+        if key not in self._first:
+            self._first[key] = _FirstDelivery(delivery, before)
+        first, before_first = self._first[key]
         there = self._at_rank.setdefault((delivery.view.id, before.bit_count()), delivery)
         self.cases += there is not delivery
         if there.message is not delivery.message:
@@ -380,7 +422,7 @@ class GBCASTOrder(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._seen = _Seen()
-        self._first: dict[MessageKey, tuple[Delivery, int]] = {}
+        self._first: dict[MessageKey, _FirstDelivery] = {}
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         delivery = now.delivery
@@ -389,7 +431,7 @@ class GBCASTOrder(Checker):
         before = self._seen.add(delivery)
         if delivery.primitive != GBCAST:
             return None
-        first, before_first = self._first.setdefault(delivery.message.key, (delivery, before))
+        first, before_first = self._first.setdefault(delivery.message.key, _FirstDelivery(delivery, before))
         if first is delivery:
             return None
         self.cases += 1

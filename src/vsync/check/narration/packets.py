@@ -46,9 +46,10 @@ def words_for(packet: object, names: Names, contents: dict[MessageId, str]) -> P
 
 
 def _detail(packet: object, names: Names, contents: dict[MessageId, str]) -> str:
-    for message in messages_in(packet) if is_packet(packet) else ():
-        if not isinstance(message.payload, packets.Omitted):
-            contents[message.id] = _content(message.payload, names)
+    if is_packet(packet):
+        for message in messages_in(packet):
+            if not isinstance(message.payload, packets.Omitted):
+                contents[message.id] = _content(message.payload, names)
 
     def named(identifier: MessageId) -> str:
         return contents.get(identifier, "an earlier message")

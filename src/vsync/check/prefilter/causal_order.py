@@ -23,11 +23,22 @@ from vsync.traces.compact import NOBODY, Log
 from vsync.traces.format import ABCAST, CBCAST, DEFAULT_GROUP, GBCAST, UNIFORM
 
 UNKNOWN: Final = 2**30 - 1
+"""The depth of a message until it is computed. It is greater than any real one."""
 ORDERED_TOGETHER: Final = ((CBCAST, GBCAST), (ABCAST, UNIFORM, GBCAST))
 
 
 class Causes:
-    """The causes of all messages of a normalized trace. A message without a recorded multicast has the depth 0."""
+    """The causes of all messages of a normalized trace.
+
+    Each array has an entry for each message m:
+
+    - `depth`: greater than that of each cause of m. It is 0 if the multicast of m is not recorded.
+    - `_previous`: the multicast of the same sender before m, or `NOBODY`.
+    - `_until`: how many messages the sender had delivered when it multicast m.
+    - `_below`: no cause of m is deeper than this.
+    - `_seen`: the last search that has reached m. Searches are numbered by `_search`, so the array is never cleared.
+    - `_effect`: the message from which that search came to m. It counts only while ``_seen[m] == _search``.
+    """
 
     def __init__(self, normalized: NormalizedTrace, found: Suspects) -> None:
         self.normalized, self.found, compact = normalized, found, normalized.compact
@@ -40,13 +51,13 @@ class Causes:
             self.depth = array("I", range(1, count + 1))
             self._link()
         else:
-            self._until = array("I", [0]) * count  # how many messages its sender had delivered before it
-            self._below = array("I", [0]) * count  # no cause is deeper
+            self._until = array("I", [0]) * count
+            self._below = array("I", [0]) * count
             self.depth = array("I", (0 if sender == NOBODY else UNKNOWN for sender in self.sender))
             self._deepen()
 
     def has_cause(self, m: int) -> bool:
-        """Whether the sender had multicast or delivered anything before message `m`."""
+        """Says whether the sender had multicast or delivered anything before message `m`."""
         return self._previous[m] != NOBODY or self._until[m] > 0
 
     def scan(self) -> None:
@@ -57,10 +68,11 @@ class Causes:
             senders = {sender[m] for m in delivered}
             if NOBODY in senders:
                 delivered = array("I", (m for m in delivered if sender[m] != NOBODY))
-            pairs = len(delivered) - len(senders - {NOBODY})
+            pairs = len(delivered) - len(senders - {NOBODY})  # the deliveries after an earlier one of their sender
             found.cases[DEFAULT_GROUP, "FIFO"] += pairs
             for name in ("Causal", "CausalAcrossPrimitives"):
                 found.cases[DEFAULT_GROUP, name] += pairs or sum(map(self.has_cause, delivered))
+            # If the order holds among all primitives together, it holds among each of them.
             if is_asked and not self._overtaken(delivered, "CausalAcrossPrimitives"):
                 continue
             for primitives in ORDERED_TOGETHER:
@@ -83,7 +95,7 @@ class Causes:
     def _early(self, delivered: Sequence[int]) -> dict[int, int]:
         """Returns the messages with a cause as deep as a later delivery, each with the least such depth."""
         depth, below, least, early = self.depth, self._below, UNKNOWN, {}
-        if self.normalized.compact.in_order:
+        if self.normalized.compact.in_order:  # the same loop as below, but faster: the depth of m is m + 1
             for m in reversed(delivered):
                 if m < least:
                     least = m
@@ -101,9 +113,11 @@ class Causes:
         """Records each message that is delivered after one of its effects; returns whether there is any."""
         seen, early = self._seen, self._early(delivered)
         search = self._search = self._search + 1
+        if not early:
+            return False
         is_broken = False
-        for m in delivered if early else ():
-            if seen[m] == search:
+        for m in delivered:
+            if seen[m] == search:  # it is a cause of a message that was delivered earlier
                 is_broken = True
                 self.found.add(guarantee, self._chain(m, set()))
             elif m in early:
@@ -136,7 +150,9 @@ class Causes:
         yield m
 
     def _out_of_sender_order(self, delivered: Sequence[int]) -> None:
-        depth, sender, latest = self.depth, self.sender, dict[int, int]()
+        """Records each message that is delivered after a later one of its sender."""
+        depth, sender = self.depth, self.sender
+        latest: dict[int, int] = {}  # by sender: its deepest message so far
         for m in delivered:
             if depth[latest.get(sender[m], m)] > depth[m]:
                 self.found.add("FIFO", [m, latest[sender[m]]])
@@ -149,9 +165,10 @@ class Causes:
         for log in self.logs:
             for before, m in pairwise(log.sent.messages):
                 previous[m] = before
-        for m, sender in enumerate(self.sender) if NOBODY in self.sender else ():
-            if sender == NOBODY:
-                self.depth[m] = 0
+        if NOBODY in self.sender:
+            for m, sender in enumerate(self.sender):
+                if sender == NOBODY:
+                    self.depth[m] = 0
 
     def _deepen(self) -> None:
         """Computes the depths: advances each process until it delivers a message whose depth is not known yet."""
@@ -167,11 +184,15 @@ class Causes:
             self.found.inconclusive = "some messages are delivered before they can have been multicast"
 
     def _walk(self, log: Log, waiting: dict[int, list[Iterator[int]]], ready: list[Iterator[int]]) -> Iterator[int]:
-        depth, delivered, lines = self.depth, log.delivered.messages, log.delivered.lines + array("I", [2**32 - 1])
-        previous, until, clock, coming = NOBODY, 0, 0, lines[0]
+        """Computes the depths of one sender's multicasts. Yields a delivered message whenever it must wait for that."""
+        depth, delivered = self.depth, log.delivered.messages
+        lines = log.delivered.lines + array("I", [2**32 - 1])  # the last entry stands for "no further delivery"
+        previous, until = NOBODY, 0
+        clock = 0  # the greatest depth that the process has multicast or delivered
+        coming = lines[0]  # the line of its next delivery
         sender, number, belows, previouses, untils = self.sender, log.number, self._below, self._previous, self._until
         for m, line in zip(log.sent.messages, log.sent.lines, strict=True):
-            if sender[m] != number or depth[m] != UNKNOWN:
+            if sender[m] != number or depth[m] != UNKNOWN:  # an earlier multicast has the same name
                 continue
             while coming < line:
                 if depth[cause := delivered[until]] > clock:

@@ -38,23 +38,24 @@ def orderly_groups(normalized: NormalizedTrace) -> dict[str, OrderlyGroup] | Non
         views, stated = by_view(spans), states[group]
         views.pop(0, None)
         different = {(event.view, event.state) for event in stated}
-        if len(dict(different)) < len(different) or not _are_orderly(views) or not _increase(spans):
+        has_two_states = len(dict(different)) < len(different)  # for one view
+        if has_two_states or not _are_orderly(views) or not _increase(spans):
             return None
         if lines := [*(span.first for span in spans if span.first), *(event.line for event in stated)]:
-            kinds = (Installed.kind,) * bool(views) + (Stated.kind,) * bool(stated)
-            groups[group] = OrderlyGroup(
-                min(lines), kinds, _cases(views) | {"StateAtJoin": len(stated) - len(different)}
-            )
+            kinds = tuple(kind for kind, events in ((Installed.kind, views), (Stated.kind, stated)) if events)
+            cases = _cases(views) | {"StateAtJoin": len(stated) - len(different)}
+            groups[group] = OrderlyGroup(min(lines), kinds, cases)
     return dict(sorted(groups.items(), key=lambda group: group[1].line))
 
 
 def _increase(spans: list[Span]) -> bool:
-    """Whether each process installs views in increasing order."""
+    """Says whether each process installs views in increasing order."""
     pairs = pairwise([span for span in spans if span.view.id])
     return all(one.log is not other.log or one.view.id < other.view.id for one, other in pairs)
 
 
 def _are_orderly(views: dict[int, list[Span]]) -> bool:
+    """Says whether all agree on each view, and whoever moves on goes to the very next one."""
     for number, own in views.items():
         members = own[0].view.members
         names = {*members}
@@ -67,7 +68,7 @@ def _are_orderly(views: dict[int, list[Span]]) -> bool:
 
 
 def _follows(before: list[Span], after: list[Span]) -> bool:
-    """Whether a member moves from one view to the next or still may, none rejoins it, and ranks are kept."""
+    """Says whether a member moves from one view to the next or still may, none rejoins it, and ranks are kept."""
     old, new = before[0].view.members, after[0].view.members
     moved = {span.log.name for span in before if type(span.end) is Installed}
     entered = {span.log.name for span in after} - moved

@@ -20,7 +20,9 @@ from vsync.traces.format import DEFAULT_GROUP, Crashed, Installed
 def scan_messages(normalized: NormalizedTrace, found: Suspects) -> None:
     """Finds messages that are invented, duplicated, or have the wrong sender or receiver, and cycles of failures."""
     compact = normalized.compact
-    names, receiver = [*compact.logs], array("i", [NOBODY]) * len(compact.sender)
+    names = [*compact.logs]
+    # By message: the last log that has delivered it. The logs are read one by one, so that shows a second delivery.
+    receiver = array("i", [NOBODY]) * len(compact.sender)
     deliveries = 0
     for log in compact.logs.values():
         number = log.number
@@ -68,7 +70,9 @@ def _scan_destinations(normalized: NormalizedTrace, found: Suspects) -> None:
     views = {span.view for spans in normalized.groups.values() for span in spans}
     processes = {*logs}.union(*(view.members for view in views)).difference(normalized.groups)
     lists = {number: to for number, to in lists.items() if processes.issuperset(to)}
-    for log in logs.values() if lists else ():
+    if not lists:
+        return
+    for log in logs.values():
         for m in log.delivered.messages:
             if (to := lists.get(route[m])) and log.name not in to:
                 # The checker takes a name for a process only if it gets an event that shows that.
@@ -81,31 +85,36 @@ def _scan_late_messages(normalized: NormalizedTrace, found: Suspects) -> None:
     """Finds the messages that a process delivers after it has seen their sender fail."""
     sightings, name, compact = Sightings(), "CleanFailureAcrossGroups", normalized.compact
     crashed = {log.name for log in compact.logs.values() if log.has_crashed and not log.gaps}
-    for log in compact.logs.values() if crashed and found.asks(name) else ():
-        for event in log.changes if log.name in crashed or log.delivered.lines else ():
-            if not (log.gaps and isinstance(event, Crashed)):
+    if not crashed or not found.asks(name):
+        return
+    for log in compact.logs.values():
+        if log.name not in crashed and not log.delivered.lines:  # it neither fails nor can deliver too late
+            continue
+        for event in log.changes:
+            if not (log.gaps and isinstance(event, Crashed)):  # the gap may hide that it had left
                 sightings.note(event, event.line)
     for observer, seen in sightings.seen.items():
         delivered, sender = compact.logs[observer].delivered, compact.sender
+        # By the number of a failed sender: the line at which the observer sees that.
         since = {compact.logs[failed].number: sighting.place for failed, sighting in seen.items()}
         found.cases[DEFAULT_GROUP, name] += sum(
             delivered.before(line) < len(delivered.lines) for line in since.values()
         )
         for place in range(delivered.before(min(since.values(), default=inf)), len(delivered.lines)):
-            if sender[m := delivered.messages[place]] in since and since[sender[m]] < delivered.lines[place]:
+            m = delivered.messages[place]
+            if sender[m] in since and since[sender[m]] < delivered.lines[place]:
                 found.add(name, [m])
 
 
 def _scan_failures(normalized: NormalizedTrace, found: Suspects) -> None:
-    """Two failures are ordered only if a message lies between them, so those messages are the suspects."""
+    """Finds a cycle of failures. Two are ordered only if a message lies between them, so those are the suspects."""
     failures, logs = Failures(), normalized.compact.logs
     # A process without messages orders no failures. It matters only if a process with messages sees it fail.
     busy = [log for log in logs.values() if log.delivered.lines or log.sent.lines] if found.asks("FailureOrder") else []
     views = {change.view.members for log in busy for change in log.changes if isinstance(change, Installed)}
     names = {log.name for log in busy}.union(*views)
-    for event in sorted(
-        [event for event in normalized.membership_events() if event.process in names], key=attrgetter("line")
-    ):
+    events = [event for event in normalized.membership_events() if event.process in names]
+    for event in sorted(events, key=attrgetter("line")):
         log = logs[event.process]
         done = bisect_left(log.delivered.lines, event.line) + bisect_left(log.sent.lines, event.line)
         if cycle := noted(failures, event, done):

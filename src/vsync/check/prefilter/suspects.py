@@ -24,7 +24,9 @@ class Suspects:
         self.cases: Counter[Key] = Counter()
         self.times: Counter[Key] = Counter()
         self.in_views: dict[tuple[str, int], Counter[str]] = defaultdict(Counter)
+        """By group and view: how often each guarantee fails there."""
         self.kinds: dict[str, set[str]] = defaultdict(set)
+        """By group: the kinds of its events."""
         self.messages: set[int] = set()
         self.samples: dict[str, set[int]] = defaultdict(set)
         """By group: messages with an event of each kind, without which the checker would skip a guarantee."""
@@ -62,5 +64,5 @@ class Suspects:
         return self.messages.union(self.lost.values(), *samples) if self.needs_checker else set()
 
     def asks(self, *guarantees: str) -> bool:
-        """Whether any of these guarantees is to be checked."""
+        """Says whether any of these guarantees is to be checked."""
         return not all(name in self.excluded for name in guarantees)

@@ -24,7 +24,10 @@ COMPARED_MAX: Final = 32
 
 
 class TotalOrder:
-    """The order of the ABCASTs of a normalized trace."""
+    """The order of the ABCASTs of a normalized trace.
+
+    `primitives`, `is_abcast` and `is_uniform` have one byte for each message, at its number.
+    """
 
     def __init__(self, normalized: NormalizedTrace, found: Suspects) -> None:
         self.normalized, self.found = normalized, found
@@ -53,22 +56,22 @@ class TotalOrder:
                 last_move[span.log.name] = max(last_move.get(span.log.name, 0), span.end.line)
 
         def settled() -> Iterator[array[int]]:
+            """Returns what each process had delivered when it last moved to another view."""
             return (log.delivered.between(0, last_move[log.name]) for log in logs if log.name in last_move)
 
-        found.cases[DEFAULT_GROUP, "ABCASTOrder"] = max(
-            0, sum(len(self._first(delivered)) > 1 for delivered in settled()) - 1
-        )
+        with_two_abcasts = sum(len(self._first(delivered)) > 1 for delivered in settled())
+        found.cases[DEFAULT_GROUP, "ABCASTOrder"] = max(0, with_two_abcasts - 1)
         found.cases[DEFAULT_GROUP, "StrongTotalOrder"] = self._pairs_in_common(uniform) or _share_two(uniform)
-        if not self.is_one_order:
-            for name, sequences in (("ABCASTOrder", settled()), ("StrongTotalOrder", uniform)):
-                for cycle in (
-                    self._cycles([only(self.is_abcast, each) for each in sequences]) if found.asks(name) else ()
-                ):
+        if self.is_one_order:  # then no part of the deliveries has a cycle either
+            return
+        for name, sequences in (("ABCASTOrder", settled()), ("StrongTotalOrder", uniform)):
+            if found.asks(name):
+                for cycle in self._cycles([only(self.is_abcast, each) for each in sequences]):
                     found.add(name, cycle)
 
     def scan_together(self, group: str, spans: list[Span]) -> None:
         """Finds the cycles of processes that go together from one view to the next."""
-        if spans[1:]:
+        if len(spans) > 1:
             self.found.cases[group, "WeakTotalOrder"] += self._two_in_common(
                 span.log.delivered.between(span.first, span.last) for span in spans
             )
@@ -78,32 +81,42 @@ class TotalOrder:
                 self.found.add("WeakTotalOrder", cycle, group, spans[0].view.id)
 
     def _two_in_common(self, sequences: Iterable[array[int]]) -> int:
-        """How many sequences share two of their first ABCASTs with the first ones of those before them."""
-        known, cases = set[int](), 0
-        unread: list[array[int]] = []  # their first ones are not in `known` yet
-        for delivered in sequences if self.has_abcasts else ():
-            if known and len(first := self._first(delivered, 2)) == 2 and first <= known:  # the common case
+        """Returns how many sequences share two of their first ABCASTs with the first ones of those before them."""
+        if not self.has_abcasts:
+            return 0
+        cases = 0
+        # The first ABCASTs of each earlier sequence are in `known`, unless the sequence is still in `unread`.
+        known = set[int]()
+        unread: list[array[int]] = []
+        for delivered in sequences:
+            # Normally all sequences begin alike, and then two messages are enough to read.
+            if known and len(first := self._first(delivered, 2)) == 2 and first <= known:
                 cases += 1
                 unread.append(delivered)
                 continue
             while unread:
                 known |= self._first(unread.pop())
-            if len(first := self._first(delivered)) > 1:
+            first = self._first(delivered)
+            if len(first) > 1:
                 cases += len(known & first) > 1
                 known |= first
         return cases
 
     def _first(self, delivered: array[int], most: int = COMPARED_MAX) -> set[int]:
+        """Returns the first ABCASTs of a sequence."""
         is_abcast, first = self.is_abcast, set[int]()
         for m in delivered:
             if is_abcast[m]:
                 first.add(m)
-                if not (most := most - 1):
+                most -= 1
+                if not most:
                     break
         return first
 
     def _pairs_in_common(self, sequences: list[array[int]]) -> int:
-        first, pairs = [0] * len(self.is_abcast), 0
+        """Counts the neighbours in a sequence that have both appeared first in one earlier sequence."""
+        first = [0] * len(self.is_abcast)  # by message: the first sequence that has it, from 1; 0 if none has yet
+        pairs = 0
         for number, delivered in enumerate(sequences, start=1):
             if number > 1 and delivered == sequences[0]:
                 pairs += max(0, len(delivered) - 1)
@@ -120,13 +133,16 @@ class TotalOrder:
 def _share_two(sequences: list[array[int]]) -> int:
     """Returns 1 if two sequences have two messages in common, else 0.
 
-    The quick count misses those that are not successive, or first appear in different sequences.
+    `_pairs_in_common` is quicker, but misses those that are not neighbours, or first appear in different sequences.
     """
-    holders: dict[int, int] = {}  # by message: a bit for each earlier sequence that has it
+    # In both bit sets, bit i stands for the sequence with the index i.
+    holders: dict[int, int] = {}  # by message: the earlier sequences that have it
     for number, delivered in enumerate(sequences):
-        sharing = 0
+        sharing = 0  # the earlier sequences that have one of this sequence's messages so far
         for m in dict.fromkeys(delivered):
-            if (others := holders.get(m, 0)) & sharing:
+            others = holders.get(m, 0)
+            if others & sharing:
                 return 1
-            sharing, holders[m] = sharing | others, others | 1 << number
+            sharing |= others
+            holders[m] = others | 1 << number
     return 0

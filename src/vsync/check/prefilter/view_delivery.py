@@ -12,6 +12,7 @@ from array import array
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from math import inf
+from typing import NamedTuple
 
 from vsync.check.cycles import only
 from vsync.check.normalized import NormalizedTrace
@@ -25,10 +26,25 @@ SPANS_MAX = 100
 """If processes install one view repeatedly and it has more spans than this, only the first of each is scanned."""
 
 
+class _Stretch(NamedTuple):
+    """The deliveries of a process in one view, with the places of one GBCAST and of the GBCAST before it."""
+
+    delivered: Sequence[int]
+    begin: int
+    end: int
+
+
 class ViewDelivery:
     """Scans the groups of a trace, view by view.
 
-    Sets of messages are stored as marks in arrays. Each view and each span gets a new mark, greater than all before.
+    Sets of messages are stored as *marks* in arrays with an entry for each message. Each view, and each temporary set,
+    gets a new mark, greater than all before. So no array is ever cleared: the views of the present group have the marks
+    from `start` on, and a smaller entry means "not in this group".
+
+    - `sent_in`: the mark of the view in which the message was multicast.
+    - `delivered_in`: the mark of the last view, among those placed so far, in which it was delivered.
+    - `safe_in`: `start`, if it was reported as stable in this group.
+    - `marked`: the temporary set of `_new`.
     """
 
     def __init__(self, normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
@@ -39,9 +55,10 @@ class ViewDelivery:
         self.delivered_in = [0] * len(normalized.route)
         self.sent_in, self.marked, self.safe_in = (array("I", [0]) * len(normalized.route) for _ in range(3))
         self.cases: defaultdict[str, int] = defaultdict(int)  # in the present group
-        self.mark = self.start = self.view = 0
-        self.group = ""
-        self.in_view: dict[int, array[int]] = {}  # by the mark of a view
+        self.mark = 0  # the greatest mark that is taken
+        self.start = 0
+        self.group, self.view = "", 0  # the group and the number of the view that are being scanned
+        self.in_view: dict[int, array[int]] = {}  # by the mark of a view: the messages delivered in it, each once
 
     def scan(self, group: str, spans: list[Span]) -> None:
         """Finds the suspects of one group."""
@@ -57,7 +74,7 @@ class ViewDelivery:
         if not busy:
             return
         self.start, self.mark = self.mark + 1, self.mark + len(views)
-        self.numbers = dict(enumerate(views, self.start))
+        self.numbers = dict(enumerate(views, self.start))  # the number of each view, by its mark
         self._mark(views)
         self.strays: set[int] = set()  # the messages that are multicast or delivered in more than one view
         members: set[str] = set()
@@ -68,11 +85,12 @@ class ViewDelivery:
                 self.cases["CleanFailure"] += sum(len(span.delivered) for span in own)
             members.update(own[0].view.members)
             self._place(mark, own)
-        self.stray_at: dict[tuple[str, int], int] = {}  # by process and stray: the first line of the stay that has it
-        for span in busy if self.strays else ():
-            for m in self.strays.intersection(span.delivered):
-                self.stray_at.setdefault((span.log.name, m), span.first)
-        self.ended = {span.first for span in busy if span.view.id and span.end}
+        self.stray_at: dict[tuple[str, int], int] = {}  # by process and stray: the first line of the span that has it
+        if self.strays:
+            for span in busy:
+                for m in self.strays.intersection(span.delivered):
+                    self.stray_at.setdefault((span.log.name, m), span.first)
+        self.ended = {span.first for span in busy if span.view.id and span.end}  # spans go by their first lines
         self.with_safe = [span for span in busy if span.safe]
         for mark, number in self.numbers.items():
             self.view = number
@@ -85,12 +103,15 @@ class ViewDelivery:
         self.found.add(guarantee, messages, self.group, self.view)
 
     def _each(self, guarantee: str, messages: Iterable[int]) -> None:
-        for m in sorted(messages) if self.found.asks(guarantee) else ():
-            self._add(guarantee, [m])
+        """Records a violation for each of these messages."""
+        if self.found.asks(guarantee):
+            for m in sorted(messages):
+                self._add(guarantee, [m])
 
     # -- In which view a message is
 
     def _mark(self, views: dict[int, list[Span]]) -> None:
+        """Fills `sent_in` and `safe_in` for the present group."""
         sent_in, safe_in, start = self.sent_in, self.safe_in, self.start
         for mark, own in enumerate(views.values(), start):
             for span in own:
@@ -100,8 +121,10 @@ class ViewDelivery:
                     safe_in[m] = start
 
     def _place(self, mark: int, spans: list[Span]) -> None:
+        """Marks the messages that are delivered in one view, and finds those that belong to another."""
         sent_in, delivered_in, start = self.sent_in, self.delivered_in, self.start
-        first = sent = 0
+        first = 0  # how many of them were delivered in no earlier view
+        sent = 0  # how many of them were multicast in this view
         self.in_view[mark] = in_view = array("I")
         for span in spans:
             for m in span.delivered:
@@ -133,9 +156,12 @@ class ViewDelivery:
     # -- What a process lacks
 
     def _scan_view(self, mark: int, spans: list[Span]) -> None:
+        """Finds the suspects among the messages of one view, once all views of the group are placed."""
         if len({span.log for span in spans}) < len(spans) and self.view:
             self.found.inconclusive = "a process installs one view twice"
-            spans = [*{span.log: span for span in reversed(spans)}.values()] if len(spans) > SPANS_MAX else spans
+            if len(spans) > SPANS_MAX:
+                first_of_each_log = {span.log: span for span in reversed(spans)}
+                spans = [*first_of_each_log.values()]
         in_view = self.in_view.pop(mark)
         ordered = only(self.is_ordered, in_view) if self.has_ordered else ()
         uniform = only(self.order.is_uniform, ordered)
@@ -147,13 +173,8 @@ class ViewDelivery:
                 if span.safe:
                     self._safe_outside_views(span)
             return
-        delivered_in, sent_in, safe_in, start, has_cause = (
-            self.delivered_in,
-            self.sent_in,
-            self.safe_in,
-            self.start,
-            self.causes.has_cause,
-        )
+        delivered_in, sent_in, safe_in = self.delivered_in, self.sent_in, self.safe_in
+        start, has_cause = self.start, self.causes.has_cause
         undelivered = [m for span in spans for m in span.sent if delivered_in[m] != mark]
         everything = in_view + self._new(in_view, undelivered) if undelivered else in_view
         stable = array("I", [m for m in everything if safe_in[m] == start] if self.with_safe else ())
@@ -169,6 +190,7 @@ class ViewDelivery:
                 if sent_in[m] == mark and has_cause(m):
                     self.cases["ReliableCausal"] += 1
                     break
+            # Without a next span, it has crashed. After a gap, that does not show what it lacked.
             if lacking and (span.next or not span.log.gaps) and self.found.asks("ReliableFIFO", "ReliableCausal"):
                 self._skipped(mark, span, lacking)
             if span.next and everything:
@@ -198,6 +220,7 @@ class ViewDelivery:
         return new
 
     def _lacking(self, span: Span, everything: Sequence[int]) -> set[int]:
+        """Returns the messages of a view that a span has not delivered. Without duplicates, counting tells if any."""
         has_all = len(span.delivered) == len(everything) and not self.found.has_duplicates
         return set() if has_all else {*self._new(span.delivered, everything)}
 
@@ -206,10 +229,14 @@ class ViewDelivery:
         return self.stray_at.get((span.log.name, m), inf)
 
     def _departs(self, span: Span, lacking: set[int], uniform: Sequence[int], stable: Sequence[int]) -> None:
+        """Finds the messages that a process had to deliver before it went to another view or left the group."""
         self.cases["Atomicity"] += bool(span.sent)
         self.cases["UniformAgreement"] += len(uniform)
         self.cases["SafeIndication"] += len(stable)
-        if lacking := lacking and {m for m in lacking if self._when(span, m) > span.first}:
+        if not lacking:
+            return
+        lacking = {m for m in lacking if self._when(span, m) > span.first}  # it may have had one in an earlier view
+        if lacking:
             own = lacking.intersection(span.sent)
             self._each("Atomicity", own)
             if lost := [m for m in own if self._when(span, m) == inf]:
@@ -222,7 +249,9 @@ class ViewDelivery:
         sender, depth = self.compact.sender, self.causes.depth
         times = {m: self._when(span, m) for m in lacking if self.sent_in[m] == mark}
         had = [m for m in span.delivered if self.sent_in[m] == mark]
-        for now in sorted({span.first, *(time for time in times.values() if time > span.first and time in self.ended)}):
+        # A stray that it delivers in a later span may open a new gap, which counts when that span ends.
+        later_spans = {time for time in times.values() if time > span.first and time in self.ended}
+        for now in sorted({span.first, *later_spans}):
             had += [m for m, time in times.items() if time <= now]
             times = {m: time for m, time in times.items() if time > now}
             if times and had:
@@ -230,11 +259,13 @@ class ViewDelivery:
                 for m in sorted(times):
                     if depth[m] < depth[latest.get(sender[m], m)]:
                         self._add("ReliableFIFO", [m, latest[sender[m]]])
-                for chain in self.causes.among(times, latest.values()) if self.found.asks("ReliableCausal") else ():
-                    self._add("ReliableCausal", chain)
+                if self.found.asks("ReliableCausal"):
+                    for chain in self.causes.among(times, latest.values()):
+                        self._add("ReliableCausal", chain)
             had = []
 
     def _safe_outside_views(self, span: Span) -> None:
+        """Finds messages that are reported as stable to a process without a view, before it has seen them."""
         log, stable = span.log, {*span.safe}
         if self.compact.in_order and {self.compact.sender[m] for m in stable} == {log.number}:
             return
@@ -264,29 +295,37 @@ class ViewDelivery:
     # -- Order
 
     def _scan_order(self, spans: list[Span], *, has_uniform: bool, has_gbcasts: bool) -> None:
+        """Finds the suspects among the uniform ABCASTs and the GBCASTs of one view."""
         sequences = [(span.delivered, only(self.is_ordered, span.delivered)) for span in spans if span.delivered]
         if has_uniform and self.found.asks("ReliableTotalOrder"):
-            uniform = (only(self.order.is_uniform, ordered) if has_gbcasts else ordered for _, ordered in sequences)
-            *others, longest = sorted(uniform, key=len)
-            self.cases["ReliableTotalOrder"] += sum(map(len, others))
-            for delivered in (*others, self._new([], longest)):
-                if delivered != longest[: len(delivered)]:
-                    self._add(
-                        "ReliableTotalOrder", next(c for c in zip(delivered, longest, strict=False) if c[0] != c[1])
-                    )
-            self._each("ReliableTotalOrder", longest[len(delivered) :][:1])
-        firsts: dict[int, tuple[Sequence[int], int, int]] = {}
-        for each, ordered in sequences if has_gbcasts else ():
-            self._before_gbcasts(each, only(self.is_gbcast, ordered) if has_uniform else ordered, firsts)
+            self._scan_prefixes(
+                only(self.order.is_uniform, ordered) if has_gbcasts else ordered for _, ordered in sequences
+            )
+        if has_gbcasts:
+            firsts: dict[int, _Stretch] = {}  # by GBCAST: the stretch of its first receiver
+            for delivered, ordered in sequences:
+                self._before_gbcasts(delivered, only(self.is_gbcast, ordered) if has_uniform else ordered, firsts)
 
-    def _before_gbcasts(
-        self, delivered: Sequence[int], gbcasts: Sequence[int], firsts: dict[int, tuple[Sequence[int], int, int]]
-    ) -> None:
+    def _scan_prefixes(self, uniform: Iterable[array[int]]) -> None:
+        """Finds the sequences of uniform ABCASTs that are not a prefix of the longest, and duplicates in that one."""
+        *others, longest = sorted(uniform, key=len)
+        self.cases["ReliableTotalOrder"] += sum(map(len, others))
+        distinct = self._new([], longest)
+        for delivered in (*others, distinct):
+            if delivered != longest[: len(delivered)]:
+                first_difference = next((a, b) for a, b in zip(delivered, longest, strict=False) if a != b)
+                self._add("ReliableTotalOrder", first_difference)
+        # A duplicate at the very end leaves `distinct` a prefix.
+        self._each("ReliableTotalOrder", longest[len(distinct) :][:1])
+
+    def _before_gbcasts(self, delivered: Sequence[int], gbcasts: Sequence[int], firsts: dict[int, _Stretch]) -> None:
         """Compares what a process delivered between two GBCASTs with what their first receiver did."""
         since, place = 0, -1
         for m in gbcasts:
             place = delivered.index(m, place + 1)
-            other, begin, end = firsts.setdefault(m, (delivered, since, place))
+            if m not in firsts:
+                firsts[m] = _Stretch(delivered, since, place)
+            other, begin, end = firsts[m]
             if other is not delivered or end != place:
                 self.cases["GBCASTOrder"] += 1
                 mine, theirs = delivered[since:place], other[begin:end]

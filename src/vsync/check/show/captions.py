@@ -122,8 +122,11 @@ def row_of(state: ProcessState, model: Model) -> list[str]:
         inside = Inside(facts=inside.facts)
     waiting = (" ".join(filter(None, (each.message, each.number, each.reason))) for each in inside.waiting)
     more = [f"{name} {value}" for name, value in (*state.facts, *inside.facts)]
-    more += [f"suspects {listed(inside.suspects)}"] * bool(inside.suspects) + ["flushing"] * state.is_flushing
+    if inside.suspects:
+        more.append(f"suspects {listed(inside.suspects)}")
+    if state.is_flushing:
+        more.append("flushing")
     for each in inside.rounds:
         more += (f"{'has' if has_come else 'lacks'} {each.name} of {name}" for name, has_come in each.answers)
-    delivered = [f"{earlier} earlier"] * bool(earlier) + [*state.delivered]
+    delivered = (f"{earlier} earlier", *state.delivered) if earlier else state.delivered
     return [state.name, view_text(state, model), ", ".join(delivered), "; ".join(waiting), "; ".join(more)]

@@ -67,7 +67,9 @@ def content_of(state: ProcessState, model: Model, width: int) -> Content:
 def view_text(state: ProcessState, model: Model) -> str:
     """Returns the view of a process in words, or why it has none."""
     if state.status != "member" or state.install is None:
-        return state.status or ("" if state.facts or state.inside.facts else "not a member")
+        if state.status or state.facts or state.inside.facts:
+            return state.status
+        return "not a member"
     view, group = state.install.view, state.install.group if model.group is None else ""
     return f"{group} view {view.id or ''}".strip() + f": {', '.join(view.members)}"
 
@@ -183,6 +185,7 @@ class _Rows:
             self.y += ROW
 
 
+# Each step draws the last deliveries again. The result must depend on the arguments alone, and not on the model.
 @lru_cache(maxsize=1024)
 def _message(name: str, colour: int, room: int, is_delivered: bool) -> Chip:
     """Returns the name of a message: with a check mark if it is delivered, and in a dashed outline if it waits."""

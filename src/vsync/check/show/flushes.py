@@ -29,7 +29,7 @@ def flushes_in(lines: Iterable[object]) -> list[Flush]:
     """
     found: list[Flush] = []
     memberships: defaultdict[str, dict[tuple[str, str], None]] = defaultdict(dict)  # by process, and also by site
-    running: dict[tuple[str, str], Flush] = {}
+    running: dict[tuple[str, str], Flush] = {}  # by process and group, which are also the keys of each membership
     for event in lines:
         if isinstance(event, Stepped) and event.action == "Flush!Forward":
             for process, group in memberships[event.process or event.site or ""]:
@@ -51,5 +51,5 @@ def flushes_in(lines: Iterable[object]) -> list[Flush]:
 
 
 def _concerns(event: Installed | Left | Crashed, process: str, group: str) -> bool:
-    """Whether an event of a process, or of its site, ends its flush in a group."""
+    """Says whether an event of a process, or of its site, ends its flush in a group."""
     return isinstance(event, Crashed) or event.process != process or event.group == group

@@ -58,11 +58,21 @@ class Shape(NamedTuple):
     svg: str
 
 
+class _Span(NamedTuple):
+    """Something that lasts along a line, and has not ended yet: a life, a flush, or the stripe of a waiting message."""
+
+    left: int
+    message: str  # empty, except for a stripe
+
+
 def history_of(model: Model, shown: Collection[int] | None = None) -> "History":
     """Returns the history of a run. With `shown`, it has only these steps, and a gap in place of the others."""
     history = History(model, shown)
-    for stretch in (3, 2.4, 1.9, 1.5, 1.2) if history.width < FILLED else ():
-        if (wider := History(model, shown, stretch)).width <= FILLED:
+    if history.width >= FILLED:
+        return history
+    for stretch in (3, 2.4, 1.9, 1.5, 1.2):
+        wider = History(model, shown, stretch)
+        if wider.width <= FILLED:
             return wider
     return history
 
@@ -87,8 +97,8 @@ class History:
         self._now = LEFT
         self._last: dict[int, tuple[int, Item]] = {}  # by seat: the x of the last item of this step, and that item
         self._free: defaultdict[tuple[int, int], int] = defaultdict(int)  # by seat and side: where the labels end
-        self._sent: dict[Packet, int] = {}
-        self._spans: dict[tuple[int, str], tuple[int, str]] = {}  # by seat and kind: where it began, and its message
+        self._sent: dict[Packet, int] = {}  # by packet in flight: the x of its sending
+        self._spans: dict[tuple[int, str], _Span] = {}  # by seat and kind
         self._cuts: defaultdict[Hashable, list[tuple[int, int]]] = defaultdict(list)  # by view: each seat, and its x
         self._taken: dict[int, int] = {}  # by seat: the x of its last mark, or of that mark's number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
@@ -176,7 +186,7 @@ class History:
 
     def _gap(self, events: int) -> None:
         if events:
-            text = f"{events:,} event{'s' * (events > 1)} left out"
+            text = "1 event left out" if events == 1 else f"{events:,} events left out"
             left = max(self._now + STEP, *self._free.values(), 0)
             self._now = right = left + width_of(text, 13) + 16
             svg = f'<rect class="floor" x="{left}" width="{right - left}" height="{self.height}"/>'
@@ -194,6 +204,7 @@ class History:
             self._end_span(seat, kind, self.width)
         for points in self._cuts.values():
             self._cut(points)
+        # The shapes that touch each strip of the width `_BUCKET`, so that a window need not look at all of them.
         self._buckets: defaultdict[int, list[int]] = defaultdict(list)
         for number, shape in enumerate(self.shapes):
             for bucket in range(shape.left // _BUCKET, shape.right // _BUCKET + 1):
@@ -216,11 +227,12 @@ class History:
             text = label_of(following, self._model) if following.process == packet.to else ""
         # One label at the tip is enough for a message and its delivery, also if a `Flush` has brought it.
         if text and packet.has_message and packet.label.startswith(_message_of(following) or "\0"):
-            x = self._room(to, side, x, text)[0]
+            x, _ = self._room(to, side, x, text)
         elif not packet.is_acknowledgement:
             if isinstance(following, Delivered) and following.message in packet.messages:
                 self._named, text = following, ""
-            x = self._room(to, -side, x, text)[0] if text else x
+            if text:
+                x, _ = self._room(to, -side, x, text)
             x = self._arrival_label(packet, side, x)
         self._arrow(packet, sent, x, 1)
         return x
@@ -269,13 +281,19 @@ class History:
         line, head = "wire", "head"
         if packet.messages:
             colour = self._model.colour_of(packet.messages[0])
-            line, head = f"wire s{colour}{' carries' * packet.has_message}", f"f{colour}"
+            line, head = f"wire s{colour}", f"f{colour}"
+            if packet.has_message:
+                line += " carries"
+        if packet.fate == "in flight":
+            line += " dashed"
         gap = 6 / max(1.0, ((x2 - x1) ** 2 + (y2 - y1) ** 2) ** 0.5) if packet.fate == "arrived" else 0
         tip = round(x2 - gap * (x2 - x1)), round(y2 - gap * (y2 - y1))
         svg = tooltip(f"{packet.content or packet.label} from {packet.source} to {packet.to}: {packet.fate}")
-        svg += f'<path class="{line}{" dashed" * (packet.fate == "in flight")}" d="M{x1} {y1}L{tip[0]} {tip[1]}"/>'
+        svg += f'<path class="{line}" d="M{x1} {y1}L{tip[0]} {tip[1]}"/>'
         svg += cross(x2, y2, 5) if packet.fate == "lost" else arrowhead((x1, y1), tip, head, 13)
-        classes = f"arrow {packet.fate.replace(' ', '-')}{' ack' * packet.is_acknowledgement}"
+        classes = f"arrow {packet.fate.replace(' ', '-')}"
+        if packet.is_acknowledgement:
+            classes += " ack"
         self.shapes.append(Shape(ARROWS, x1, x2 + 8, f'<g class="{classes}">{svg}</g>'))
 
     # -- Marks and labels -----------------------------------------------------------------------
@@ -300,16 +318,18 @@ class History:
             self._install(item, seat, x)
         if isinstance(item, Crashed | Exclusion):
             self._ends[item.process] = x
-        svg = (
-            tooltip(f"line {line}: " * bool(line) + str(sentence_of(item, model))) + _shape(item, x, y, colour) + label
-        )
+        sentence = str(sentence_of(item, model))
+        svg = tooltip(f"line {line}: {sentence}" if line else sentence) + _shape(item, x, y, colour) + label
+        event_classes = "event"
+        self._taken[seat] = x
         if number := model.marks.get(line):
+            event_classes += " marked"
+            self._taken[seat] += 22
             svg += f'<circle class="violation" cx="{x}" cy="{y}" r="10"/>'
             svg += f'<circle class="bad" cx="{x + 18}" cy="{y}" r="9"/>'
             svg += text_at(x + 18, y + 5, str(number), "small middle bold paper")
-        kind = f'class="event{" marked" * bool(number)}" data-line="{line}"' if line else 'class="note"'
+        kind = f'class="{event_classes}" data-line="{line}"' if line else 'class="note"'
         self.shapes.append(Shape(MARKS, left, right + 16, f'<g {kind} data-step="{self._index}">{svg}</g>'))
-        self._taken[seat] = x + 22 * bool(number)
         return x
 
     def _side(self, seat: int, arrival: Item | None) -> int:
@@ -367,7 +387,8 @@ class History:
     def _cut(self, points: list[tuple[int, int]]) -> None:
         """Draws one line through the installs of a view."""
         ordered, half = sorted((self.y_of(seat), x) for seat, x in points), self.pitch // 2 - 8
-        path = f"M{ordered[0][1]} {ordered[0][0] - half}V{ordered[0][0] + 6}"
+        top_y, top_x = ordered[0]
+        path = f"M{top_x} {top_y - half}V{top_y + 6}"
         for (y1, x1), (y2, x2) in pairwise(ordered):
             path += f"C{x1} {(y1 + y2) // 2 + 6} {x2} {(y1 + y2) // 2 - 6} {x2} {y2 - 6}v12"
         xs = [x for _, x in ordered]
@@ -377,15 +398,15 @@ class History:
 
     def _update_spans(self, present: Present) -> None:
         for seat in sorted(present.changed):
-            x = self._last.get(seat, (self._now, None))[0]
+            x, _ = self._last.get(seat, (self._now, None))
             self.begins.setdefault(present.processes[seat].name, x)
             x = self._ends.get(present.processes[seat].name, x)  # packets to it may be lost further to the right
             wanted = self._spans_of(seat, present.processes[seat])
             for kind in ("life", "flush", *STRIPES):
-                if (seat, kind) in self._spans and self._spans[seat, kind][1] != wanted.get(kind):
+                if (seat, kind) in self._spans and self._spans[seat, kind].message != wanted.get(kind):
                     self._end_span(seat, kind, x)
                 if kind in wanted:
-                    self._spans.setdefault((seat, kind), (x, wanted[kind]))
+                    self._spans.setdefault((seat, kind), _Span(x, wanted[kind]))
 
     def _spans_of(self, seat: int, state: ProcessState) -> dict[str, str]:
         """Returns the kinds of spans that a process has now; a stripe with its message."""
@@ -394,9 +415,9 @@ class History:
         spans = {"life": "", "flush": ""} if state.is_flushing else {"life": ""}
         waiting = dict.fromkeys(each.message for each in state.inside.waiting)
         for stripe in STRIPES:  # a message keeps its stripe, also if the queue is sorted again
-            if (span := self._spans.get((seat, stripe))) and span[1] in waiting:
-                spans[stripe] = span[1]
-                del waiting[span[1]]
+            if (span := self._spans.get((seat, stripe))) and span.message in waiting:
+                spans[stripe] = span.message
+                del waiting[span.message]
         free = [stripe for stripe in STRIPES if stripe not in spans]
         return spans | dict(zip(free, waiting, strict=False))
 
@@ -451,5 +472,6 @@ def _shape(item: ServiceEvent | Note | Exclusion, x: int, y: int, colour: int | 
         case Left():
             return f'<rect class="plain" x="{x - 5}" y="{y - 5}" width="10" height="10"/>'
         case Note():
-            return f'<circle class="{"muted" if colour is None else f"f{colour}"}" cx="{x}" cy="{y}" r="3.5"/>'
+            fill = "muted" if colour is None else f"f{colour}"
+            return f'<circle class="{fill}" cx="{x}" cy="{y}" r="3.5"/>'
     return f'<path class="plain" d="M{x} {y - 7}l7 7l-7 7l-7 -7z"/>'

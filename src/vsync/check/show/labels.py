@@ -27,6 +27,7 @@ _WORD: Final = re.compile(r"view \d\S*|\S+")
 """What is kept on one line. A number that is parted from `view` could be taken for another kind of number."""
 
 
+# A long run measures and writes the same few labels at every step. Hence this cache, and that of `text_at`.
 @lru_cache(maxsize=8192)
 def width_of(text: str, size: int, bold: bool = False) -> int:
     """Returns about the width of a text at this font size, in pixels."""

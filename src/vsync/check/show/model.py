@@ -126,7 +126,7 @@ class Model:
         return self._colours.setdefault(message, len(self._colours) % COLOURS)
 
     def is_drawn_group(self, event: Installed | Left | JoinAsked | Stated) -> bool:
-        """Whether an event is about a group whose views are drawn."""
+        """Says whether an event is about a group whose views are drawn."""
         return self.group in (None, event.group)
 
     def presents(self) -> Iterator[Present]:
@@ -191,13 +191,15 @@ class Model:
 
     def _seats(self, events: Sequence[ServiceEvent]) -> dict[str, int]:
         """Seats the first members by age, and the others as they appear."""
+        # By process: the first and the last step in which it appears.
         first: dict[str, int] = {}
         last: dict[str, int] = {}
         ended: set[str] = set()
         for index, step in enumerate(self.steps):
             for item in step.items:
                 packet = item.packet if isinstance(item, Sending) else item
-                for name in (packet.source, packet.to) if isinstance(packet, Packet) else (packet.process,):
+                involved = (packet.source, packet.to) if isinstance(packet, Packet) else (packet.process,)
+                for name in involved:
                     first.setdefault(name, index)
                     last[name] = index
                 if isinstance(item, Crashed | Exclusion):

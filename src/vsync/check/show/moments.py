@@ -47,9 +47,10 @@ def moments_by_line(events: Sequence[ServiceEvent], breaks: Sequence[int] = ()) 
 
 def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
     """Returns the moment of each event in logical time, from 0, by the line of the event."""
-    separate: set[tuple[str, int]] = set()
-    unconstrained: set[int] = set()
-    in_succession = True
+    # While the constraints form a cycle, they are given up in this order.
+    in_succession = True  # whether each view comes after the one with the number before
+    separate: set[tuple[str, int]] = set()  # by group and number: the views whose installs need not share a moment
+    unconstrained: set[int] = set()  # the lines of the events that may come before their multicasts
     while True:
         nodes = _nodes(events, separate)
         before = _before(record, events, nodes, unconstrained)

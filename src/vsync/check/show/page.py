@@ -50,6 +50,7 @@ def as_page(
     if len(sheets) > 1:
         options = "".join(f"<option>{escape(sheet.name)}</option>" for sheet in sheets)
         chooser = f'<label>Group <select id="group">{options}</select></label>'
+    legend_state = "" if explanations or failure else " open"
     return "\n".join(
         (
             '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">',
@@ -63,7 +64,7 @@ def as_page(
             *(_contradiction(each, numbered=each is explanations[0]) for each in explanations),
             '<p id="note"></p><section><h2>This step in the trace</h2><dl id="sources"></dl></section>',
             protocol_rules(sheet.model for sheet in sheets),
-            f"<details{' open' * (not explanations and not failure)}><summary>Legend and keys</summary>{legend()}",
+            f"<details{legend_state}><summary>Legend and keys</summary>{legend()}",
             "<p><kbd>←</kbd> <kbd>→</kbd> one step; <kbd>Page Up</kbd> <kbd>Page Down</kbd> to the next view or "
             "failure; <kbd>Home</kbd> <kbd>End</kbd>. Click the history, or a mark above the slider, to go there.</p>",
             "</details></aside></main>",

@@ -68,7 +68,8 @@ def _steps(
     all_layers = zip(*(stage.changes() for stage in stages.values()), strict=True)
     for index, present, layers in zip(steps, presents, all_layers, strict=True):
         changes: dict[str, Any] = dict(zip(stages, layers, strict=True)) | {"names": {}, "rows": {}}
-        for seat in present.processes if index == steps.start else present.changed:
+        seats = present.processes if index == steps.start else present.changed
+        for seat in seats:
             state = present.processes[seat]
             changes["rows"][seat] = row_of(state, model)
             if names.get(seat) != state.name:
@@ -88,7 +89,7 @@ def _sources(model: Model, present: Present) -> list[tuple[int, str]]:
 
 
 def _chunks(steps: Iterator[dict[str, Any]], history: History) -> Iterator[dict[str, Any]]:
-    whole: dict[str, dict[Any, Any]] = {}
+    whole: dict[str, dict[Any, Any]] = {}  # all changes so far, merged; each chunk begins with a copy
     while chunk := [*islice(steps, CHUNK_STEPS)]:
         for step in chunk:
             for part, layers in step["changes"].items():

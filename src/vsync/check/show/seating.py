@@ -26,7 +26,7 @@ class Box(NamedTuple):
     bottom: int
 
     def meets(self, other: "Box") -> bool:
-        """Whether the two overlap."""
+        """Says whether this box overlaps another."""
         is_beside = self.right <= other.left or other.right <= self.left
         return not (is_beside or self.bottom <= other.top or other.bottom <= self.top)
 

@@ -48,7 +48,7 @@ class Part:
 
 
 def is_in_line_order(header: Header) -> bool:
-    """Whether the events of a trace have happened in the order of their lines, which is not so for joined logs."""
+    """Says whether the events of a trace have happened in the order of their lines, unlike those of joined logs."""
     return header.source.partition(",")[0] in _SOURCES_IN_ORDER and JOINED not in header.configuration
 
 
@@ -160,7 +160,7 @@ def without_setup(mechanism: Mechanism, events: Sequence[ServiceEvent]) -> tuple
     setup = {
         s for s in entries if isinstance(s, Packet) and s.sent < start and s.fate == "arrived" and not s.has_message
     }
-    note = f"{len(setup)} packets that form the group are left out; vsync show --packets --from 1 draws them"
-    return attrs.evolve(
-        mechanism, entries=[None if entry in setup else entry for entry in entries]
-    ), note if setup else ""
+    mechanism = attrs.evolve(mechanism, entries=[None if entry in setup else entry for entry in entries])
+    if not setup:
+        return mechanism, ""
+    return mechanism, f"{len(setup)} packets that form the group are left out; vsync show --packets --from 1 draws them"

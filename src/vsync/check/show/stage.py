@@ -29,6 +29,7 @@ TWO_LABELS_WIDTH: Final = 210
 """If the first two packets of a link have wider labels than this, they fit on it only with two lines each."""
 PILL_HEIGHT: Final = 26
 LINE: Final = 15
+LOST: Final = -1
 PAUSE_SIGN_AT: Final = 0.1
 _PARTS_OF_THE_WAY: Final = [part / 40 for part in range(35, 1, -1)]
 
@@ -37,12 +38,16 @@ Size = tuple[int, int]
 
 
 class _Pill(NamedTuple):
-    """A packet that is to be drawn, and its place in the queue of its link; that of a lost one is -1."""
+    """A packet that is to be drawn, and its place in the queue of its link; that of a lost one is `LOST`."""
 
     packet: Packet
     place: int
     lines: list[str]
     size: Size
+
+    @property
+    def is_lost(self) -> bool:
+        return self.place == LOST
 
 
 class Stage:
@@ -50,6 +55,7 @@ class Stage:
 
     def __init__(self, model: Model, width: int, first: int, last: int) -> None:
         self._model, self._first, self._last = model, first, last
+        # Both depend only on their arguments and on the seating, which never changes. Most steps repeat earlier ones.
         self._places = cache(self._find_places)
         self._wire = cache(self._draw_wire)
         # The heights of the cards decide where they stand, so their contents have to be known first.
@@ -65,12 +71,14 @@ class Stage:
 
     def changes(self) -> Iterator[Layers]:
         """Yields the layers that each step changes. For the first, these are all."""
-        network = None
+        last_network = None
         for index, present in self._presents():
             layers = {}
-            if network != (network := self._network(present)):
-                layers[NETWORK] = network
-            for seat in present.processes if index == self._first else sorted(present.changed):
+            network = self._network(present)
+            if network != last_network:
+                layers[NETWORK] = last_network = network
+            seats = present.processes if index == self._first else sorted(present.changed)
+            for seat in seats:
                 layers[str(seat)] = self._card(seat, present.processes[seat], self._contents[index, seat])
             yield layers
 
@@ -92,7 +100,7 @@ class Stage:
         queues = {link: self._pills([*islice(packets, 20)]) for link, packets in present.in_flight.items() if packets}
         for item in present.step.items:
             if isinstance(item, Packet) and item.fate == "lost":
-                queues.setdefault((item.source, item.to), []).append(self._pill(item, -1))
+                queues.setdefault((item.source, item.to), []).append(self._pill(item, LOST))
         for link in sorted(held):
             if link[0] in seats and link[1] in seats:
                 queues.setdefault(link, [])
@@ -109,7 +117,7 @@ class Stage:
             is_hidden = bool(pills) and link not in held and all(pill.packet.is_acknowledgement for pill in pills)
             wires.append(self._wire(*ends, link in held, is_hidden))
             in_flight = len(present.in_flight.get(link, ()))
-            shown = [pill for pill, _ in zip(pills, points, strict=False) if pill.place >= 0]
+            shown = [pill for pill, _ in zip(pills, points, strict=False) if not pill.is_lost]
             for pill, point in zip(pills, points, strict=False):
                 more = in_flight - len(shown) if shown and pill is shown[-1] else 0
                 packets.append(self._packet(pill, point, self.seating.route(*ends), more, is_held=link in held))
@@ -125,7 +133,8 @@ class Stage:
     def _pill(self, packet: Packet, place: int, *, is_tight: bool = False) -> _Pill:
         room = TIGHT_LABEL_WIDTH if is_tight or self.seating.width == NARROW else LABEL_WIDTH
         lines_max = 3 if packet.topic == "flush" else 2  # a Flush names its view before its messages
-        lines = wrapped(packet.label + " (lost)" * (place < 0), room, 14, bold=True, lines_max=lines_max) or [""]
+        label = f"{packet.label} (lost)" if place == LOST else packet.label
+        lines = wrapped(label, room, 14, bold=True, lines_max=lines_max) or [""]
         if self.seating.width == NARROW:  # the arcs lie too close together to tell on which of them a packet is
             lines.append(cut(f"{packet.source} → {packet.to}", room, 14, bold=True))
         width = max(width_of(line, 14, bold=True) for line in lines) + 20
@@ -140,7 +149,7 @@ class Stage:
         """
         taken, places = [*self.seating.boxes], [list[Point]() for _ in links]
         taken += (_around(self.seating.route(*ends).at(PAUSE_SIGN_AT), 9) for ends in held)
-        reached = [1.0] * len(links)
+        reached = [1.0] * len(links)  # for each link: the part of the way at which its last placed packet stands
         for turn in range(max((len(sizes) for _, _, sizes in links), default=0)):
             for number, (source, to, sizes) in enumerate(links):
                 if turn >= len(sizes) or turn > len(places[number]):
@@ -176,7 +185,8 @@ class Stage:
 
     def _draw_wire(self, source: int, to: int, is_held: bool, is_hidden: bool) -> str:
         route = self.seating.route(source, to)
-        parts = f'<path class="wire{" dashed" * is_held}" d="{route.path}"/>'
+        wire = "wire dashed" if is_held else "wire"
+        parts = f'<path class="{wire}" d="{route.path}"/>'
         parts += arrowhead(route.control, route.end, "head", 12)
         if is_held:
             x, y = route.at(PAUSE_SIGN_AT)
@@ -184,13 +194,14 @@ class Stage:
                 f'<g>{tooltip("This link is held: its packets wait.")}<circle class="plain" cx="{x}" cy="{y}" r="9"/>'
                 f'<path class="life" d="M{x - 2.5} {y - 4}v8m5 0v-8"/></g>'
             )
-        return f'<g class="link{" ack" * is_hidden}">{parts}</g>'
+        link = "link ack" if is_hidden else "link"
+        return f'<g class="{link}">{parts}</g>'
 
     def _packet(self, pill: _Pill, point: Point, route: Route, more: int, *, is_held: bool) -> str:
         packet, (width, height) = pill.packet, pill.size
         half, top = width // 2, -(height // 2)
         colour = self._model.colour_of(packet.messages[0]) if packet.messages else None
-        if pill.place < 0:
+        if pill.is_lost:
             shape, letters = "plain dashed", "bad"
         elif colour is None:
             shape, letters = "plain", "ink"
@@ -198,13 +209,16 @@ class Stage:
             shape, letters = f"f{colour}", "paper"
         else:
             shape, letters = f"paper s{colour} outlined", f"f{colour}"
-        fate = "lost" if pill.place < 0 else "held" if is_held else "in flight"
+        fate = "held" if is_held else "in flight"
+        classes = "packet ack" if packet.is_acknowledgement else "packet"
+        if pill.is_lost:
+            fate, classes = "lost", f"{classes} lost"
         parts = [
             tooltip(f"{packet.content or packet.label} from {packet.source} to {packet.to}: {fate}"),
             f'<rect class="{shape}" x="{-half}" y="{top}" width="{width}" height="{height}" rx="13"/>',
             *(text_at(0, top + 18 + LINE * k, line, f"middle bold {letters}") for k, line in enumerate(pill.lines)),
         ]
-        if pill.place < 0:
+        if pill.is_lost:
             parts.append(cross(half - 3, top + 2, 5))
         if more:
             text = f"{more:,} more"
@@ -215,7 +229,7 @@ class Stage:
         key = zlib.crc32(ascii((packet.sent, packet.source, packet.to, packet.label)).encode())
         ends = " ".join(str(coordinate) for each in (route.start, point, route.end) for coordinate in each)
         return (
-            f'<g class="packet{" ack" * packet.is_acknowledgement}{" lost" * (pill.place < 0)}" '
+            f'<g class="{classes}" '
             f'data-key="{key}" data-way="{ends}" '
             f'data-link={quoteattr(f"{packet.source}>{packet.to}")} data-place="{pill.place}" '
             f'transform="translate({point[0]} {point[1]})">{"".join(parts)}</g>'

@@ -134,8 +134,10 @@ def _add_flushes(
 
     In logical time, that is the next event of its own process: the lines of the others say nothing about the order.
     """
+    if not flushes:
+        return
     lines_of: defaultdict[str, list[int]] = defaultdict(list)
-    for event in events if flushes else ():
+    for event in events:
         lines_of[event.process].append(event.line)
     all_lines, after_all = sorted(moment), max(steps, default=0) + 1
 

@@ -16,7 +16,7 @@ from itertools import dropwhile
 from math import inf
 from typing import Final, NamedTuple
 
-from vsync.check.survivors.end import Conflict, End, LastView, Marks, Name, Words, mention, one_has_failed
+from vsync.check.survivors.end import Conflict, End, LastView, MessageSet, Name, Words, mention, one_has_failed
 from vsync.traces.compact import Log
 from vsync.traces.format import ABCAST, CBCAST, DEFAULT_GROUP, GBCAST, PRIMITIVES, UNIFORM
 from vsync.traces.spans import Span
@@ -27,7 +27,7 @@ _ORDERED_WITH: Final = {
     UNIFORM: (ABCAST, UNIFORM, GBCAST),
     GBCAST: PRIMITIVES,
 }
-"""Spec: Survivors!AreOrdered."""
+"""For each primitive, those that it is ordered with. Spec: Survivors!AreOrdered."""
 
 
 class _Lack(NamedTuple):
@@ -47,7 +47,7 @@ def conflicts(end: End) -> Iterator[Conflict]:
     lacks: list[_Lack] = []
     for last in end.last_views:
         senders = end.views[last.group][last.spans[0].view.id]
-        sent = Marks(span.sent for span in senders)
+        sent = MessageSet(span.sent for span in senders)
         for span in last.open:
             if lacking := sent.lacking_at(span):
                 yield from _skipped(end, last, span, lacking, senders)
@@ -63,6 +63,7 @@ def conflicts(end: End) -> Iterator[Conflict]:
 def _by_primitive(
     end: End, guarantee: str, group: str, log: Log, causes: set[int], effects: Container[int] | None
 ) -> Iterator[_Lack]:
+    """Splits lacking messages into sets that must precede the same primitives, and returns a lack for each."""
     alike: defaultdict[tuple[str, ...], set[int]] = defaultdict(set)
     for m in causes:
         alike[_ORDERED_WITH[PRIMITIVES[end.primitives[m]]]].add(m)
@@ -70,20 +71,19 @@ def _by_primitive(
 
 
 def _skipped(end: End, last: LastView, span: Span, lacking: set[int], senders: list[Span]) -> Iterator[Conflict]:
+    """Yields a conflict if the process of a span lacks a message, and has a later one of the same sender."""
     for sender in senders:
+        if lacking.isdisjoint(sender.sent):
+            continue
         skipped: dict[str, int] = {}  # by primitive: the first lacking message that precedes later ones of it
-        for m in () if lacking.isdisjoint(sender.sent) else dropwhile(lambda m: m not in lacking, sender.sent):
+        for m in dropwhile(lambda m: m not in lacking, sender.sent):
             primitive = PRIMITIVES[end.primitives[m]]
             if m in lacking:
                 skipped = dict.fromkeys(_ORDERED_WITH[primitive], m) | skipped
             elif primitive in skipped:
                 cause, sent = skipped[primitive], sender.log.sent
-                sentence: Words = [
-                    f"{sender.log.name} multicasts ",
-                    *mention(sent, cause),
-                    " before ",
-                    *mention(sent, m),
-                ]
+                sentence: Words = [f"{sender.log.name} multicasts ", *mention(sent, cause)]
+                sentence += [" before ", *mention(sent, m)]
                 sentence += [f" in view {span.view.id}", *_but_delivers(span.log, m, cause)]
                 yield Conflict("ReliableFIFO", last.group, sentence, _has_a_gap(span.log))
                 return
@@ -97,45 +97,73 @@ def _has_a_gap(log: Log) -> str:
     return f"a delivery is missing from the log of {log.name}"
 
 
+class _Cursor(NamedTuple):
+    """How far the pass has come in one log."""
+
+    log: Log
+    delivered: int  # how many of its deliveries are passed
+    sent: int  # how many of its multicasts are passed
+    bits: int  # the lacks that have a cause in the process's causal past at that point
+
+
+class _Clue(NamedTuple):
+    """An event of a sender, before a multicast, through which a lacking message may have caused that multicast.
+
+    The fields are in the order of preference: the least clue is the lacking message itself, or else the earliest.
+    """
+
+    is_indirect: bool
+    line: int
+    message: int
+    is_multicast: bool
+
+
 class _Futures:
-    """For each message, the lacks of whose causes it is an effect, as bits."""
+    """Finds the messages that lacking ones may have caused.
+
+    A set of lacks is an integer, in which bit i stands for ``lacks[i]``. Messages with an empty set are left out.
+    """
 
     def __init__(self, end: End, lacks: list[_Lack]) -> None:
         self.end, self.lacks = end, lacks
-        self.own: defaultdict[int, int] = defaultdict(int)
+        self.own: defaultdict[int, int] = defaultdict(int)  # by message: the lacks that have it among their causes
         for number, lack in enumerate(lacks):
             for m in lack.causes:
                 self.own[m] |= 1 << number
-        firsts = (
-            next((line for line, m in zip(log.sent.lines, log.sent.messages, strict=True) if m in self.own), inf)
-            for log in end.logs
-        )
-        self.start = min(firsts) if end.in_order else 0
-        self.past: dict[int, int] = {}
+        # Nothing before the first multicast of a lacking message is its effect, if the positions are in causal order.
+        self.start = min(map(self._first_cause_in, end.logs)) if end.in_order else 0
+        self.past: dict[int, int] = {}  # by message: the lacks that have a cause in its causal past
         self._spread()
 
+    def _first_cause_in(self, log: Log) -> float:
+        """Returns the position at which a process first multicasts a message that somebody lacks."""
+        return next((line for line, m in zip(log.sent.lines, log.sent.messages, strict=True) if m in self.own), inf)
+
     def _spread(self) -> None:
-        """Advances each log as far as the multicasts of its deliveries have been passed."""
+        """Fills `past`. A log waits at a delivery until the pass has reached that message's multicast."""
         logs, own, past = self.end.logs, self.own, self.past
-        to_come = bytearray(len(self.end.primitives))
+        to_come = bytearray(len(self.end.primitives))  # by message: 1 until its multicast is passed
         for log in logs:
             for m in log.sent.between(self.start, inf):
                 to_come[m] = 1
-        ready = [(log, log.delivered.before(self.start), log.sent.before(self.start), 0) for log in logs]
-        waiting: defaultdict[int, list[tuple[Log, int, int, int]]] = defaultdict(list)
+        ready = [_Cursor(log, log.delivered.before(self.start), log.sent.before(self.start), 0) for log in logs]
+        waiting: defaultdict[int, list[_Cursor]] = defaultdict(list)
         while ready:
             log, delivered, sent, bits = ready.pop()
             messages, lines = log.delivered.messages, log.delivered.lines
+            # `bits` is replaced only when it grows, so that most entries of `past` share one integer.
             while sent < len(log.sent.lines):
                 if delivered < len(lines) and lines[delivered] < log.sent.lines[sent]:
-                    if to_come[m := messages[delivered]]:
-                        waiting[m].append((log, delivered, sent, bits))
+                    m = messages[delivered]
+                    if to_come[m]:
+                        waiting[m].append(_Cursor(log, delivered, sent, bits))
                         break
                     if more := (past.get(m, 0) | own.get(m, 0)) & ~bits:
                         bits |= more
                     delivered += 1
                 else:
-                    to_come[m := log.sent.messages[sent]] = 0
+                    m = log.sent.messages[sent]
+                    to_come[m] = 0
                     if bits:
                         past[m] = bits
                     if more := own.get(m, 0) & ~bits:
@@ -144,41 +172,50 @@ class _Futures:
                     sent += 1
 
     def conflicts(self) -> Iterator[Conflict]:
+        """Yields a conflict for each guarantee and group where a process has delivered an effect of what it lacks."""
         past, reported = self.past, set[tuple[str, str]]()
-        numbers: defaultdict[Log, list[int]] = defaultdict(list)
+        numbers_by_log: defaultdict[Log, list[int]] = defaultdict(list)
         for number, lack in enumerate(self.lacks):
-            numbers[lack.log].append(number)
-        for log, own in numbers.items():
-            bits = sum(1 << number for number in own)
-            for m in (m for m in log.delivered.between(self.start, inf) if past.get(m, 0) & bits):
-                for number in own:
-                    lack = self.lacks[number]
-                    counts = PRIMITIVES[self.end.primitives[m]] in lack.primitives
-                    counts &= lack.effects is None or m in lack.effects
-                    if counts and past[m] >> number & 1 and (lack.group, lack.guarantee) not in reported:
+            numbers_by_log[lack.log].append(number)
+        for log, numbers in numbers_by_log.items():
+            bits = sum(1 << number for number in numbers)
+            effects = (m for m in log.delivered.between(self.start, inf) if past.get(m, 0) & bits)
+            for m in effects:
+                for number in numbers:
+                    lack, bit = self.lacks[number], 1 << number
+                    if past[m] & bit and self._must_follow(lack, m) and (lack.group, lack.guarantee) not in reported:
                         reported.add((lack.group, lack.guarantee))
-                        yield self._conflict(lack, 1 << number, m)
+                        yield self._conflict(lack, bit, m)
+
+    def _must_follow(self, lack: _Lack, effect: int) -> bool:
+        """Says whether the guarantee orders this effect after the lacking messages."""
+        is_ordered = PRIMITIVES[self.end.primitives[effect]] in lack.primitives
+        return is_ordered and (lack.effects is None or effect in lack.effects)
 
     def _conflict(self, lack: _Lack, bit: int, effect: int) -> Conflict:
-        """Follows the bit back from the effect to a cause."""
+        """Follows the bit back from the effect to a cause, and puts that chain into words."""
         m, steps, passed = effect, list[Words](), set[int]()
         while m not in lack.causes and m not in passed:
             passed.add(m)
             log = next(log for log in self.end.logs if m in log.sent.messages)
             before = log.sent.lines[log.sent.messages.index(m)]
-            seen = [
-                (earlier not in lack.causes, line, earlier, column is log.sent)
+            clues = [
+                _Clue(earlier not in lack.causes, line, earlier, column is log.sent)
                 for column in (log.delivered, log.sent)
                 for line, earlier in zip(column.lines, column.messages, strict=True)
                 if line < before and (self.past.get(earlier, 0) | self.own.get(earlier, 0)) & bit
             ]
-            if not seen:
-                break  # several multicasts have its name
-            _, _, earlier, is_own = min(seen)
-            does, column = ("multicasts", log.sent) if is_own else ("delivers", log.delivered)
-            steps.append([f"{log.name} {does} ", *mention(column, earlier), " before it multicasts "])
-            steps[-1] += mention(log.sent, m)
-            m = earlier
-        sentence = [word for step in reversed(steps) for word in ("; ", *step)][1:]
+            if not clues:
+                break  # several multicasts have the name m, and the bit came from another one
+            clue = min(clues)
+            does, column = ("multicasts", log.sent) if clue.is_multicast else ("delivers", log.delivered)
+            earlier_event, multicast = mention(column, clue.message), mention(log.sent, m)
+            steps.append([f"{log.name} {does} ", *earlier_event, " before it multicasts ", *multicast])
+            m = clue.message
+        sentence: Words = []
+        for step in reversed(steps):
+            if sentence:
+                sentence.append("; ")
+            sentence += step
         unless = one_has_failed([lack.log]) if lack.effects is None else _has_a_gap(lack.log)
         return Conflict(lack.guarantee, lack.group, [*sentence, *_but_delivers(lack.log, effect, m)], unless)

@@ -20,13 +20,13 @@ from vsync.traces.spans import Span, by_view
 
 
 class Name(NamedTuple):
-    """In a sentence: the name of a message."""
+    """A part of a sentence that stands for the name of a message."""
 
     message: int
 
 
 class Line(NamedTuple):
-    """In a sentence: the line of the event at a position of a log."""
+    """A part of a sentence that stands for the line of the event at a position of a log."""
 
     position: float
 
@@ -49,16 +49,23 @@ class LastView:
 
     group: str
     spans: list[Span]
-    """Those of all processes in this view."""
+    """The spans of all processes that have installed this view."""
     open: list[Span]
-    """Those of the processes that are still in it and have not crashed."""
+    """The spans of the processes that are still in it and have not crashed."""
     alive: list[Span] = attrs.field(factory=list)
-    """Those of them that are survivors."""
+    """The open spans of the survivors: the processes that no later view of any group has excluded."""
 
     def ahead(self, survivors: Iterable[Span]) -> list[Span]:
         """Returns the spans that have ended in a view with one of these survivors. Spec: Survivors!Ahead."""
         names = {span.log.name for span in survivors}
         return [s for s in self.spans if isinstance(s.end, Installed) and not names.isdisjoint(s.end.view.members)]
+
+
+class _Peer(NamedTuple):
+    """A span whose messages a survivor may need."""
+
+    span: Span
+    is_ahead: bool  # whether it has ended in a view that has the survivor as a member
 
 
 class End:
@@ -103,6 +110,7 @@ class End:
         return self.primitives.translate(bytes(each in primitives for each in PRIMITIVES).ljust(256, b"\0"))
 
     def _last_views(self, group: str) -> Iterator[LastView]:
+        """Yields the views of a group that a process is still in. Components may give theirs the same number."""
         for number, spans in self.views[group].items():
             if number and any(map(self._is_open, spans)):
                 alike: defaultdict[frozenset[str], list[Span]] = defaultdict(list)
@@ -123,35 +131,41 @@ class End:
         if not behind:
             return
         moved = {span.next for span in spans if span.view is not NO_VIEW}
-        entered = {number: {s.log.name for s in own if s not in moved} for number, own in views.items()}
+        # By view number: who has come to it from no view, and the member sets that have that number.
+        newcomers = {number: {s.log.name for s in own if s not in moved} for number, own in views.items()}
         members = {number: {frozenset(view.members) for view in {s.view for s in own}} for number, own in views.items()}
         for span in behind:
-            name, companions = span.log.name, set[str]()
+            name = span.log.name
+            companions = set[str]()  # who has shared a view with it, from its last one on
             for number in dropwhile(span.view.id.__gt__, members):
-                if any(name not in each and (each & companions) - entered[number] for each in members[number]):
+                # A view excludes it only if a companion has moved there. A view of newcomers is a second primary.
+                if any(name not in each and (each & companions) - newcomers[number] for each in members[number]):
                     yield span
                     break
                 companions.update(*(each for each in members[number] if name in each))
 
     def _note_due(self, last: LastView, alive: set[Span]) -> None:
-        """Survivors with the same peers share one set of the messages that they need."""
+        """Notes what each survivor of a view has yet to deliver."""
         number = last.spans[0].view.id
         later = [span for other, spans in self.views[last.group].items() if other > number for span in spans]
         stable = {m for span in (*self.views[last.group][number], *later) for m in span.safe}
-        needed: dict[tuple[tuple[Span, bool], ...], Marks] = {}
+        # What a survivor needs depends only on its peers, and most survivors have the same.
+        needed: dict[tuple[_Peer, ...], MessageSet] = {}
         for span in last.alive:
             name = span.log.name
             spans = [*last.spans, *(each for each in later if name in each.view.members)]
-            peers = tuple((s, isinstance(s.end, Installed) and name in s.end.view.members) for s in spans)
+            peers = tuple(_Peer(s, isinstance(s.end, Installed) and name in s.end.view.members) for s in spans)
             if peers not in needed:
-                needed[peers] = Marks(self._needed(peers, alive, stable))
+                needed[peers] = MessageSet(self._needed(peers, alive, stable))
             if due := needed[peers].lacking_at(span):
                 self.due[span] = due
 
-    def _needed(
-        self, peers: Iterable[tuple[Span, bool]], alive: set[Span], stable: set[int]
-    ) -> Iterator[Sequence[int]]:
-        """Yields the messages of these spans that a survivor needs; with each span is whether it is ahead of it."""
+    def _needed(self, peers: Iterable[_Peer], alive: set[Span], stable: set[int]) -> Iterator[Sequence[int]]:
+        """Yields the messages of these peers that a survivor needs.
+
+        Of another survivor or a process that is ahead, it needs all deliveries. Of one that has failed, it needs only
+        the uniform ABCASTs and what was reported as stable.
+        """
         unpromised = self.ending.unpromised
         for span, is_ahead in peers:
             if not self.ending.lossy and (span in alive or is_ahead):
@@ -164,13 +178,16 @@ class End:
                 yield [*stable.intersection((*span.delivered, *span.sent))]
 
 
-class Marks:
-    """A set of message numbers, with a byte for each message between its first and its last."""
+class MessageSet:
+    """The union of some sequences of message numbers, in far less memory than a `set` takes.
+
+    ``_marks[m - _first]`` is 1 if the set has the message m. The array reaches from its least number to its greatest.
+    """
 
     def __init__(self, parts: Iterable[Sequence[int]]) -> None:
         different: list[Sequence[int]] = []
         for part in parts:
-            if part and part not in different[-2:]:
+            if part and part not in different[-2:]:  # members often deliver the same sequence
                 different.append(part)
         self._first = first = min(map(min, different), default=0)
         self._marks = marks = bytearray(max(map(max, different), default=-1) + 1 - first)
@@ -185,12 +202,15 @@ class Marks:
         """Returns the messages of the set that the process of a span has delivered neither in it nor elsewhere."""
         marks, first, lacking = self._marks[:], self._first, set[int]()
         size = len(marks)
-        for m in span.delivered if size else ():
+        if not size:
+            return lacking
+        for m in span.delivered:
             if 0 <= m - first < size:
                 marks[m - first] = 0
-        place = -1
-        while (place := marks.find(1, place + 1)) >= 0:
+        place = marks.find(1)
+        while place >= 0:
             lacking.add(place + first)
+            place = marks.find(1, place + 1)
         if lacking:
             lacking.difference_update(span.log.delivered.messages)
         return lacking

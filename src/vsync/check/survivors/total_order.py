@@ -23,51 +23,72 @@ from vsync.traces.format import DEFAULT_GROUP, GBCAST, UNIFORM, Installed
 
 
 class _Chain(NamedTuple):
-    """ABCASTs in the order of a process. If the last `is_due`, the process has yet to deliver it."""
+    """Some ABCASTs in the order of one process."""
 
     log: Log
     messages: array[int]
-    is_due: bool = False
+    is_due: bool = False  # whether the process has yet to deliver the last of them
+
+
+class _Link(NamedTuple):
+    """Two successive messages of a cycle, and a chain that has them in this order."""
+
+    chain: _Chain
+    earlier: int
+    later: int
+
+
+_Survivors = Mapping[Log, set[int]]
+"""The processes that must continue, each with the messages that are due there."""
 
 
 def conflicts(end: End) -> Iterator[Conflict]:
     """Yields the conflicts of ABCASTs and GBCASTs."""
-    is_abcast, is_gbcast = end.flags(*ABCASTS), end.flags(GBCAST)
-    if 1 in is_abcast and (end.due or not end.is_ordered):
+    is_abcast, is_uniform, is_gbcast = end.flags(*ABCASTS), end.flags(UNIFORM), end.flags(GBCAST)
+    may_have_cycle = bool(end.due) or not end.is_ordered
+    if may_have_cycle and 1 in is_abcast:
         for last in end.last_views:
             yield from _in_view(end, last, is_abcast)
         yield from _across_groups(end, is_abcast)
-    if 1 in (is_uniform := end.flags(UNIFORM)) and (end.due or not end.is_ordered):
+    if may_have_cycle and 1 in is_uniform:
         yield from _uniform(end, is_uniform)
-    for last in end.last_views if end.due and 1 in is_gbcast else ():
-        yield from _gbcasts(end, last, is_gbcast)
+    if end.due and 1 in is_gbcast:
+        for last in end.last_views:
+            yield from _gbcasts(end, last, is_gbcast)
 
 
 def _in_view(end: End, last: LastView, is_abcast: bytes) -> Iterator[Conflict]:
-    spans = [*last.alive, *last.ahead(last.alive)]
-    chains = [_Chain(s.log, only(is_abcast, s.log.delivered.between(s.first, s.last))) for s in spans]
+    """Compares the survivors of a view with each other, and with those that they must follow into the next one."""
+    chains = [
+        _Chain(span.log, only(is_abcast, span.log.delivered.between(span.first, span.last)))
+        for span in (*last.alive, *last.ahead(last.alive))
+    ]
     survivors = {span.log: end.due.get(span, set()) for span in last.alive}
     yield from _cycle(end, "WeakTotalOrder", last.group, chains, survivors)
 
 
 def _across_groups(end: End, is_abcast: bytes) -> Iterator[Conflict]:
-    moved: defaultdict[Log, float] = defaultdict(float)
-    for span in (span for spans in end.groups.values() for span in spans):
-        if span.view.id and isinstance(span.end, Installed):
-            moved[span.log] = max(moved[span.log], span.last)
+    """Compares all that the survivors have delivered, and what the others had when they last moved to another view."""
+    last_move: defaultdict[Log, float] = defaultdict(float)
+    for spans in end.groups.values():
+        for span in spans:
+            if span.view.id and isinstance(span.end, Installed):
+                last_move[span.log] = max(last_move[span.log], span.last)
     alive = [span for last in end.last_views for span in last.alive]
-    survivors = {s.log: set[int]() for s in alive if end.ending.complete or s.view.members != (s.log.name,)}
+    # A process that is alone in all its views survives only in complete logs. No other log could show its failure.
+    survivors = {span.log: set[int]() for span in alive if end.ending.complete or span.view.members != (span.log.name,)}
     for span in alive:
         if span.log in survivors:
             survivors[span.log].update(end.due.get(span, ()))
-    chains = [
-        _Chain(log, only(is_abcast, log.delivered.between(0, inf if log in survivors else moved[log])))
-        for log in end.logs
-    ]
+    chains = []
+    for log in end.logs:
+        counts_until = inf if log in survivors else last_move[log]
+        chains.append(_Chain(log, only(is_abcast, log.delivered.between(0, counts_until))))
     yield from _cycle(end, "ABCASTOrder", DEFAULT_GROUP, chains, survivors)
 
 
 def _uniform(end: End, is_uniform: bytes) -> Iterator[Conflict]:
+    """Compares the uniform ABCASTs of all processes, since their order counts even at one that has crashed."""
     survivors: defaultdict[Log, set[int]] = defaultdict(set)
     for span, due in end.due.items():
         survivors[span.log].update(due)
@@ -75,58 +96,92 @@ def _uniform(end: End, is_uniform: bytes) -> Iterator[Conflict]:
     yield from _cycle(end, "StrongTotalOrder", DEFAULT_GROUP, chains, survivors)
 
 
-def _cycle(
-    end: End, guarantee: str, group: str, chains: list[_Chain], survivors: Mapping[Log, set[int]]
-) -> Iterator[Conflict]:
+def _cycle(end: End, guarantee: str, group: str, chains: list[_Chain], survivors: _Survivors) -> Iterator[Conflict]:
     """Yields a conflict if the chains, each survivor's followed by what is due there, form a cycle."""
     chains = [chain for chain in chains if chain.messages]
-    due = [*_first_due(chains, survivors)]
-    for some in ([] if end.is_ordered else [chains]) + ([chains + due] if due else []):
-        if cycle := next(end.finder.cycles([chain.messages for chain in some], has_duplicates=True), None):
-            steps = _steps(cycle[::2][::-1] if cycle[2:] else cycle, some)
-            sentence: Words = []
-            for chain, earlier, later in steps:
-                delivered = chain.log.delivered
-                sentence += ["; " * bool(sentence), f"{chain.log.name} delivers ", *mention(delivered, earlier)]
-                sentence += (
-                    [" while it lacks ", Name(later)] if chain.is_due else [" before ", *mention(delivered, later)]
-                )
-            involved = [chain.log for chain, _, _ in steps if chain.log in survivors]
-            yield Conflict(guarantee, group, sentence, one_has_failed(involved or survivors or [steps[0][0].log]))
-            return
+    links: list[_Link] = []
+    # A cycle of actual deliveries is easier to understand than one through messages that are due, so it goes first.
+    if not end.is_ordered:
+        links = _links_of_a_cycle(end, chains)
+    if not links and (due := [*_first_due(chains, survivors)]):
+        links = _links_of_a_cycle(end, chains + due)
+    if links:
+        involved = [link.chain.log for link in links if link.chain.log in survivors]
+        unless = one_has_failed(involved or survivors or [links[0].chain.log])
+        yield Conflict(guarantee, group, _sentence(links), unless)
 
 
-def _first_due(chains: list[_Chain], survivors: Mapping[Log, set[int]]) -> Iterator[_Chain]:
-    """Yields each survivor's last ABCAST with the first of each chain that is due there; the others follow from it."""
-    anywhere = set[int]().union(*survivors.values())
-    candidates = {tuple(m for m in chain.messages if m in anywhere): None for chain in chains} if anywhere else {}
-    for log, messages, _ in chains:
-        if due := survivors.get(log):
-            firsts = {next((m for m in each if m in due), None): None for each in candidates}
-            yield from (_Chain(log, array("I", (messages[-1], m)), is_due=True) for m in firsts if m is not None)
+def _first_due(chains: list[_Chain], survivors: _Survivors) -> Iterator[_Chain]:
+    """Yields chains of two messages: the last ABCAST that a survivor has delivered, and one that is due there.
+
+    Of each other chain, only the first message that is due is needed. The later ones follow it in that chain anyway.
+    """
+    due_anywhere = set[int]().union(*survivors.values())
+    if not due_anywhere:
+        return
+    # The dicts are sets with a fixed order, so that the same trace always gives the same conflict.
+    orders = dict.fromkeys(tuple(m for m in chain.messages if m in due_anywhere) for chain in chains)
+    for chain in chains:
+        if due := survivors.get(chain.log):
+            firsts = dict.fromkeys(next((m for m in order if m in due), None) for order in orders)
+            for first in firsts:
+                if first is not None:
+                    yield _Chain(chain.log, array("I", (chain.messages[-1], first)), is_due=True)
 
 
-def _steps(cycle: list[int], chains: list[_Chain]) -> list[tuple[_Chain, int, int]]:
-    """Returns each two successive messages of a cycle with a chain that has them in this order."""
-    steps = []
+def _links_of_a_cycle(end: End, chains: list[_Chain]) -> list[_Link]:
+    """Returns the links of one cycle among these chains, or none if they agree on an order."""
+    found = next(end.finder.cycles([chain.messages for chain in chains], has_duplicates=True), None)
+    if not found:
+        return []
+    # The finder gives the cycle backwards, at the even positions. If that is one message, a process has delivered it
+    # twice, and it takes the message in between to show the contradiction.
+    cycle = found[::2][::-1] if len(found) > 2 else found
+    links = []
     for earlier, later in pairwise([*cycle, cycle[0]]):
-        having = (chain for chain in chains if earlier in chain.messages)
-        chain = next(c for c in having if later in c.messages[c.messages.index(earlier) + 1 :])
-        steps.append((chain, earlier, later))
-    return sorted(steps, key=lambda step: step[0].log.name) if len(steps) == 2 else steps
+        chain = next(chain for chain in chains if _has_in_order(chain.messages, earlier, later))
+        links.append(_Link(chain, earlier, later))
+    if len(links) == 2:
+        links.sort(key=lambda link: link.chain.log.name)
+    return links
+
+
+def _has_in_order(messages: array[int], earlier: int, later: int) -> bool:
+    return earlier in messages and later in messages[messages.index(earlier) + 1 :]
+
+
+def _sentence(links: list[_Link]) -> Words:
+    sentence: Words = []
+    for chain, earlier, later in links:
+        if sentence:
+            sentence.append("; ")
+        sentence += [f"{chain.log.name} delivers ", *mention(chain.log.delivered, earlier)]
+        if chain.is_due:
+            sentence += [" while it lacks ", Name(later)]
+        else:
+            sentence += [" before ", *mention(chain.log.delivered, later)]
+    return sentence
 
 
 def _gbcasts(end: End, last: LastView, is_gbcast: bytes) -> Iterator[Conflict]:
+    """Yields a conflict if a survivor lacks a GBCAST, and has a message that another process lacked at that GBCAST.
+
+    All must deliver a GBCAST after the same messages, and the survivor cannot take a delivery back.
+    """
     for span in last.alive:
         due = {m for m in end.due.get(span, ()) if is_gbcast[m]}
-        for other in last.spans if due else ():
+        if not due:
+            continue
+        for other in last.spans:
             place = next((place for place, m in enumerate(other.delivered) if m in due), None)
-            before = {*other.delivered[:place]}
-            if place is not None and not before.issuperset(span.delivered):
-                gbcast, m = other.delivered[place], next(m for m in span.delivered if m not in before)
+            if place is None:
+                continue
+            gbcast, before = other.delivered[place], {*other.delivered[:place]}
+            extra = next((m for m in span.delivered if m not in before), None)
+            if extra is not None:
                 sentence: Words = [f"{other.log.name} delivers the GBCAST ", *mention(other.log.delivered, gbcast)]
-                sentence += [" without having delivered ", Name(m), f", but {span.log.name} delivers "]
-                sentence += [*mention(span.log.delivered, m), " while it lacks ", Name(gbcast)]
+                sentence += [" without having delivered ", Name(extra), f", but {span.log.name} delivers "]
+                sentence += [*mention(span.log.delivered, extra), " while it lacks ", Name(gbcast)]
                 involved = [each.log for each in (span, other) if each in last.alive]
                 yield Conflict("GBCASTOrder", last.group, sentence, one_has_failed(involved))
                 return

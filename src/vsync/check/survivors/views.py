@@ -17,39 +17,44 @@ def conflicts(end: End) -> Iterator[Conflict]:
 
 
 def _second_primary(end: End, last: LastView) -> Iterator[Conflict]:
-    view, names = last.spans[0].view, {span.log.name for span in last.alive}
-    for number, spans in end.views[last.group].items() if names else ():
-        for later in {span.view: span for span in reversed(spans)}.values() if number > view.id else ():
+    """Yields a conflict if a later view lacks survivors of this one. Both sides would continue as the primary."""
+    if not last.alive:
+        return
+    view = last.spans[0].view
+    for number, spans in end.views[last.group].items():
+        if number <= view.id:
+            continue
+        first_of_each_view = {span.view: span for span in reversed(spans)}
+        for later in first_of_each_view.values():
             if lacking := [span for span in last.alive if span.log.name not in later.view.members]:
-                who, many = enumerated((span.log for span in lacking), "and"), len(lacking) > 1
+                who = enumerated((span.log for span in lacking), "and")
+                are, have = ("are", "have") if len(lacking) > 1 else ("is", "has")
                 sentence: Words = [f"{later.log.name} installs {later.view} (", Line(later.first), f"), but {who} "]
-                sentence += [f"{'are' if many else 'is'} still in {view} (", Line(lacking[0].first)]
+                sentence += [f"{are} still in {view} (", Line(lacking[0].first)]
                 sentence += ["), and no view that continues that one leads there"]
-                unless = f"{who} {'have' if many else 'has'} failed or left"
-                yield Conflict("PrimaryComponentMembership", last.group, sentence, unless)
+                yield Conflict("PrimaryComponentMembership", last.group, sentence, f"{who} {have} failed or left")
                 return
 
 
 def _left_behind(end: End, last: LastView) -> Iterator[Conflict]:
-    """A survivor has delivered or multicast a message without which another has gone to a view with both of them."""
-    compared = set[tuple[View, frozenset[int]]]()
+    """Yields the conflicts of survivors with a message that another process lacked as it went to a view with them."""
+    compared = set[tuple[View, frozenset[int]]]()  # processes with the same next view and messages are compared once
     for ahead in last.ahead(last.alive):
         assert isinstance(ahead.end, Installed), "it has gone to another view"
-        has = frozenset(ahead.delivered)
-        if (ahead.end.view, has) in compared:
+        next_view, has = ahead.end.view, frozenset(ahead.delivered)
+        if (next_view, has) in compared:
             continue
-        compared.add((ahead.end.view, has))
-        for span in (span for span in last.alive if span.log.name in ahead.end.view.members):
+        compared.add((next_view, has))
+        for span in last.alive:
+            if span.log.name not in next_view.members:
+                continue
             rules = [("VirtualSynchrony", "delivers", span.delivered, span.log.delivered)]
-            rules += [] if end.ending.lossy else [("Atomicity", "multicasts", span.sent, span.log.sent)]
+            if not end.ending.lossy:
+                rules.append(("Atomicity", "multicasts", span.sent, span.log.sent))
             for guarantee, does, messages, column in rules:
                 if not has.issuperset(messages):
                     m = next(m for m in messages if m not in has)
-                    sentence: Words = [
-                        f"{span.log.name} {does} ",
-                        *mention(column, m),
-                        f" in view {span.view.id}, but ",
-                    ]
-                    sentence += [f"{ahead.log.name} goes from that view to {ahead.end.view} (", Line(ahead.last)]
+                    sentence: Words = [f"{span.log.name} {does} ", *mention(column, m), f" in view {span.view.id}, "]
+                    sentence += [f"but {ahead.log.name} goes from that view to {next_view} (", Line(ahead.last)]
                     sentence += [") without having delivered it"]
                     yield Conflict(guarantee, last.group, sentence, one_has_failed([span.log]))

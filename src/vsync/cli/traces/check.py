@@ -160,8 +160,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _report(results: Sequence[FileResult], terminal: Terminal, *, tables: bool) -> None:
     """Print the requested tables, then the summary."""
-    for each in results if tables else ():
-        if each.check_result is not None:
+    for each in results:
+        if tables and each.check_result is not None:
             title = Text(f"{each.file}: {each.headline}", style=STYLES[each.exit])
             terminal.show(title, guarantees_table(each.check_result), Text())
     for each in results:

@@ -65,7 +65,7 @@ def _notes(each: FileResult) -> Iterator[Text]:
         return
     times = Counter[str]()
     for finding in result.findings:
-        times[finding.guarantee] += finding.times * (finding.status is Status.VIOLATED)
+        times[finding.guarantee] += finding.times if finding.status is Status.VIOLATED else 0
     if max(times.values(), default=0) > 1:
         yield Text(f"Violations: {', '.join(f'{count:,} of {name}' for name, count in (+times).most_common())}.")
     if result.notes:

@@ -26,7 +26,7 @@ class SpecResult:
     disagreement: str | None = None
 
     def as_json(self) -> dict[str, Any]:
-        """The object under `spec`."""
+        """Return the JSON object under the key `spec`."""
         found = {"unexplained": self.unexplained, "disagreement": self.disagreement}
         return {"verdict": self.exit.verdict, "reason": self.sentence, **found}
 

@@ -44,8 +44,10 @@ def _test_cases(each: FileResult) -> Iterator[tuple[str, str, list[str]]]:
     blames_a_guarantee = check_result and (check_result.violations or check_result.conflicts or each.unmet)
     if each.error or each.disagreement or (each.exit and not blames_a_guarantee):
         yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or each.headline]
-    for name in GUARANTEES if check_result else ():
-        own = [finding for finding in check_result.findings if finding.guarantee == name] if check_result else []
+    if check_result is None:
+        return
+    for name in GUARANTEES:
+        own = [finding for finding in check_result.findings if finding.guarantee == name]
         if violations := [f.violation.sentence for f in own if f.violation and f.status is not Status.HELD]:
             yield name, "failure", violations
         elif undecided := [finding.reason for finding in own if finding.conflict]:
