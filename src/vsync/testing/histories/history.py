@@ -381,7 +381,8 @@ def _encoded(record: msgspec.Struct) -> bytes:
     if isinstance(record, _Invoke | _Complete):
         fields = ("key", "argument") if isinstance(record, _Invoke) else ("result",)
         given = {name: getattr(record, name) for name in fields}
-        given |= {"key": recorded(given["key"])} if "key" in given else {}
+        if "key" in given:
+            given["key"] = recorded(given["key"])
         typed = {name: with_types(value) for name, value in given.items() if not is_json(value)}
         record = replace(record, **{name: as_json(value) for name, value in given.items()}, typed=typed)
     return msgspec.json.encode(record)

@@ -163,7 +163,7 @@ def _require_known_functions(history: JepsenHistory, workload: Workload, request
 
 
 def _may_start_at_zero(workload: Workload, request: Request, run: Run) -> bool:
-    """Many tests give Knossos a register that starts at 0, and no file of the run says so."""
+    """Return whether to try registers that start at 0. Many tests give Knossos such ones, and no file says so."""
     return workload.name == "register" and not request.model and request.initial is None and run.is_valid is True
 
 

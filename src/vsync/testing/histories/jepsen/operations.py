@@ -149,7 +149,10 @@ def _seconds(entry: Entry) -> float:
 
 
 def _shows_a_key(operation: Operation) -> bool:
-    """Jepsen prints a key with its value like any vector. Only a function without an argument gives it away."""
+    """Return whether an operation shows that the values are ``[key value]``.
+
+    Jepsen prints that like any other vector. Only a function without an argument gives it away, as in ``read [0 nil]``.
+    """
     is_bare = operation.action in _WITH_RESULT or operation.action in _WITH_NEITHER
     return is_bare and _is_pair(operation.argument) and operation.argument[1] is None
 
@@ -171,6 +174,7 @@ def _is_pair(value: Any) -> bool:
 
 
 def _split_keys(history: JepsenHistory) -> None:
+    """Take the key out of each value. Raises ValueError for a value that is not ``[key value]``."""
     for operation, line in history.lines.items():
         if operation.action not in _KNOWN:
             continue
@@ -180,11 +184,12 @@ def _split_keys(history: JepsenHistory) -> None:
         for value in values:
             if not _is_pair(value):
                 raise ValueError(f"line {line}: {shorten(value)} is not [key value], although the history has keys")
-        operation.key, operation.argument = hashable(values[0][0]), values[0][1]
-        if values[1:]:
-            if hashable(values[1][0]) != operation.key:
+        key, operation.argument = operation.argument
+        operation.key = hashable(key)
+        if len(values) > 1:
+            key_at_end, operation.result = operation.result
+            if hashable(key_at_end) != operation.key:
                 raise ValueError(f"line {line}: process {operation.process} ends this with another key")
-            operation.result = values[1][1]
 
 
 def _keep_what_counts(operation: Operation) -> None:
