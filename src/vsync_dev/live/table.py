@@ -59,8 +59,9 @@ def _vsync(folder: Path, python: Path | None = None) -> LocalCluster:
     """A refused connection does not count as a failure, as between hosts: the others wait for the lease to end."""
     arguments = (str(Path(__file__).with_name("table_member.py")),)
     cluster = LocalCluster(arguments, len(MEMBERS), directory=f"{folder}/{{number}}", trust_refusals="false")
-    for command in cluster.commands.values() if python else ():
-        command[: len(PYTHON)] = launcher(python)
+    if python:
+        for command in cluster.commands.values():
+            command[: len(PYTHON)] = launcher(python)
     return cluster
 
 

@@ -89,7 +89,7 @@ class _Test:
         end = max(each.completed for each in required)
         used = [each for each in self._useful(required) if each.invoked < end]
         model, must = projected(self._model, used, required), {*required}
-        events = [(each.invoked, each) for each in used]
+        events: list[tuple[float, Operation]] = [(each.invoked, each) for each in used]
         events += [(each.completed, each) for each in used if each.completed <= end]
         running: dict[Operation, int] = {}  # the bit of each
         possible = [_Configuration(model.initial, 0, 0)]

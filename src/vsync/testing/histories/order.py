@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 from itertools import pairwise
+from operator import attrgetter
 from typing import Final, NamedTuple
+
+from msgspec import Struct
 
 from vsync.testing.histories.graph import Precedence
 from vsync.testing.histories.history import Operation
@@ -50,7 +53,7 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
     return _check_total(deliveries) if verdict and total else verdict
 
 
-class _Moment(NamedTuple):
+class _Moment(Struct, frozen=True):
     """A point at which a send gets its causes, or at which a message enters the causal past of a process."""
 
     position: float
@@ -88,16 +91,17 @@ def _moments(sends: dict[Hashable, Operation], deliveries: dict[str, dict[Hashab
     moments = [_Moment(each.invoked, True, each) for each in sends.values()]
     moments += [_Moment(each.completed, False, each) for each in sends.values() if each.outcome == "ok"]
     moments += [_Moment(each.invoked, False, each) for own in deliveries.values() for each in own.values()]
-    return sorted(moments, key=lambda moment: moment.position)
+    return sorted(moments, key=attrgetter("position"))
 
 
 def _causes(moments: list[_Moment], bits: dict[Hashable, int]) -> dict[Hashable, int]:
     """Return for each message the set of all that causally precede it."""
     causes: dict[Hashable, int] = {}
     past: dict[str, int] = {}  # by process: what it has sent or delivered so far, with all causes of that
-    for _, starts_send, operation in moments:
+    for moment in moments:
+        operation = moment.operation
         message, known = hashable(operation.argument), past.get(operation.process, 0)
-        if starts_send:
+        if moment.starts_send:
             causes[message] = known
         else:
             past[operation.process] = known | causes[message] | bits[message]
