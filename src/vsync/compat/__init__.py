@@ -30,8 +30,17 @@ def full_name(module: str) -> str:
     return module if module.partition(".")[0] == "vsync_dev" else f"vsync.{module}"
 
 
+def _old_members() -> dict[str, dict[str, object]]:
+    """Return the ``NAMES`` of all tables. Two may list the same module, and then the names of both count."""
+    merged: dict[str, dict[str, object]] = {}
+    for table in _TABLES:
+        for module, names in table.NAMES.items():
+            merged.setdefault(full_name(module), {}).update(names)
+    return merged
+
+
 MODULES = {full_name(old): full_name(new) for table in _TABLES for old, new in table.MODULES.items()}
-NAMES = {full_name(module): names for table in _TABLES for module, names in table.NAMES.items()}
+NAMES = _old_members()
 SIGNATURES = {full_name(module): each for table in (sim, site, values) for module, each in table.SIGNATURES.items()}
 EXPORTS = {"vsync.testing": testing.CALLBACK_NAMES}
 """Old names that are also in the ``__all__`` of a module."""

@@ -30,6 +30,13 @@ def test_a_module_has_the_old_names_of_its_members(module):
         assert hasattr(holder, name) or name in vars(holder), old  # one attribute shows itself to attrs only
 
 
+def test_no_table_hides_the_old_names_of_another():
+    """Several tables may have old names for one module."""
+    for table in compat._TABLES:
+        for module, names in table.NAMES.items():
+            assert names.items() <= compat.NAMES[compat.full_name(module)].items(), module
+
+
 @pytest.mark.slow
 def test_a_module_of_a_moved_package_is_loaded_once():
     """It is not loaded a second time under its old name."""
