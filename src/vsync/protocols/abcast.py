@@ -29,7 +29,8 @@ The class inherits these names from ``flush`` and ``cbcast_lists``:
   is not delivered yet, and waits for none of them. ``begin`` sends a message, and ``complete`` delivers one.
 
 The number in the total order is ``m.stamp.number``, which is 0 until this copy of m has it. ``m.id.number`` is
-something else: it counts the multicasts of m's sender.
+something else: it counts the multicasts of m's sender. In the actions, q is the sender of a packet, and k is the number
+of its view.
 
 Spec: Abcast (over CbcastLists and Flush).
 Paper: Birman and Joseph 1987, sections 3.1 and 3.4; Birman and Joseph, Reliable Communication in the Presence of
@@ -128,7 +129,10 @@ class AbcastMachine(CbcastListsMachine):
         return self.place(1, number, m) if number else self.place(2, 0, m)
 
     def final_place(self, m: Message) -> Place:
-        """The sort key when a flush is complete: messages with a number come first.  Spec: Abcast!FinalPlace."""
+        """The sort key when a flush is complete: messages with a number come first.  Spec: Abcast!FinalPlace.
+
+        ``m.stamp.clock`` is the sender's clock when it sent m. It is greater than that of each ABCAST that caused m.
+        """
         number = self.number(m.id)
         # A crashed or excluded member may have delivered by these numbers, and so may a survivor before the flush. No
         # survivor has delivered the messages without a number, so any order that all survivors compute alike and that
@@ -193,7 +197,10 @@ class AbcastMachine(CbcastListsMachine):
         return super().may_begin(kind, to)
 
     def may_propose(self, m: Message) -> bool:
-        """Whether this member has yet to propose a number for the message.  Spec: Abcast!Propose."""
+        """Whether this member has yet to propose a number for the message.  Spec: Abcast!Propose.
+
+        A sender that is a destination has made its own proposal when it began the multicast.
+        """
         return (
             m.id.sender != self.who
             and not self.proposed(m.id, self.who)
@@ -237,7 +244,10 @@ class AbcastMachine(CbcastListsMachine):
         )
 
     def may_send(self, q: Address, packet: Packet) -> bool:
-        """Destinations propose and note a number; the sender gives and releases it.  Spec: Abcast!GenuineNumber."""
+        """Whether q was allowed to send a packet that has arrived here.  Spec: Abcast!GenuineNumber.
+
+        Only destinations propose and note a number, and only the sender of the message gives and releases it.
+        """
         if not isinstance(packet, NumberPacket):
             return super().may_send(q, packet)
         if isinstance(packet, (NumberProposed, NumberNoted)):
@@ -297,6 +307,7 @@ class AbcastMachine(CbcastListsMachine):
     @action("Abcast!ReceiveOrder")
     def receive_order(self, q: Address, id: MessageId, number: int) -> list[ProcessEffect]:
         """Learn the number of a message."""
+        # A message that is no longer held, because its view or epoch is over or it is stable, needs no number.
         if id in self.received:
             self.store(numbered(self.received[id], number))
         self.clock = max(self.clock, number)

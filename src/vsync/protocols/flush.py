@@ -100,10 +100,10 @@ class FlushMachine:
         return self.may_send(q, packet)
 
     def may_send(self, q: Address, packet: Packet) -> bool:
-        """Whether the content of a packet from q is valid.  Spec: Flush!Genuine.
+        """Whether q was allowed to send a packet that has arrived here.  Spec: Flush!Genuine.
 
-        This is the half of ``genuine`` that depends on the type of the packet. Subclasses extend it for their own
-        types.
+        It validates input, and decides nothing about sending. It is the half of ``genuine`` that depends on the type of
+        the packet. Subclasses extend it for their own types.
         """
         match packet:
             case Data():

@@ -13,7 +13,9 @@ and is delivered before that epoch's GBCASTs. The steps are those of a flush, wi
 3. *End.* A member that has this announcement from all delivers the remaining messages of the epoch, then the GBCASTs,
    and begins the next epoch.
 
-If a member fails meanwhile, the flush of the next view completes the epoch.
+In the example, A closes epoch 0 with its GBCAST. If B has multicast m before it hears of that, m is of epoch 0, and all
+deliver it before the join. Otherwise B must wait, and m is of epoch 1. If a member fails meanwhile, the flush of the
+next view completes the epoch.
 
 In a ``large`` view, all-to-all packets would cost too much, so only the GBCAST itself goes to all. Each other member
 *hands over* its messages just to those to whom it has sent something in the epoch. When they have acknowledged that, it
@@ -28,6 +30,8 @@ The class inherits these names from ``flush``, ``cbcast_lists`` and ``abcast``:
 - ``ready()`` lists the CBCASTs that can be delivered now. ``next_of_rest()`` is the next of the ABCASTs that are left
   over.
 - ``time`` says what the member has delivered, and ``heard`` what each member has acknowledged.
+
+In the actions, q is the sender of a packet, k is the number of its view, and e is its epoch.
 
 Spec: Gbcast (over Abcast, CbcastLists and Flush).
 Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of Failures, 1987.
@@ -74,7 +78,11 @@ class GbcastMachine(AbcastMachine):
     # -- Inputs ---------------------------------------------------------------------------------
 
     def keep_epoch_open(self, wanted: bool) -> None:
-        """Say whether the layer above has a multicast to begin before this member joins in closing an epoch."""
+        """Say whether the layer above has a multicast to begin before this member joins in closing an epoch.
+
+        While that is so, a ``Close`` of another member is noted, but this one does not freeze until ``allow_close``.
+        ``vsync.site.admission`` calls both, and has an example.
+        """
         self.is_kept_open = wanted
 
     def allow_close(self) -> list[ProcessEffect]:
@@ -99,10 +107,14 @@ class GbcastMachine(AbcastMachine):
         They are the destinations of its multicasts in this epoch, and the senders for which it has proposed a number.
         That may be more than the specification requires, since a real member cannot see what is in flight.
         """
+        # `reached` are those destinations, and `proposals` has the ABCASTs for which it has proposed.
         return frozenset(self.reached.union([id.sender for id in self.proposals]) - {self.who})
 
     def may_send(self, q: Address, packet: Packet) -> bool:
-        """Only the gatherer of a view speaks for all its members.  Spec: Gbcast!GenuineForAll."""
+        """Whether q was allowed to send a packet that has arrived here.  Spec: Gbcast!GenuineForAll.
+
+        Only the gatherer of a view may say that all have settled.
+        """
         if not isinstance(packet, EpochPacket):
             return super().may_send(q, packet)
         if isinstance(packet, AllSettled):
@@ -148,7 +160,10 @@ class GbcastMachine(AbcastMachine):
         return sorted(held, key=lambda m: self.place(0, 0, m)) if len(held) > 1 else held
 
     def beginnings(self) -> bool:
-        """Whether a message of a later epoch of the view is held.  Spec: Gbcast!Beginnings."""
+        """Whether a message of a later epoch of the view is held.  Spec: Gbcast!Beginnings.
+
+        Its sender has ended this epoch and begun the next, so this member must do so too, even during a view change.
+        """
         return any(m.view == self.current and m.stamp.epoch > self.epoch for m in self.received.values())
 
     def may_end(self) -> bool:
@@ -253,6 +268,7 @@ class GbcastMachine(AbcastMachine):
             told = self.send(self.views[self.current].members, AllSettled(view=self.current, epoch=self.epoch))
         mine = [m for m in self.gbcasts() if self.who in m.to]
         for m in mine:
+            # This counts the GBCAST as delivered.
             self.time[m.id.sender] = max(self.time.get(m.id.sender, 0), m.id.number)
         # All members forget the epoch as they end it, so its deliveries need no acknowledgement.
         self.keep([*filterfalse(self.present, self.received.values())])
@@ -346,7 +362,7 @@ class GbcastMachine(AbcastMachine):
         super().begin_epoch(epoch)
         k, e = self.current, self.epoch
         # A quicker member may already have closed the new epoch. It says so only once, so its mark must be kept.
-        for marks in (self.closes, self.settles):
+        for marks in (self.closes, self.settles):  # `_marks` is still that of the old epoch here
             marks -= self._marks  # only saves work: the next statement would remove these too
             if marks:
                 marks -= {mark for mark in marks if mark[1:] < (k, e)}

@@ -102,12 +102,13 @@ class Heartbeats:
             # The oldest site vouches for this one.
             if is_large and to != oldest:
                 return "nothing"
+        # `spoke_ms` is when the link last sent something. If that was just now, the peer has its sign of life.
         is_busy = link is not None and BUSY * (detector.now_ms - link.spoke_ms) < detector.pace.period_ms
         return "nothing" if is_busy else "beat"
 
     def lately(self, site: Address) -> bool:
         """Whether the site was heard or vouched for in the last two periods.  Spec: Heartbeats!Lately."""
-        return self.detector.silence(site) <= self.detector.apart
+        return self.detector.silence(site) <= self.detector.apart  # `apart` is two periods
 
     def vouched(self, view: SiteView) -> Vouch:
         """Return the oldest site's vouch, which names the sites that it has *not* heard recently.

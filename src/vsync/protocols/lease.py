@@ -183,6 +183,7 @@ class LeaseMachine:
         # A lease from an earlier view may still run, and this view's majorities need not include any of its grantors.
         # So every site waits out a full lease before it excludes anybody.
         self.promises = {site: self.now_ms + promise_ms(lengths_ms[site]) for site in view.sites if site not in ended}
+        # A site that was quicker to install this view may have asked already. Its request is kept.
         self.waiting = {site: request for site, request in self.waiting.items() if request.view >= view.id}
         return []
 
@@ -201,7 +202,11 @@ class LeaseMachine:
 
     @action("Lease!ReceiveGrant")
     def _receive_grant(self, by: Address, m: Request, voters_min: int) -> list[LeaseEffect]:
-        """Extend the lease for as long as the grants of a quorum last."""
+        """Extend the lease for as long as the grants of a quorum last.
+
+        For example, three voters have last granted the requests made at 100, 400 and 700 ms. Two are a quorum, so the
+        lease lasts until ``lease_ms`` after 400.
+        """
         assert self.view is not None
         # A lease counts from the request, which is certainly before the promise. Counted from the arrival of a delayed
         # grant, it could outlast the promise.

@@ -15,6 +15,11 @@ says that ``more`` follow.
 Nothing is held back if a batch is full, or if waiting could lose the message: before a GBCAST or a view change stops
 all multicasts, and before the sender stops.
 
+A sender also stops if one of its groups is *killed*, and then loses its queued requests. Suppose that p's multicast m
+waits for a batch when somebody kills p's group. The kill is itself an ABCAST, so the site sees it before it is
+delivered: when it ``began`` here, or in ``kill_received``. From then on it is in ``kills``, and nothing is held back,
+so m begins. That lasts until the kill is ``delivered``, or its view ends.
+
 From ``RequestQueue`` come ``queues``, with one queue for each process, whose ``entries`` are (arrival number, request,
 size). Groups!Multicast says which multicasts may form a batch, but not when.
 """
@@ -50,7 +55,7 @@ class BatchingQueue(RequestQueue):
 
     def __init__(self, multicasts: GbcastMachine) -> None:
         super().__init__()
-        self.is_draining = False  # while this is set, nothing is held back
+        self.is_draining = False  # set by the site while it sends all that waits; nothing is held back then
         # The calls to kill a group that are in flight. Nothing is held back meanwhile: a sender may be a member, and
         # its queued multicasts would be dropped when it is killed.
         self.kills: set[MessageId] = set()
@@ -128,6 +133,20 @@ class BatchingQueue(RequestQueue):
                 self._latest = {route: id for route, id in self._latest.items() if self._is_in_flight(id)}
             self._latest[content.kind, content.to] = m.id
 
+    def kill_received(self, kill: Message) -> None:
+        """Hold nothing back until this call to kill a group is delivered, since local senders may be members."""
+        # A packet may also forward a kill for other sites, or an old one. No delivery would take that out again.
+        if self._multicasts.who in kill.to and not self._multicasts.has_delivered(kill.id):
+            self.kills.add(kill.id)
+
+    def delivered(self, m: Message) -> None:
+        """Note a delivery at this site. If it is a call to kill a group, that is no longer in flight."""
+        self.kills.discard(m.id)
+
+    def site_view_installed(self) -> None:
+        """Forget the kills in flight: each has been delivered with its view, or never will be."""
+        self.kills.clear()
+
     def expect_more(self) -> list[SetTimerFor]:
         """Note that a caller is about to multicast again; return the timer that ends the wait if it does not."""
         self.expects_more = True
@@ -145,10 +164,16 @@ class BatchingQueue(RequestQueue):
         """Whether an ABCAST of this site has no number yet, or has still to be delivered here."""
         multicasts = self._multicasts
         m = multicasts.received.get(id)
+        # An ABCAST's number is its position in the total order. The second case is for a sender that is no destination,
+        # and so never delivers it. `present` says that it is of the current view and epoch.
         return m is not None and (multicasts.is_queued(m) or (not m.stamp.number and multicasts.present(m)))
 
     def _is_round_open(self, id: MessageId) -> bool:
-        """Whether this ABCAST was a batch, and a concurrent one to all its destinations is the next to be delivered."""
+        """Whether this ABCAST was a batch, and a concurrent one to all its destinations is the next to be delivered.
+
+        For example, A and B each send a batch at the same time, and A's is ordered first. A's next batch would be
+        delivered behind B's anyway, so A collects further messages until B's has been delivered.
+        """
         m = self._multicasts.received.get(id)
         if m is None or type(m.payload) is not MessageBatch:
             return False

@@ -7,7 +7,8 @@ moves on without it. The process could notice that in two other ways, which this
 - **Lookups.** Suppose that p waits for the state of g when its other group h gets a new view. A lookup of h must not
   show p that view before p has got it as an event. So the old h is kept in ``shown``, and ``as_shown`` returns that.
 - **Notifications.** A monitor (``monitors``) may report "r has left h". That must not overtake r's last messages, which
-  p has yet to get. So the notification is ``held`` until each process concerned has reached it in its inbox.
+  p has yet to get. So the notification is ``held`` until each process concerned has reached it in its inbox. Its
+  ``ticket`` says which monitor it is from.
 
 A kill waits in the inbox like any event. It is the last event of its process, which stops only then.
 
@@ -83,7 +84,7 @@ class DeliveryQueue:
             # copy is kept, since the process has seen none of the later changes.
             if group is not None and group in before:
                 self.shown.setdefault((process, group), before[group])
-        elif self.shown:
+        elif self.shown:  # the process waits no longer, so its older copies are out of date
             self._forget(process)
         return self.from_transfers(self.transfers.pass_on(effect))
 
@@ -95,7 +96,8 @@ class DeliveryQueue:
         if not behind:
             return [notice]
         self.held[notice] = set(behind)
-        # A copy goes into each inbox as a marker. When all copies have come out, `_caught_up` releases it.
+        # A copy goes into each inbox as a marker, behind the events that must come first. When all copies have come
+        # out, `_caught_up` releases it.
         for process in sorted(behind):
             self.transfers.pass_on(ForProcess(process=process, effect=notice))
         return []
@@ -133,9 +135,14 @@ class DeliveryQueue:
         copies = []
         for p in processes:
             copies.append(self.shown.get((p, group.address), group) if p in waiting else group)
+        # One process that is up to date is enough: it has been told of the present group, so that may be shown.
         if not copies or group in copies:
             return group
         return copies[0]
+
+    def as_told(self, group: Group, process: Address) -> Group:
+        """Return the group as this one process has last been told of it."""
+        return self.as_shown(group, [process])
 
     def messages_for(self, process: Address) -> list[ProcessMessage]:
         """The messages that are queued for a process."""

@@ -14,9 +14,17 @@ steps:
    that are excluded are not waited for.
 3. The call returns when all have answered and the multicasts are stable.
 
-An *epoch* is the part of a view between two GBCASTs, and groups change only when one ends. If the caller's site is just
-closing an epoch in step 3, the call waits for the next one. An answer may have come from there, and rely on the removal
-of a failed process that the caller has not seen yet.
+Sites learn of stability from *acknowledgements*, in which each tells the others what it has delivered. These normally
+wait for a timer, but a site that has been asked may send its own early.
+
+Step 3 has one more condition. An *epoch* is the part of a view between two GBCASTs, and groups change only when one
+ends. Suppose that q, at site B, crashes without p's message. B ends the epoch that removes q, and answers. But p's site
+is still closing that epoch, and shows q as a member. If the call returned now, p would conclude that q has the message.
+So a call that is answered while its site closes an epoch waits until that epoch is over (``waits_out``).
+
+For example, p multicasts three times, and calls ``flush`` with the ``ticket`` 70, a number that it chooses and gets
+back. The call's ``number`` is 3, and other sites are asked for "p's multicasts up to 3". Two processes may choose the
+same ticket, so the site also counts all calls in ``made``. If this one is its fifth, its ``site_ticket`` is 5.
 
 Spec: Groups (``Flushed``, ``ReturnFlush``).
 Paper: Birman and Joseph 1987, section 3.4.
@@ -72,7 +80,7 @@ class FlushCalls:
         # Whether another site has asked since this one last acknowledged its deliveries. That site's call also waits
         # for the acknowledgement, so the driver may send it early.
         self.is_waited_for = False
-        self.made = 0  # how many calls there have been
+        self.made = 0  # how many calls all local processes have made, which is the `site_ticket` of the latest
         # The questions of other sites that it cannot answer yet: (site, process, number of multicasts).
         self.asked: set[tuple[Address, Address, int]] = set()
 
@@ -106,7 +114,7 @@ class FlushCalls:
             raise RemoteProtocolError(f"{site} sent {packet}, which is not about a process of {at}: drop it")
 
     def stable(self, site_ticket: int) -> None:
-        """Note that all multicasts before the call with this number are stable."""
+        """Note that all multicasts before the call with this ``site_ticket`` are stable."""
         for call in self.calls:
             if call.site_ticket == site_ticket:
                 call.is_stable = True
@@ -120,7 +128,7 @@ class FlushCalls:
             self._confirmed(site, packet.process, packet.number)
 
     def acknowledged(self) -> None:
-        """Note that the site acknowledges its deliveries. An open question may be about the next acknowledgement."""
+        """Note that the site sends its acknowledgements. A site whose question is still open also needs the next."""
         self.is_waited_for = bool(self.asked)
 
     def process_crashed(self, process: Address) -> None:
@@ -157,6 +165,7 @@ class FlushCalls:
             # The epoch is noted once. If each new closing counted, back-to-back GBCASTs could delay the call forever.
             if call.waits_out is None:
                 call.waits_out = epoch if closing else _NO_EPOCH
+        # A call is done unless the site is still in the epoch that it waits out. `_NO_EPOCH` equals none.
         done = [call for call in answered if call.waits_out != epoch]
         self.calls = [call for call in self.calls if call not in done]
         return answers + [Returned(process=call.process, ticket=call.ticket, number=call.number) for call in done]

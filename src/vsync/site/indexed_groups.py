@@ -8,7 +8,11 @@ whom a list of destinations reaches. The rule is that it overrides no action. It
 methods that change what they depend on, in which it updates the tables. For example, when q joins g, ``enter`` adds g
 to the groups of q, and empties the cache, since a multicast to g now reaches q too.
 
-``tests/models/site/test_indexed_groups.py`` compares the lookups of both classes.
+One table is no index. ``regrouped`` is a feed of changes, from which the driver updates its own copies of each
+process's groups without scanning them all.
+
+From ``GroupsMachine`` come ``directory``, the groups by address, and ``running``, the local processes. ``p.at`` is the
+site of the process p. ``tests/models/site/test_indexed_groups.py`` compares the lookups of both classes.
 """
 
 from __future__ import annotations
@@ -66,6 +70,8 @@ class IndexedGroups(GroupsMachine):
             g = group.address
             # The directory still has the old view here, which is why `super().enter` comes last.
             were, are = set(self.view_of(g).members), set(group.view.members)
+            # A process that has left gets an entry even if that stays empty: it tells the driver that p's groups have
+            # changed.
             for p in self.running.keys() & (were - are):
                 self.regrouped.setdefault(p, {}).pop(g, None)
             for p in self.running.keys() & are:
@@ -76,7 +82,7 @@ class IndexedGroups(GroupsMachine):
                 self._remove_member(p, g)
             if are:
                 self._by_name[group.name] = g
-            elif were:
+            elif were:  # the group has ended, and its name is free again
                 self._by_name.pop(group.name, None)
         self._reached.clear()
         super().enter(groups)

@@ -56,5 +56,6 @@ def send_heartbeats(
                 effects += links.remind(to, now_ms)
             effects += links.send(to, vouch, now_ms)
         else:
+            # A beat: `remind` repeats a fragment that may be lost. If there is none, `greet` sends an acknowledgement.
             effects += links.remind(to, now_ms) or links.greet(to)
     return effects

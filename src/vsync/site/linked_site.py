@@ -9,7 +9,8 @@ timers, and carries out the effects. For example, A sends a packet to B:
 2. At B, ``datagram_received`` gives each datagram to the link. When that has a whole packet, ``_hand_over`` decodes it
    and gives it to the site. What the site answers goes to ``_pass_on``, as in step 1.
 
-Two modules help: ``packet_sizes`` shortens packets and restores them, and ``link_heartbeats`` sends the heartbeats.
+Two modules help: ``packet_sizes`` shortens packets and restores them, and ``link_heartbeats`` sends the heartbeats. A
+link splits each packet into numbered *fragments*, and is *full* while too many are unacknowledged.
 
 A site may be excluded while it is running, and must still learn of that. So a link is not closed when its peer is
 excluded, but only when the peer's node has restarted, as a new *incarnation*. That costs at most one link for each
@@ -188,6 +189,8 @@ class LinkedSite:
             if effect.payload is not payload:
                 payload, encoded = effect.payload, {}
             forwards_messages = kind in WITH_MESSAGES and held_in(payload)
+            # Some packets, such as those of a flush, forward earlier messages. The contents that this peer already has
+            # are left out, so the encoding may differ from peer to peer.
             omitted = self.sizes.omissions_for(to, payload) if forwards_messages else _NONE
             if omitted not in encoded:
                 encoded[omitted] = in_parts(encode(abridged(payload, omitted), PACKET_BYTES_MAX))
@@ -287,6 +290,8 @@ class LinkedSite:
     def _forget(self, view: View, now_ms: int, out: list[LinkedEffect]) -> None:
         """Ignore earlier incarnations of the other sites of a view from now on."""
         for site in view.members:
+            # In an address, `site` is the number of the node. If the view has a later incarnation of a node, all
+            # earlier ones have ended, and what is kept for them would never be sent or completed.
             if site.incarnation > 1 and site.site != self.site.who.site:
                 before = Address.of_site(site.site, site.incarnation - 1)
                 for peer in {*self.waiting, *self.last_data, *self.sizes.peers()}:

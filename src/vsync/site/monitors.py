@@ -62,6 +62,7 @@ def process_events(group: Address, view: View, previous: View, left: frozenset[A
 
 def _latest(view: SiteView) -> tuple[Address, ...]:
     """The sites of a view without those that have a later incarnation in it."""
+    # `site.site` is the number of the node. In sorted order, its latest incarnation is written last.
     last = {site.site: site for site in sorted(view.sites)}
     return tuple(site for site in view.sites if last[site.site] == site)
 
@@ -144,13 +145,18 @@ class MonitorsMachine:
             self.cancel(ticket)
 
     def site_view_agreed(self, view: SiteView) -> None:
-        """Note which sites are the first of their nodes. Each view is agreed before it is installed."""
+        """Note which sites are the first of their nodes. Each view is agreed before it is installed.
+
+        For example, version 3 of the list adds node 4. The first site of that node in any view is a
+        newcomer, and is reported as joined. If it crashes, the next site of that node is reported as recovered.
+        """
         # `node.added` is the version of the list in which the node was added.
         listed = view.nodes or NodeList(version=0, nodes=())
         if self._list_version is None:
-            # This is the site's first view, so it has no earlier list to compare with. But a new node is a learner,
-            # which has no vote yet. So is a node that an operator has evicted by forcing a quorum. That begins a new
-            # "era" of the list's versions, so only the learners that were added in the present era are new.
+            # This is the site's first view, so it has no earlier list to compare with. It goes by roles instead: a new
+            # node is a learner, which has no vote yet. But so is an old node that an operator has evicted by forcing a
+            # quorum. Forcing begins a new era, which is the high bits of a version. So only the learners that were
+            # added in the present era are new.
             era_began = listed.era << COUNT_BITS
             added = [node for node in listed.nodes if node.role == "learner" and node.added > era_began]
         else:

@@ -67,6 +67,7 @@ class PacketSizes:
         """Whether the peer has had the content of a message, or gets it from an earlier packet of this link."""
         if m.id.sender == peer or m.id in self.had.get(peer, ()):
             return True
+        # A peer that is no destination was not sent the message, and its acknowledgements say nothing about it.
         if peer not in m.to:
             return False
         # A site has had what this one has multicast to it. A GBCAST is the exception: it has no packet of its own, and

@@ -19,7 +19,8 @@ Several queries return sites that are in doubt:
 
 ``restrict`` and ``count_on`` are inputs of ``Site``. The first delays exclusions until leases have expired. The second
 lets crashed sites count towards a majority: by their stored votes, as *witnesses*, or because an operator has *evicted*
-them.
+them. A *voter* is a site that counts towards a majority, and a message is *stable* when all its destinations are known
+to have delivered it.
 """
 
 from __future__ import annotations
@@ -62,7 +63,10 @@ class SiteQueries:
         return self.views.view
 
     def is_being_removed(self) -> bool:
-        """Return whether a list without this node is agreed, or asked for.  Spec: NodeRemoval!IsBeingRemoved."""
+        """Return whether a list without this node is agreed, or asked for.  Spec: NodeRemoval!IsBeingRemoved.
+
+        The list of nodes is the configured membership. Each view carries one, and ``wanted`` has those asked for.
+        """
         views = self.views
         lists = [change.nodes for change in views.wanted if change.nodes]
         if views.view and views.view.nodes:
@@ -75,7 +79,7 @@ class SiteQueries:
 
     def here_or_joining(self, view: View) -> frozenset[Address]:
         """Return the sites of an installed view, together with those of the latest agreed one."""
-        return self._layers.current_and_joining(view)
+        return self._layers.membership.current_and_joining(view)
 
     def is_outsider(self, site: Address) -> bool:
         """Return whether this site has a view that does not contain ``site``."""
@@ -160,6 +164,7 @@ class SiteQueries:
         """Return a value that differs from an earlier one whenever ``votes`` has to be stored again."""
         views = self.views
         # Only the last view counts. Forgetting an older one is no reason to write to disk.
+        # `promised` and `accepted` are the site's votes in the Paxos instance for the next view.
         return views.known[-1:], views.promised, views.accepted, views.ceased
 
     @property

@@ -3,9 +3,10 @@
 A reply to a request has one destination, and its caller learns of the sender's failure anyway. So it needs none of the
 costly guarantees of a multicast: it is not kept for a view change, and it may overtake multicasts, or be overtaken.
 
-One order is needed, though. Suppose that member A applies the requests x and y, answers y, and fails. The survivor B
-applies y before x, during the view change that removes A, and so gives another answer. If the caller of y got both
-answers before it heard of the failure, it might return that of A, which no survivor has computed.
+One order is needed, though. Suppose that the requests x and y are multicast to a group of A and B, both of which answer
+each. A applies x and then y, answers y, and fails before B has learned that order. B applies y before x, during the
+view change that removes A, and so gives another answer. If the caller of y got both answers before it heard of the
+failure, it might return that of A, which no survivor has computed.
 
 So a reply names the latest site view that its sender knows, and is delivered only after that view. B's answer names the
 view without A. The caller therefore hears of the failure first, and discards A's answer.
@@ -26,11 +27,13 @@ class DirectReplies:
 
     def __init__(self, who: Address) -> None:
         self.who = who  # the address of this site
-        self.installed = 0  # the number of the last site view of which the local processes have been told
+        self.installed = 0  # the last site view that is installed, so that local processes know of its failures
         self.early: list[DirectReply] = []  # the replies that name a later view, in the order of their arrival
 
     def send(self, sender: Address, to: Address, data: bytes, view: SiteView) -> list[SendToSite] | list[ForProcess]:
         """Send a reply in the latest agreed view. One to a process outside that view is dropped."""
+        # A view is agreed first, and installed only after its flush. B's answer above is computed between the two, so
+        # it must name the agreed view. `to.at` is the site of the receiver.
         reply, site = DirectReply(view=view.id, sender=sender, to=to, data=data), to.at
         if site == self.who:
             return self.received(reply)

@@ -22,6 +22,10 @@ The base class, in ``queries``, has what a driver may ask, and these state machi
 The call ``flush`` waits until a process's multicasts are delivered, and a ``FlushPacket`` belongs to that call. The
 flush before a view change is another thing, and happens inside ``multicasts``.
 
+A *ticket* is a number that the caller chooses, and that comes back with the answer. The *list of nodes* is the
+configured membership, which each view carries; its *voters* count towards a majority. A *bulk channel* is a connection
+of its own for a large state.
+
 Spec: System.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
@@ -31,7 +35,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from vsync.actions import ActionTaken
-from vsync.effects import SendToSite, SiteEffect
+from vsync.effects import SendToSite, SiteEffect, TransferEffect
 from vsync.errors import InputError, LocalProtocolError
 from vsync.messages import (
     WITH_MESSAGES,
@@ -128,7 +132,10 @@ class Site(SiteQueries):
         return self._layers.run(self.views.ask(relist(self.who, nodes)))
 
     def restrict(self, excludable: Iterable[Address], spared: Iterable[Address] = ()) -> list[SiteEffect]:
-        """Say which sites this one may vote out of its view, and which it must not propose for exclusion."""
+        """Say which sites this one may vote out of its view, and which it must not propose for exclusion.
+
+        A driver with leases calls this as they expire. Until the first call, any site may be voted out.
+        """
         return self._layers.run(self.views.restrict(excludable, spared))
 
     def require_voters(self, voters_min: int) -> list[SiteEffect]:
@@ -178,11 +185,13 @@ class Site(SiteQueries):
         # In both branches, all checks come before `heard`, so that a refused packet changes nothing.
         if is_packet(payload):  # a packet of the multicast protocols
             self.multicasts.check(source, payload)
-            # This check also returns the calls to kill a group, before which local senders must send what is batched.
+            # This check also returns the calls to kill a group. A killed process loses its queued requests, so the
+            # multicasts that wait for a batch are sent first.
             kills = self.groups.check(payload) if type(payload) in WITH_MESSAGES else ()
             out = self.heard(source, now_ms)
             for kill in kills:
-                out += layers.kill_received(kill)
+                out += layers.send_batches()
+                layers.requests.kill_received(kill)
             return layers.run(self.multicasts.take(source, payload), out)
         self.check(source, payload)
         out = self.heard(source, now_ms)
@@ -192,14 +201,14 @@ class Site(SiteQueries):
             return out
         if isinstance(payload, Unheard):  # the sender reports which sites it does not hear
             reported = self.detector.told(source, payload.sites, now_ms) if self.detector else []
-            return layers.run(layers.detected(reported), out)
+            return layers.run(layers.membership.detected(reported), out)
         if isinstance(payload, TransferPacket):
-            return out + layers.run_transfers(self.transfers.packet_received(source, payload, self.groups.directory))
+            return out + self._run_transfers(self.transfers.packet_received(source, payload, self.groups.directory))
         if isinstance(payload, FlushPacket):
             layers.flush_calls.packet_received(source, payload)
             return layers.run((), out)
         assert isinstance(payload, SiteMessage)
-        return layers.run(layers.views_message_received(source, payload), out)
+        return layers.run(layers.membership.message_received(source, payload), out)
 
     def heard(self, source: Address, now_ms: int) -> list[SiteEffect]:
         """Note that a site is running."""
@@ -210,10 +219,13 @@ class Site(SiteQueries):
         if now_ms > layers.now_ms:
             layers.now_ms = now_ms
         effects = self.detector.heard(source, now_ms)
-        return layers.run(layers.detected(effects)) if effects else []
+        return layers.run(layers.membership.detected(effects)) if effects else []
 
     def overheard(self, source: Address) -> list[SiteEffect]:
-        """Note that a site has sent something to this site's address, perhaps to an earlier incarnation."""
+        """Note that a site has sent something to this site's address, perhaps to an earlier incarnation.
+
+        If that site is not in the view, it is sent the view, from which it learns that it has been excluded.
+        """
         dismissal = self.views.heard(source)
         return self._layers.run(dismissal) if dismissal else []
 
@@ -225,7 +237,8 @@ class Site(SiteQueries):
             layers.requests.timer_fired()
             return layers.run(())
         if timer == BEAT:
-            return layers.run(layers.detected(self.detector.timer_fired(timer, now_ms))) if self.detector else []
+            detector = self.detector
+            return layers.run(layers.membership.detected(detector.timer_fired(timer, now_ms))) if detector else []
         if timer == JOIN:
             return layers.run(self.views.timer_fired(timer))
         # The only other timer is that of the multicast protocols, which now send their acknowledgements. Another site's
@@ -388,19 +401,19 @@ class Site(SiteQueries):
 
     def state_taken(self, process: Address, group: Address, view: int, blocks: Blocks) -> list[SiteEffect]:
         """Take the blocks of a process's state, for which ``TakeState`` has asked."""
-        return self._layers.run_transfers(self.transfers.state_taken(process, group, view, blocks))
+        return self._run_transfers(self.transfers.state_taken(process, group, view, blocks))
 
     def state_withheld(self, process: Address, group: Address) -> list[SiteEffect]:
         """Note that a process which has left a group will not answer ``TakeState``: joiners ask the next member."""
-        return self._layers.run_transfers(self.transfers.state_withheld(process, group))
+        return self._run_transfers(self.transfers.state_withheld(process, group))
 
     def bulk_received(self, block: StateBlock) -> list[SiteEffect]:
         """Take a block of a state from a bulk channel (``OpenBulk``)."""
-        return self._layers.run_transfers(self.transfers.bulk_received(block))
+        return self._run_transfers(self.transfers.bulk_received(block))
 
     def bulk_broken(self, process: Address, group: Address, *, kept: bool = True) -> list[SiteEffect]:
         """React to a broken bulk channel to a local joiner; ``kept`` says whether it can keep the received blocks."""
-        return self._layers.run_transfers(self.transfers.bulk_broken(process, group, kept=kept))
+        return self._run_transfers(self.transfers.bulk_broken(process, group, kept=kept))
 
     # -- Monitors -------------------------------------------------------------------------------
 
@@ -424,6 +437,10 @@ class Site(SiteQueries):
         """Validate a call of a process, queue it, and begin what can begin."""
         check_size(checked(request), self.call_bytes_max)
         return self._layers.run(self.groups.request(request))
+
+    def _run_transfers(self, effects: Iterable[TransferEffect]) -> list[SiteEffect]:
+        """Pass on the effects of a state transfer. If they end the wait of a process, its queued calls begin."""
+        return self._layers.run((), self._layers.outputs.transferred(effects))
 
     def _advance_time(self, now_ms: int) -> None:
         """Move the site's clock forward, and never back: a caller that gives no time passes 0."""

@@ -146,7 +146,8 @@ def test_no_action_is_overridden() -> None:
     """The index answers scans. The steps are those of the plain machine."""
     actions = {method.rpartition(".")[2] for method in ACTIONS.values() if "cast" in method or "flush" in method}
     assert "deliver_in_order" in actions
-    assert not actions & vars(IndexedMulticast).keys()
+    subclasses = set(IndexedMulticast.__mro__) - set(GbcastMachine.__mro__)
+    assert not actions & {name for subclass in subclasses for name in vars(subclass)}
 
 
 def test_a_machine_can_be_copied() -> None:

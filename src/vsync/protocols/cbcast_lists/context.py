@@ -57,7 +57,10 @@ def told_by(m: Message) -> list[Predecessor]:
 
 
 def merged(one: Iterable[Predecessor], other: Iterable[Predecessor]) -> Predecessors:
-    """Both contexts, without the destinations that either of them knows as covered.  Spec: CbcastLists!Merged."""
+    """Both contexts, without the destinations that either of them knows as covered.  Spec: CbcastLists!Merged.
+
+    For example, "x at B, C" and "x at C, D" merge into "x at C".
+    """
     both: dict[MessageId, Predecessor] = {}
     for x in (*one, *other):
         y = both.get(x.id, x)  # the other context's entry for the same message, if there is one

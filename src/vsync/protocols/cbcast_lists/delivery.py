@@ -10,7 +10,8 @@ listed for it. A sender takes that list from its ``context``, which it updates w
 module ``context`` has the functions for that.
 
 A message is delivered only in the view and the epoch in which it was multicast. An *epoch* is the part of a view
-between two GBCASTs (``vsync.protocols.gbcast``). Without GBCASTs, each view has one epoch.
+between two GBCASTs (``vsync.protocols.gbcast``). Without GBCASTs, each view has one epoch. An ABCAST
+(``vsync.protocols.abcast``) obeys the same rule, but also waits for its turn in a total order, even at its sender.
 
 From ``FlushMachine`` come ``who``, this member; ``received``, the messages that it holds; ``current``, the number of
 its view; and ``blocked``, which is true during a view change. A member forgets a message when it is *stable*, that is,
@@ -126,10 +127,12 @@ class CausalDelivery(FlushMachine):
 
     def context_after_multicast(self, m: Message) -> Predecessors:
         """The context when this member has multicast m.  Spec: CbcastLists!Begin."""
+        # `behind` adds m, and removes m's destinations from the older entries: there it is enough to wait for m.
         return self.pending(behind(self.context, m))
 
     def context_after_delivery(self, m: Message) -> Predecessors:
         """The context when this member has delivered m.  Spec: CbcastLists!Complete."""
+        # What this member multicasts from now on may be caused by m, and by m's causes (`told_by`).
         return self.pending(self.unforgotten(merged(self.context, told_by(m))))
 
     def pending(self, context: Iterable[Predecessor]) -> Predecessors:

@@ -18,7 +18,8 @@ The rules are in the base classes:
 - ``delivery`` says what may be delivered (``ready``). A member is ``frozen`` while it is blocked, or while a GBCAST
   ends the current *epoch* of the view. Then it begins no multicast.
 - ``stability`` has the acknowledgements, and says what is piggybacked (``carried``). A member is ``held_back`` while
-  too many of its own multicasts are unstable.
+  too many of its own multicasts are unstable. In a ``large`` view, acknowledgements go only to the sender, and each
+  member notes in ``lent`` to whom it has sent copies, to tell them later that these are stable.
 
 ``AbcastMachine`` and ``GbcastMachine`` extend ``handle``, ``act_on_messages`` and ``begin_request`` with their own
 actions. The call ``flush`` is not the flush of a view change: it only waits until earlier multicasts are stable.
@@ -154,6 +155,7 @@ class CbcastListsMachine(StabilityTracking):
             return []
         self.timer_set = False
         effects: list[ProcessEffect] = []
+        # In a large view, each member gets only the news that concerns it. In a small one, all get the same packet.
         if self.may_acknowledge() and self.large:
             for q in sorted(self.to_tell()):
                 effects += self.tell_stability(q, self.recalled(q))
@@ -186,7 +188,10 @@ class CbcastListsMachine(StabilityTracking):
     def begin(
         self, n: int, to: frozenset[Address], payload: Content, stamp: Stamp, *, at_once: bool
     ) -> list[ProcessEffect]:
-        """Multicast a message, and deliver it here if ``at_once`` says so.  Spec: CbcastLists!Begin."""
+        """Multicast a message, and deliver it here if ``at_once`` says so.  Spec: CbcastLists!Begin.
+
+        It is the n-th of this member. ``stamp`` lists its causes, which the member keeps in its ``context``.
+        """
         assert not self.frozen
         assert to <= self._members[self.current]
         m = Message(id=MessageId(self.who, n), view=self.current, payload=payload, to=to, stamp=stamp)
@@ -219,7 +224,7 @@ class CbcastListsMachine(StabilityTracking):
 
     def begin_epoch(self, epoch: int) -> None:
         """Reset what lasts for one epoch only."""
-        self.context = frozenset()
+        self.context = frozenset()  # the old epoch is complete everywhere, so no message has to wait for it
         self.lent, self.reached = {}, set()
         self.epoch = epoch
         self.closing = False

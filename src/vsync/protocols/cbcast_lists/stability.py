@@ -68,7 +68,9 @@ class StabilityTracking(CausalDelivery):
         """The messages that need not be held any longer.  Spec: CbcastLists!Forget."""
         stable = filter(self.stable, self.received.values())
         # A stable message is kept while it may be the only source here for the ABCAST number of a message that it
-        # names. This member needs that number to order the other message, and its Flush must pass the number on.
+        # names. Suppose that B delivers x with the number 7, and multicasts m, which says "after x, number 7". If x's
+        # sender crashes before it has told this member, only m has the number. This member needs it to order x as B
+        # did, and its Flush must pass it on.
         return {m.id for m in stable if not self.names_pending(m) and not self.names_number(m)}
 
     def names_pending(self, m: Message) -> bool:
@@ -176,6 +178,9 @@ class StabilityTracking(CausalDelivery):
         """Return the copies that go out with m, as pairs (message, receiver).  Spec: CbcastLists!Lending.
 
         This member must later tell each of these receivers that the message is stable.
+
+        For example, B has multicast x to A and C. If A piggybacks x on m to C and D, the pairs are (m, C), (m, D) and
+        (x, D).
         """
         others = m.to - {self.who}
         copies = [(m.id, q) for q in others]
@@ -205,6 +210,7 @@ class StabilityTracking(CausalDelivery):
         assert stable or self.heard[self.who].get(q, 0) != self.time.get(q, 0)
         if still_lent := self.lent.pop(q, set()).difference(stable):
             self.lent[q] = still_lent
+        # This records what q has now been told, so that `to_tell` does not name it again.
         if number := self.time.get(q, 0):
             self.heard[self.who][q] = number
         return self.send((q,), Stability(view=self.current, number=number, stable=stable))

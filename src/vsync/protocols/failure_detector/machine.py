@@ -12,6 +12,14 @@ The rules are in the base classes. ``silences`` decides which silent sites are `
 packet (``_attend``). ``partitions`` decides whom to *blame*: that is to suspect a site that is heard, because it does
 not receive, or because it cannot reach another.
 
+From them come these variables:
+
+- ``watched`` are the other sites of the ``view``, and ``records`` has three times for each: ``heard_ms``, its last
+  packet; ``since_ms``, the start of its running timeout; and ``back_ms``, its return from a long silence.
+- ``unheard`` has the sites that each site reports not to hear, and ``told_ms`` says when it reported that.
+- ``mute`` counts for how many periods a site has been heard, but has acknowledged nothing.
+- ``apart`` is two periods. A shorter gap between packets is normal, and no silence.
+
 Spec: FailureDetector (Watch, Beat, Tick).
 """
 
@@ -72,7 +80,11 @@ class FailureDetectorMachine(Partitions):
         return self._attend(site)
 
     def doubt(self, sites: Iterable[Address], now_ms: int) -> list[FailureDetectorEffect]:
-        """Adopt the suspicions that another site has reported."""
+        """Suspect sites without waiting for their timeouts, until they are heard from.
+
+        A site passes all that its agreement on views considers gone, such as a site whose node has restarted. Those
+        that are suspected already are skipped.
+        """
         if now_ms != self.now_ms:
             self._advance_clock(now_ms)
         if not sites or not (doubted := set(sites) - self.suspected):
@@ -116,6 +128,7 @@ class FailureDetectorMachine(Partitions):
     def _watch(self, Q: tuple[Address, ...]) -> list[FailureDetectorEffect]:
         """Watch these sites: keep the records of those already watched, and create new ones for the others."""
         self.view = Q
+        # All that is known of sites outside the new view is dropped. The others keep their timeouts and suspicions.
         self.suspected &= set(self.watched)
         self.blamed &= set(self.watched)
         self.unheard = {
@@ -159,7 +172,7 @@ class FailureDetectorMachine(Partitions):
             return 0
         # The time before the latest input has been accounted for already.
         late = now_ms - max(self.due_ms, self.now_ms)
-        return late if late > self.pace.slack_ms else 0
+        return late if late > self.pace.slack_ms else 0  # every timer is a little late, and that is no pause
 
     def _set_timer(self) -> SetTimer:
         """Return the timer for the next heartbeat, and note when it is due."""

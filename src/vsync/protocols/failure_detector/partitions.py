@@ -11,8 +11,9 @@ to go. A site is *blamed* if it is suspected for such a reason, although it is h
   keep it trusted. It is blamed when it has acknowledged nothing for two timeouts (``unresponsive``).
 
 Blame ends when its cause does. From ``Silences`` come ``view``, ``suspected``, ``blamed``, and the ``records`` of the
-other sites with their timeouts. ``silence(t)`` is the time since t was heard. ``apart`` is two heartbeat periods, and
-``pace.floor_ms`` is the shortest timeout.
+other sites with their timeouts. ``silence(t)`` is the time since t was heard. A record's ``since_ms`` is when its
+timeout began to run, and ``back_ms`` is when the site came back from a long silence. ``apart`` is two heartbeat
+periods, and ``pace.floor_ms`` is the shortest timeout.
 
 Spec: FailureDetector (Blame).
 """
@@ -61,6 +62,7 @@ class Partitions(Silences):
     def to_blame(self) -> tuple[Address, ...]:
         """The sites to exclude: the unresponsive ones, and one of two that cannot reach each other."""
         blamed = self.unresponsive()
+        # `told_ms` has the other sites that have sent a report. `max` picks the more dispensable of the two.
         for reporter in self.told_ms:
             for other in self.unheard[reporter]:
                 if other in self.view and self.confirmed(reporter, other):

@@ -101,7 +101,7 @@ class Silences:
 
     @action("FailureDetector!Doubt")
     def _doubt(self, Q: tuple[Address, ...]) -> list[FailureDetectorEffect]:
-        """Suspect the sites that another site has reported, until they are heard from."""
+        """Suspect sites on the caller's word, until they are heard from. The caller needs no effect to learn of it."""
         self.suspected.update(Q)
         return []
 
@@ -122,7 +122,11 @@ class Silences:
         return site if site in self.records else None
 
     def excused_by(self, site: Address) -> tuple[Address, ...]:
-        """The sites that are excused when this one is heard.  Spec: FailureDetector!Excused."""
+        """The sites that are excused when this one is heard.  Spec: FailureDetector!Excused.
+
+        For example, B is heard after 5 seconds. If C has been silent for 5 seconds too, it is excused. If D has been
+        silent for 9, it is not: its silence began before the outage.
+        """
         silence = self._capped(site)
         # That was only the gap between two heartbeats. If it excused others, every heartbeat could restart the timeout
         # of a crashed site.
@@ -139,7 +143,7 @@ class Silences:
     def all_silent_with(self, site: Address) -> bool:
         """Whether all other watched sites were silent with this one.  Spec: FailureDetector!AllSilentWith."""
         # With a single peer, an outage looks like a slow site. That case does not count, so that its timeout adapts.
-        return 1 < len(self.records) == 1 + len(self.excused_by(site))
+        return 1 < len(self.records) == 1 + len(self.excused_by(site))  # several peers, and all others are excused
 
     def trusted_by(self, site: Address) -> tuple[Address, ...]:
         """The sites that are trusted again when this one is heard.  Spec: FailureDetector!Trusted."""

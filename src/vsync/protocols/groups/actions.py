@@ -14,8 +14,15 @@ For example, p joins the group g:
 
 A site that has just joined the system is not ``informed``: it has no directory until the oldest site sends one.
 
-The variables are inherited from ``state``. In the arguments, p and q are processes, and g is a group. ``announce``
-queues a change that the site makes by itself. ``sealed`` turns credentials into the hash that sites exchange.
+The variables are inherited from ``state``. In the arguments, p and q are processes, and g is a group. Three tables
+follow a join::
+
+    joining[p, name]  at p's site: p's call, with its credentials in the clear
+    asking[g, p]      at p's site: that call, and the sites that have been asked so far
+    asked[g, p]       at the sites of g: the request, until it is decided
+
+Credentials leave a site only as a hash, which ``sealed`` computes. An argument ``credentials`` is that hash already.
+``announce`` queues a change that the site makes by itself, and not for a call.
 
 Spec: Groups, its actions.
 Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
@@ -63,8 +70,8 @@ class GroupsActions(GroupsState):
 
     @action("Groups!Create")
     def create(self, p: Address, g: Address, name: str, credentials: str) -> list[GroupsEffect]:
-        """Create a group for a process, under a new address, and announce it to all sites."""
-        self.created += 1
+        """Queue the change that creates a group for a process, under the new address g."""
+        self.created += 1  # the caller has numbered g by this count, so the next group gets another address
         self.changes.append(CreateGroup(group=g, name=name, credentials=credentials, process=p))
         return []
 
@@ -95,7 +102,7 @@ class GroupsActions(GroupsState):
 
     @action("Groups!Leave")
     def leave(self, p: Address, g: Address) -> list[GroupsEffect]:
-        """Take a process out of a group that it leaves."""
+        """Queue the change that takes a process out of a group."""
         self.changes.append(LeaveGroup(group=g, process=p))
         return []
 
@@ -121,6 +128,7 @@ class GroupsActions(GroupsState):
             if len(ids) == 1
             else MessageBatch(kind=kind, to=to, ids=ids, payloads=payloads)
         )
+        # `reached` gives the sites of the destinations, and then the local recipients.
         return [MulticastToSites(kind=kind, to=self.reached(to)[0], content=content)]
 
     @action("Groups!ProcessFails")
@@ -197,6 +205,7 @@ class GroupsActions(GroupsState):
     def tell_directory(self) -> list[GroupsEffect]:
         """As the oldest site, send the directory to all sites; it is empty if this site never got one."""
         # If even the oldest site lacks the directory, all sites that had it have failed, and their groups with them.
+        # `beginning` tells all sites in which view the groups have started over in this way.
         if not self.informed:
             self.beginning = self.site_view.id
         self.informed = True

@@ -14,7 +14,9 @@ is queued, p is no member yet, but by its turn it is.
   ``calling`` until the sites have agreed on the change, and holds the later calls of its process back.
 
 In the arguments, p and q are processes, g is a group, and ``waiting`` are the local processes that wait for a state or
-a welcome. ``sealed`` turns credentials into the salted hash that sites exchange.
+a welcome. ``sealed`` turns credentials into the salted hash that sites exchange. ``running`` has the local processes,
+each with the count of its multicasts. ``ahead`` counts the queued calls that may still begin before the site sends its
+waiting changes (``scheduling``).
 
 Spec: Groups, the guards of the actions of processes.
 """
@@ -44,15 +46,15 @@ class GroupsCalls(GroupsActions):
     def _begin(self, request: Request, waiting: frozenset[Address]) -> list[GroupsEffect]:
         """Begin a request; the process makes no other until it has ended (``end_call``)."""
         self.requests.take(request.process)
-        self.ahead = max(0, self.ahead - 1)  # one request fewer goes before the waiting changes
+        self.ahead = max(0, self.ahead - 1)  # one request fewer goes before the site's next GBCAST
         if isinstance(request, Multicasting):
             return self.begin_multicast(request, waiting)
         if not isinstance(request, Flushing):
             self.calling[request.process] = request
         match request:
             case Creating(process=p, name=name, credentials=credentials):
-                # This only saves a GBCAST. Two sites that create the name at once are told apart in
-                # `name_already_taken`.
+                # This only saves a GBCAST. If two sites create the name at once, both pass here, and the second is
+                # refused when the changes are applied (`name_already_taken`).
                 if self.lookup(name) is not None:
                     return self.refuse(p, name, NAME_IN_USE)
                 return self._create_group(p, name, credentials)
@@ -64,7 +66,7 @@ class GroupsCalls(GroupsActions):
                 # A process that is not a member must show the credentials with which it could become one.
                 if g not in self.directory or not self.may_kill(p, g, sealed(credentials, g)):
                     return self.deny(p, g, WRONG_CREDENTIALS if g in self.directory else NO_SUCH_GROUP)
-                self.killing[p] = self.view_of(g)
+                self.killing[p] = self.view_of(g)  # the call ends when these members are gone
                 return self.ask_to_kill(p, g, sealed(credentials, g))
             case Flushing(process=p, ticket=ticket):
                 return [CallFlush(process=p, ticket=ticket)]
@@ -97,7 +99,10 @@ class GroupsCalls(GroupsActions):
         )
 
     def _correct(self, p: Address, cached: tuple[tuple[Address, int], ...]) -> list[GroupsEffect]:
-        """Tell a process which of its cached group views are stale."""
+        """Tell a process which of its cached group views are stale.
+
+        ``cached`` has pairs of a group and the number of the view that the process knows.
+        """
         stale = [g for g, number in cached if self.view_of(g).id != number]
         return [ForProcess(process=p, effect=CorrectCache(group=g, view=self.view_of(g))) for g in stale]
 

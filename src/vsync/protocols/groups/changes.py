@@ -22,6 +22,12 @@ The functions update these tables of ``GroupsState``, where p is a process and g
     asking[g, p]      at p's site: the request has been sent to the sites of g
     asked[g, p]       at the sites of g: the request has arrived, and has no answer yet
     changes           the changes that this site has yet to send to all sites
+    killing[p]        the view of the group that p has asked to kill
+    failed_here       the local processes that have crashed, and are still in a group
+
+``newcomers.unwelcomed`` has a pair (g, p) for each newcomer, and ``newcomers.previous`` has those before this change. A
+group's ``sharing`` are the members that have its state, or are to get it. ``refuse`` and ``deny`` end a call, and tell
+its process why.
 
 Spec: Groups!ReplaceDirectory, the common part of ApplyChanges and ApplySites.
 """
@@ -138,6 +144,7 @@ def report_view(
 def _update_newcomers(state: GroupsState, before: Directory, after: Directory) -> list[GroupsEffect]:
     """Note who waits for a welcome now, and undo the joins of local processes that were removed without one."""
     waited = state.newcomers.unwelcomed
+    # `before` has only the affected groups. The newcomers of all others go on waiting.
     in_other_groups = [(g, p) for g, p in waited if g not in before]
     waiting = unwelcomed_in(before, waited, after).union(in_other_groups)
     state.newcomers.update(waiting)

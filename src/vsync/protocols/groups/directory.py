@@ -18,7 +18,8 @@ The arguments have the same names throughout:
 - g is a group, p is a process, and ``p.at`` is its site. ``failing`` are the processes whose failure is among the
   changes.
 - ``unwelcomed`` are the new members whose join no older member has confirmed yet (``newcomers``). They cannot keep a
-  group alive.
+  group alive. A function on the whole directory takes them as pairs (group, process). A function on one group takes
+  only that group's processes, which ``of_group`` picks.
 
 Spec: Groups, its decisions.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
@@ -56,7 +57,9 @@ def decides(site: Address, group: Group) -> bool:
 
 
 def gone(changes: Iterable[GroupChange], g: Address | None = None) -> frozenset[Address]:
-    """Return the processes that fail by these changes, and those that leave group g if it is given.
+    """Return the processes that these changes take out of every group, or out of the group g.
+
+    ``gone(changes)`` are those that have failed. ``gone(changes, g)`` also has those that leave g.
 
     Spec: Groups!Gone.
     """
@@ -192,6 +195,7 @@ def _changed_group(
     for change in changes:
         match change:
             case AddMember(process=p, with_state=with_state) if may_come(p, failing, sites):
+                # A process may be both admitted and enrolled in one list. It then gets the state if it has asked.
                 joiners[p] = joiners.get(p, False) or with_state
             case EnrolProcess(process=p) if may_come(p, failing, sites):
                 joiners.setdefault(p, False)

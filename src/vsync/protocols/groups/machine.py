@@ -70,16 +70,18 @@ class GroupsMachine(GroupsScheduling):
             raise LocalProtocolError(
                 f"{process} is not a new process of site {self.who}: use a process number that is free"
             )
-        self.running[process] = 0
+        self.running[process] = 0  # the count of its multicasts
         return []
 
     def process_crashed(self, process: Address) -> list[GroupsEffect]:
         """Note that a process of this site has crashed, which its site knows for certain."""
         self._require_running(process)
+        # A process in `killed` had only still to be told of its kill. The specification has removed it with that kill
+        # already, so its crash is no step of its own.
         return self.stopped(process) if process in self.killed else self.process_fails(process)
 
     def stopped(self, process: Address) -> list[GroupsEffect]:
-        """Note that a local process has been told that it is killed, and has stopped."""
+        """Note that a local process has been told that it is killed, and has stopped. This has no effects."""
         self.killed.discard(process)
         self.remove_process(process)
         return []
@@ -139,7 +141,7 @@ class GroupsMachine(GroupsScheduling):
             case JoinAsked() as asked:
                 return self.receive_request(asked.process, asked.group, asked)
             case DirectoryShown(groups=groups, unwelcomed=unwelcomed, beginning=beginning):  # for new sites
-                self.beginning = beginning
+                self.beginning = beginning  # the last view in which the directory was lost and began empty, or 0
                 # The sender has made this update, and that for a welcome, when it sent the message.
                 return self.inform(groups, unwelcomed) if site != self.who else []
             case Welcome(newcomers=newcomers):

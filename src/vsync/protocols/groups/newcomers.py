@@ -110,7 +110,7 @@ class Newcomers:
         The turn is with the site of the oldest welcomed member that has not passed it on, and with all that have.
         """
         passed = self.passed.get(group.address, set())
-        if site in passed:
+        if site in passed:  # it passed because its members were waiting; it may welcome as soon as they are not
             return True
         for p in group.view.members:  # oldest first
             if (group.address, p) not in self.unwelcomed and p.at not in passed:

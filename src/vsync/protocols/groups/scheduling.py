@@ -67,6 +67,7 @@ class GroupsScheduling(GroupsCalls):
         if self.asked and (undecided := self._undecided()) is not None:
             return self.verify(*undecided)  # step 3
         request = self.next_request(waiting)
+        # The request may have to wait for an earlier ABCAST of this site. Steps 4 and 5 can go ahead meanwhile.
         if request is not None and not may_begin(*self._first_multicast(request)):
             request = None
         # Step 4. Changes wait for the requests that came before them, unless none of those can begin.
@@ -119,7 +120,10 @@ class GroupsScheduling(GroupsCalls):
         return not (type(change) is LeaveGroup and self.newcomers.waits_in(change.group))
 
     def _first_multicast(self, request: Request) -> tuple[str, frozenset[Address]]:
-        """The kind and the destinations of the request's first multicast; no destinations if it begins with none."""
+        """The kind and the destinations of the request's first multicast; no destinations if it begins with none.
+
+        ``take_up`` asks whether that may begin now. A leave, for example, only queues a change, so nothing bars it.
+        """
         if type(request) is Multicasting:
             return request.kind, self.reached(request.to)[0]
         match request:
@@ -133,6 +137,7 @@ class GroupsScheduling(GroupsCalls):
     def _begin_changes(self, waiting: frozenset[Address]) -> list[GroupsEffect]:
         """Multicast the waiting changes, together with those of the next requests."""
         effects: list[GroupsEffect] = []
+        # These calls only queue a change each. Begun now, they share this GBCAST, and need none of their own.
         while isinstance(request := self.next_request(waiting), Changing | Creating):
             effects += self._begin(request, waiting)
         changes, self.changes = tuple(self.changes), []

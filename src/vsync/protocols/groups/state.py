@@ -16,7 +16,8 @@ Most other variables hold a call of a process on its way. For example, p leaves 
 A join has one more step before its change: the joiner's site is ``asking`` the sites of the group, which keep the
 request in ``asked`` until the site of the oldest member has decided it.
 
-In the arguments, p is a process, g is a group, and ``p.at`` is the site of p.
+In the arguments, p is a process, g is a group, and ``p.at`` is the site of p. Credentials in the directory and in
+requests from other sites are hashes (``sealed``).
 
 Spec: Groups, its variables and decisions.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
@@ -174,6 +175,8 @@ class GroupsState:
 
         The site of the oldest member says who is added or refused. The site of any member may add a process that has
         not asked, or configure the group. The oldest site says which groups exist.
+
+        ``said`` is the content of a multicast, or one change in it.
         """
         match said:
             # A change for a group that has ended falls through to the last case, and then changes nothing.

@@ -8,7 +8,8 @@ So a node has a new *incarnation* number after each restart, and a link joins tw
 both, and one that is from or for another incarnation is dropped. When a site hears from a newer incarnation of a peer,
 it closes the old link, opens a new one (``meet``), and ignores the older incarnations from then on.
 
-In an address, the field ``site`` is the number of the node, which all its incarnations share.
+In an address, the field ``site`` is the number of the node, which all its incarnations share. A packet is ``meant`` for
+this site if it names this very incarnation, and ``fresh`` unless its sender's incarnation is known to have ended.
 
 Spec: Link (``linked``, ``oldest``).
 """
@@ -65,7 +66,7 @@ class Links:
         self.oldest: dict[int, int] = {}  # for each site, the oldest incarnation that is not ignored
         self.damaged = 0  # how many datagrams were dropped because they could not be decoded
         self.heard: Address | None = None  # the sender of the last datagram, unless that was dropped
-        self.overheard: Address | None = None  # the same, also if it was meant for an earlier incarnation
+        self.overheard: Address | None = None  # the same, also if it was meant for an earlier incarnation of this site
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -143,7 +144,7 @@ class Links:
     def greet(self, to: Address) -> list[LinkEffect]:
         """Send a peer an acknowledgement as a heartbeat, unless that incarnation has ended."""
         if link := self.linked.get(to):
-            return link.acknowledge(to) if link.owing else link.greet(to)
+            return link.acknowledge(to) if link.owing else link.greet(to)  # `owing`: it has new data to acknowledge
         if to.incarnation < self._oldest(to):
             return []
         return self.meet(to) + self.linked[to].greet(to)

@@ -16,6 +16,8 @@ message. B's next datagram says so, and A sets ``acknowledged`` to 2 and empties
 - **Streams.** Over a TCP connection, nothing is lost while it lasts, and a retransmission would only delay what is
   behind it. So once the peer has answered, a ``stream`` link retransmits only when it is ``reconnected``. Such a link
   is normally also ``wide``: it has larger fragments.
+- **Timers.** A timer cannot be cancelled. So ``deadlines`` says when something is really due, and a timer that fires
+  earlier is just set again.
 
 The argument q of the actions is always the peer. It is there for the trace.
 
@@ -152,9 +154,11 @@ class LinkMachine:
         self.timers_set = 0  # how many timers were set; it gives each a new name, so that a stale one is recognized
         self.told = 0  # the number last acknowledged to the peer
         self.repeats = 0  # how many duplicate acknowledgements have come in a row
-        self.recover = 0  # the last fragment sent when a loss was noticed; earlier ones may be lost too
-        # The last fragment that may be lost. Over datagrams, any may be. Over a stream, it is those that were sent
-        # before the peer first answered.
+        # The last fragment that was sent when a loss was noticed. Suppose that 3 and 5 of 1 to 8 are lost, so this
+        # becomes 8. When 3 is repeated, the acknowledgement stops at 4, and 5 is repeated without another timeout.
+        self.recover = 0
+        # Fragments up to this number may be lost. Over datagrams, that is all. Over a stream, it is only those that
+        # were sent before the peer first answered, since it may not have been running then.
         self.doubtful = 0 if stream else NUMBER_MAX
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -259,6 +263,7 @@ class LinkMachine:
         # The receiver refuses a fragment beyond the window, which is what bounds its buffer.
         if in_flight >= len(self.queue) or in_flight >= self.window:
             return False
+        # A large fragment has a smaller window, so that it does not congest a slow network.
         return in_flight < HEAVY_WINDOW or len(self.queue[in_flight].part) <= LIGHT_BYTES_MAX
 
     def may_be_lost(self) -> bool:
@@ -311,7 +316,7 @@ class LinkMachine:
         if self.timed is None:
             self.timed = self.sent, self.now_ms
         self.spoke_ms = self.now_ms
-        if RETRANSMIT not in self.deadlines:
+        if RETRANSMIT not in self.deadlines:  # the timeout is for the oldest fragment, so a new one must not delay it
             self.deadlines[RETRANSMIT] = self.now_ms + self.round_trip.timeout_ms
         return [self._datagram(self.sent)]
 

@@ -23,7 +23,7 @@ towards the majority: a *witness* votes from their stored votes (``witness``), o
 
 From ``ViewHistory`` come ``known``, the views that the site keeps, and ``current``, the last of them. ``_to`` and
 ``_to_others`` send a message together with the views that its receiver may lack. The *voters* are the sites that count
-towards a majority.
+towards a majority. In the actions, q is the sender of the message, and Q is a set of sites.
 
 Spec: SiteViews.
 Paper: Birman and Joseph 1987, sections 2.1, 2.4, 3.2; Ricciardi and Birman 1991.
@@ -102,7 +102,10 @@ class Agreement(ViewHistory):
         return self.accepted is not None and self.accepted.ballot == self.promised and self.leads()
 
     def next_ballot(self) -> int:
-        """This site's next ballot after the promised one.  Spec: SiteViews!NextBallot."""
+        """This site's next ballot after the promised one.  Spec: SiteViews!NextBallot.
+
+        Ballots go round by rank: among three sites, the oldest owns 1, 4, 7 and so on.
+        """
         n = len(self.current.sites)
         return next(b for b in range(self.promised + 1, self.promised + n + 1) if owner(self.current, b) == self.who)
 
@@ -117,7 +120,11 @@ class Agreement(ViewHistory):
         return self.promised <= ballot
 
     def void(self, proposal: Proposal) -> bool:
-        """Whether neither this proposal nor one with a lower ballot can be committed.  Spec: SiteViews!Void."""
+        """Whether neither this proposal nor one with a lower ballot can be committed.  Spec: SiteViews!Void.
+
+        For example, A proposed freely under ballot 1, and now answers B's interrogation under ballot 2, still in the
+        old view. So A has not committed, and never will under ballot 1. B may then propose what it likes.
+        """
         # Only a ballot's owner commits under it, and by replying it has promised not to. If its choice was free, it had
         # also made sure that no earlier proposal can be committed.
         return proposal.free and owner(self.current, proposal.ballot) in self.replies
@@ -142,7 +149,11 @@ class Agreement(ViewHistory):
         return not excluded.issubset(self.suspects)
 
     def outdated(self) -> bool:
-        """Whether this site's proposal excludes a witness, but keeps a suspect.  Spec: SiteViews!Outdated."""
+        """Whether this site's proposal excludes a witness, but keeps a suspect.  Spec: SiteViews!Outdated.
+
+        For example, A proposes a view without C, and then B crashes before it votes. C's witness can give A a majority
+        now. But in a view of A and B, A would be stuck, so it starts over and excludes both.
+        """
         if self.accepted is None or not self.accepted.free:
             return False
         kept = set(self.accepted.view.sites)
@@ -231,6 +242,7 @@ class Agreement(ViewHistory):
     def _report(self) -> list[SiteViewsEffect]:
         """Tell the coordinator which changes this site asks for.  Spec: SiteViews!Reported."""
         to, wanted = coordinator(self.current, self.wanted), self.wanted
+        # A coordinator needs no report from itself.
         if not wanted or to is None or to == self.who:
             return []
         return self._to((to,), lambda views: Report(views=views, wanted=wanted))

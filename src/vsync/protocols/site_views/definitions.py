@@ -106,7 +106,7 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
     failed, stopped = gone(view.sites, changes), whom(changes, "stop")
     joining = whom(changes, "join")
     removed = {*failed, *gone(joining, changes)}  # of two joining incarnations of one node, only the later one joins
-    stay = tuple(x for x in view.members if x not in stopped and x.at not in failed)
+    stay = tuple(x for x in view.members if x not in stopped and x.at not in failed)  # `x.at` is the site of x
     # `failing` says that the built-in group loses all its members. Nobody starts in such a view, since the new
     # processes would seem to continue a group with which they have no member in common.
     failing = bool(view.members) and not stay

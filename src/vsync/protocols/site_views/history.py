@@ -12,8 +12,9 @@ The views also tell whether a requested change, such as a join, is still *open*,
 join must not bring back a site that has joined and failed since. To recognize such a request after those views are
 forgotten, a site remembers the latest incarnation of each node in them (``is_forgotten``).
 
-A site is one incarnation of a node, and the field ``site`` of its address is the number of that node. The changes
-``start`` and ``stop`` are about the processes of the view's built-in group (``definitions``).
+A site is one incarnation of a node, and the field ``site`` of its address is the number of that node. ``p.at`` is the
+site of a process p. The changes ``start`` and ``stop`` are about the processes of the view's built-in group
+(``definitions``).
 
 Spec: SiteViews (``known``, Forget).
 """
@@ -79,7 +80,7 @@ class ViewHistory:
                 # A process may stop before any view has shown it. One view then adds it, and a later one removes it.
                 member = c.who in self.current.members
                 return c.who.at in self.current.sites and (member or self._is_new(c.who))
-            case "relist":
+            case "relist":  # a new list of configured nodes, which must be based on the present one
                 return c.nodes is not None and follows_list(self.current, c.nodes)
             case _:
                 assert_never(c.change)
@@ -124,7 +125,11 @@ class ViewHistory:
 
     @action("SiteViews!Forget")
     def _forget(self) -> list[SiteViewsEffect]:
-        """Forget the oldest view that is kept, except for the latest incarnations and processes in it."""
+        """Forget the oldest view that is kept, except for the latest incarnations and processes in it.
+
+        For example, if it had the second incarnation of node 3, ``incarnations[3]`` becomes 2. A late request to join
+        from that incarnation, or from the first, is then ignored.
+        """
         assert len(self.known) > 1
         view = self.known[0]
         self.known = self.known[1:]

@@ -16,16 +16,21 @@ If C is in fact running, the same commitment makes it shut down. But all who cou
 also sends its views to each *outsider* that it hears from, that is, to each site outside its view. That is a
 ``Dismissal``.
 
+A *site* is one incarnation of a node. In an address q, ``q.site`` is the number of that node, which its incarnations
+share. Each view also carries the *list of nodes*: the configured membership, which says who votes.
+
 The base classes have the rest:
 
 - ``history``: ``known`` are the views that the site keeps, and ``current`` is the last. ``known`` is empty while the
-  site joins, and after it has shut down (``ceased``).
+  site joins, and after it has shut down (``ceased``). ``shown_by`` is the last view that each other site is known to
+  have, so that messages to it can leave out older ones.
 - ``agreement``: ``wanted`` are the changes that the site asks for, ``accepted`` is the proposal that it has voted for,
   and ``replies`` are the sites that have answered it as the coordinator. A *witness* votes for a crashed site, from its
   stored votes. An *evicted* site is one that an operator has declared lost.
 - ``message_checks``: which messages are invalid (``check``) or out of date (``stale``).
-- ``restrictions``: a site that may hold a lease is not voted out. Such a proposal is ``postponed`` until it has
-  expired.
+- ``restrictions``: a site that may hold a lease is not voted out. Such a proposal is ``postponed`` until the lease has
+  expired, and the site is ``excludable``. That is None if there are no leases, so that anybody may be voted out, and
+  empty if nobody may be yet.
 
 Spec: SiteViews (Handle, Coordinate).
 """
@@ -159,7 +164,8 @@ class SiteViewsMachine(Restrictions):
 
     def heard(self, q: Address) -> list[SiteViewsEffect]:
         """Note that q has sent something to this node. If q is not in the view, tell it so, once per view."""
-        # A site that is about to be added is not dismissed.
+        # A site that is about to be added is not dismissed. Nor is one dismissed twice, or each of its heartbeats would
+        # get an answer.
         if not self.is_outsider(q) or join(q) in self.wanted or self.dismissed.get(q.site) == q:
             return []
         return self._dismiss(q)
@@ -190,7 +196,7 @@ class SiteViewsMachine(Restrictions):
         return effects + self._coordinate()
 
     def require_voters(self, voters_min: int) -> list[SiteViewsEffect]:
-        """Delay the commit of another list of nodes until so many voters have accepted it, even beyond a majority."""
+        """Commit a view that changes the list of nodes only when so many voters have accepted it (``may_relist``)."""
         self.voters_min = voters_min
         return self._coordinate()
 
@@ -260,6 +266,8 @@ class SiteViewsMachine(Restrictions):
         """Send the views to a site that is not in the last one."""
         assert self.is_outsider(q)
         self.dismissed[q.site] = q
+        # `past` tells q that it was in a view which is forgotten here. Without that, a joiner that was added and
+        # excluded without hearing of either would find itself in none of the views, and ask to join forever.
         return self._to((q,), lambda views: Dismissal(views=views, past=self.is_forgotten(join(q))))
 
     @action("SiteViews!Discard")
@@ -286,6 +294,7 @@ class SiteViewsMachine(Restrictions):
         if self.ceased:
             return None
         if self.excluded_by(message) or self.cannot_join(q, message):
+            # The node will start a new incarnation, which asks these sites to add it. Its old contacts may all be gone.
             self.contacts = message.views[-1].sites
             return self._cease(q)
         # A member installs the successor of its last view. A joiner installs the first view that contains it.
@@ -294,7 +303,8 @@ class SiteViewsMachine(Restrictions):
             if before and view.id == before[-1].id + 1:
                 self.known = before
                 self.dismissed = {}
-                # In a new view nobody may be voted out until the leases have been checked again.
+                # In a new view nobody may be voted out until the leases have been checked again. Without leases (None),
+                # there is nothing to check.
                 self.excludable = None if self.excludable is None else frozenset()
                 return self._install(q, view, before[-1])
         return None
@@ -333,11 +343,12 @@ class SiteViewsMachine(Restrictions):
         """Take the enabled actions of a coordinator until none is left.  Spec: SiteViews!Coordinate."""
         effects: list[SiteViewsEffect] = []
         while self.known and (self.wanted or self.replies or self.evicted):  # otherwise none is enabled
+            # A majority has accepted. A view that changes the list of nodes may need more votes (`may_relist`).
             if self.accepted and self.may_commit() and self.may_relist(self.accepted.view):
                 # The coordinator installs the view in the same step, so the view is stored before the commitments go
-                # out. Otherwise it could crash in between, and its witness would answer the next coordinator from the
-                # old view. That one would conclude that the proposal was never committed (`void`), and could decide
-                # another view with the same number.
+                # out. Otherwise A could send its commitment of view 2 and crash, with only view 1 on disk. A's witness
+                # would then answer the next coordinator from view 1. That one would conclude that A never committed,
+                # and could decide a different view 2.
                 own = Commitment(views=(self.current, self.accepted.view))
                 effects += self._commit()
                 effects += self._catch_up(self.who, own)

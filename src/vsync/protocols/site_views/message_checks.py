@@ -88,7 +88,7 @@ class MessageChecks(Agreement):
         # counted as a vote in this one.
         old = message.views[-1].id < self.current.id
         match message:
-            case Commitment():
+            case Commitment():  # it has nothing but its views, and none of them is new
                 return True
             case Response():
                 # Once the site proposes, `replies` counts acceptances, and a late response must not count as one.
@@ -97,7 +97,7 @@ class MessageChecks(Agreement):
                 return old or message.ballot != self.promised
             case Refusal():
                 return old or message.ballot <= self.promised
-            case Report() | Interrogation() | ViewProposal():
+            case Report() | Interrogation() | ViewProposal():  # even an old request gets an answer: the newer views
                 return False
             case _:
                 assert_never(message)
@@ -106,8 +106,9 @@ class MessageChecks(Agreement):
         """Whether the message shows a joiner that nobody will add it.  Spec: a case of SiteViews!Foreign."""
         if self.known or not isinstance(message, Dismissal):
             return False
-        # There are two signs. `past` says that this incarnation, or a later one, was in a view that q has forgotten. Or
-        # a later incarnation answers for a contact, and no contact is in the view: the requests reach nobody.
+        # There are two signs. `past` says that this incarnation, or a later one, was in a view that q has forgotten,
+        # and no site is added twice. Or the joiner asks only B, but B's node has restarted, and its new incarnation
+        # answers. If no contact is in the view any more, the requests reach nobody, and the joiner would wait forever.
         replaced = any(earlier(contact, q) for contact in self.contacts)
         return message.past or (replaced and set(self.contacts).isdisjoint(message.views[-1].sites))
 

@@ -7,7 +7,12 @@ run out, and A waited in the same way before it proposed.
 
 The agreement has no clock. Its driver tracks the promises, and calls ``SiteViewsMachine.restrict`` with the sites that
 are ``excludable`` by now. A restriction only *delays* an action, as a slow network would, so it cannot make the
-agreement unsafe. There are two more of this kind: ``spared`` and ``voters_min``.
+agreement unsafe. There are two more of this kind:
+
+- The driver may have a suspect ``spared``, for example one that is silent while it saves a state that a joiner needs.
+- Each view carries the *list of nodes*, the configured membership. Views may shrink to less than half of the listed
+  voters, but a change of the list then has to wait (``voters_min``). Otherwise a majority of the listed voters could
+  later restart the cluster without any of them knowing of the change.
 
 From ``Agreement`` come ``current``, the installed view; ``suspects``, the sites that this one considers gone; and
 ``replies``, those that have answered it as the coordinator. ``bound()`` is an earlier proposal that a new coordinator
@@ -28,7 +33,8 @@ class Restrictions(MessageChecks):
 
     def __init__(self, who: Address, initial_view: SiteView | None, *, recording: bool) -> None:
         super().__init__(who, initial_view, recording=recording)
-        # The sites that this one may vote out of the view, as far as leases go; None if there are no leases.
+        # The sites that this one may vote out of the view, as far as leases go. It is empty while all leases may still
+        # run, and None if there are no leases, so that any site may be voted out.
         self.excludable: frozenset[Address] | None = None
         # The sites that the driver wants to keep for now. This site accepts their exclusion, but proposes none.
         self.spared: frozenset[Address] = frozenset()
@@ -41,7 +47,10 @@ class Restrictions(MessageChecks):
         return set(self.current.sites).difference(view.sites)
 
     def proposed_out(self, message: ViewsMessage) -> set[Address]:
-        """The sites that this site would vote out by accepting a message."""
+        """The sites that this site would vote out by accepting a message.
+
+        Only a proposal for the successor of the current view counts. One about an older view is not voted on.
+        """
         if not isinstance(message, ViewProposal) or message.views[-1].id != self.current.id:
             return set()
         # A proposal that will be refused excludes nobody, and so need not wait for a lease.

@@ -40,7 +40,7 @@ class Request:
     Attributes:
         joiner: The joiner.
         view: The number of the view that added it.
-        next: How many blocks it has.
+        next: How many blocks it is known to have; the next that it needs is ``next + 1``.
         sent: How many blocks were sent to it.
         transfer: The joiner's number for this request, which the blocks repeat.
     """
@@ -91,7 +91,7 @@ class Donor(ABC):
         """Whether all older joiners have their state.  Spec: StateTransfer!Turn."""
         # If joiners were served concurrently, a younger one could get the old state just before the last donor fails,
         # while an older one finds no donor and starts a new state. The group would have two.
-        return all(self.view.rank(joiner) <= self.view.rank(other) for other in self.pending)
+        return all(self.view.rank(joiner) <= self.view.rank(other) for other in self.pending)  # the oldest ranks first
 
     def serves(self, joiner: Address, view: int) -> bool:
         """Whether this joiner of that view is not known to be done.  Spec: StateTransfer!Finished (the opposite)."""
@@ -120,7 +120,10 @@ class Donor(ABC):
         return 0 if s is not None and s.large else self.limits.window
 
     def lost(self) -> int | None:
-        """The first view whose state the process will not hand over any more, because it has crashed."""
+        """The first view whose snapshot is lost, or None if none is.
+
+        For example, the process was asked for its state at view 4, and crashed before it answered. Then this is 4.
+        """
         if not self.stopped:
             return None
         missing = [view for view, s in self.snapshots.items() if s is None]
@@ -138,7 +141,10 @@ class Donor(ABC):
 
     @action("StateTransfer!SendBlock")
     def send_block(self, j: Address, window: int) -> list[TransferEffect]:
-        """Send a joiner its next block; or, if the state is large, all blocks that it lacks (then the window is 0)."""
+        """Send a joiner its next block; or, if the state is large, all blocks that it lacks.
+
+        ``may_send`` enforces the window. The argument is only recorded in the trace, for its validation.
+        """
         r = self.asked[j]
         assert self.may_send(r)
         s = self.snapshots[r.view]

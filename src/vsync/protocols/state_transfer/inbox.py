@@ -88,7 +88,7 @@ class Inbox:
         self.waiting.append(StateOf(group))
 
     def hear(self, group: Address, view: int) -> None:
-        """Note the position of a view of a group whose state has not arrived."""
+        """Append a ``ViewOf``: the group has a new view while the process still waits for its state."""
         self.waiting.append(ViewOf(group, view))
 
     def await_welcome(self, group: Address) -> None:
@@ -112,7 +112,7 @@ class Inbox:
         return self._released()
 
     def begin(self, group: Address, take: Callable[[int], list[TakeState]]) -> list[ProcessInput]:
-        """Continue after the state of this group, up to the next state that the process waits for.
+        """End the wait for this group's state, and return the events up to the next placeholder.
 
         ``take`` returns, for each buffered view of the group, the snapshots that the process takes there.
         """
@@ -146,5 +146,7 @@ def _concerns(waiting: Waiting, group: Address, lost: Collection[MessageId]) -> 
             return g == group
         case ForProcess(effect=Deliver(message=ProcessMessage(id=id))):
             return id in lost
+        # The group's `StateOf` and `ViewOf` stay. The view that removes the process comes next, and ends its state
+        # transfer by calling `begin`, which removes them.
         case _:
             return False

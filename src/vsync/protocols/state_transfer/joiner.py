@@ -7,7 +7,8 @@ in its ``inbox``.
 For example, r joins p and q. It asks p, and has two of five blocks when p's site fails. It cannot ask q for the other
 three, because q may have split its state differently. So r discards its blocks, and asks q for all. When it has them,
 ``finish`` gives the process its state, and then the buffered events. If q had failed too, the state would be lost, and
-r would start a new one, like the creator of a group (``found``).
+r would *found* a new one, like the creator of a group. A state's ``origin`` is the view in which it was founded in this
+way, or 0 for the group's first state. It is passed on with the state, so each member can tell that there was a loss.
 
 A joiner is also a future donor of those who join after it, which is why the class extends ``Donor``. From there come
 ``complete``, which says whether it has its state; ``view``, the last view of the group; and ``snapshots``, the states
@@ -138,7 +139,7 @@ class Joiner(Donor):
 
     @action("StateTransfer!Found")
     def found(self) -> list[TransferEffect]:
-        """Tell the process that the state is lost and that it starts a new one, then release the buffered events."""
+        """Found a new state: tell the process that the old one is lost, then release the buffered events."""
         assert self.waits
         assert self.alone()
         lost = StateLost(process=self.who, group=self.group, view=self.join_view, origin=self.view.id)
@@ -158,7 +159,10 @@ class Joiner(Donor):
 
     @action("StateTransfer!Break")
     def break_off(self, kept: bool) -> list[TransferEffect]:
-        """Ask the donor again after its bulk channel has broken; ``kept`` says whether the received blocks are kept."""
+        """Ask the donor again after its bulk channel, the separate connection for a large state, has broken.
+
+        The driver says whether the received blocks are ``kept``. A real node keeps them, and the simulator tries both.
+        """
         if not kept:
             self.blocks.clear()
             self.total = 0
@@ -167,7 +171,11 @@ class Joiner(Donor):
     # -- Helpers --------------------------------------------------------------------------------
 
     def _next_of_joiner(self, sites: Collection[Address] | None) -> list[TransferEffect] | None:
-        """Take one enabled action of a joiner, or return None."""
+        """Take one enabled action of a joiner, or return None.
+
+        ``sites`` are those of the installed view. It is None until the site is told of one, and no elder counts as
+        failed then.
+        """
         # A process gets the states of its groups in the order in which it joined them. Otherwise it would get this
         # state before buffered events that precede the join.
         next_in_order = self.inbox.next_state == self.group

@@ -11,7 +11,9 @@ solves three problems that a single machine does not have:
 - **A process may wait for several states.** It has one ``Inbox`` for all its groups, and gets the states in the order
   of its joins. So a step in one group can enable a step in another, and ``_run`` continues until none is left.
 
-In the packets, ``view`` is the view that added the joiner. ``StateTransferMachine`` adds the inputs.
+In the packets, ``view`` is the view that added the joiner. Here the *newcomers* of a view are its joiners that have
+asked for the state. A member that was added without the state takes no part, and has no machine.
+``StateTransferMachine`` adds the inputs.
 
 Spec: StateTransfer.
 """
@@ -57,7 +59,9 @@ class LocalMembers:
         # The groups that have members, and those for which a packet came early.
         self._groups: dict[Address, KnownGroup] = {}
         self._left: dict[Address, list[MemberMachine]] = {}  # by group: former members that joiners still need
-        self._latest: dict[int, Address] = {}  # by the number of a node: the latest of its groups that had a view here
+        # By the number of a node: the latest group that it has created, of those seen here. An unknown group up to that
+        # one has ended.
+        self._latest: dict[int, Address] = {}
 
     # -- Views ----------------------------------------------------------------------------------
 
@@ -126,9 +130,9 @@ class LocalMembers:
     def _handle_packet(self, site: Address, packet: TransferPacket) -> list[TransferEffect]:
         """Take the action for a packet. A packet about a later view waits for that view."""
         known = self._groups.get(packet.group) or KnownGroup()
-        # A request may arrive before the view that admits its joiner. It is not repeated, so it must be kept. A refusal
-        # waits for the view in which its sender has left. Otherwise the joiner could start a new state while its own
-        # view still shows a member that has the old one.
+        # A request may arrive before the view that admits its joiner. It is not repeated, so it must be kept. A
+        # `StateDeclined` waits for the view in which its sender has `left`. Otherwise the joiner could start a new
+        # state while its own view still shows a member that has the old one.
         needed_view = packet.left if isinstance(packet, StateDeclined) else packet.view
         if needed_view > known.view:
             if not isinstance(packet, StateBlock):  # blocks come only after this site has asked for them in that view

@@ -14,7 +14,8 @@ For example, q at site B joins a group whose only member is p, at site A:
 4. With the last block, B returns ``GiveState`` for q, followed by the buffered events.
 
 A new member also waits in the same way for its *welcome*, by which an older member confirms the join
-(``vsync.protocols.groups.newcomers``).
+(``vsync.protocols.groups.newcomers``). A joiner's *elders* are the members that were in the group before it, and so its
+possible donors. ``p.at`` is the site of a process p.
 
 Each local member of a group has a ``MemberMachine``, which takes the actions of the specification. The base class in
 ``local_members`` keeps those machines. Most inputs here pass something to one of them, and then call ``_run``, which
@@ -104,7 +105,8 @@ class StateTransferMachine(LocalMembers):
         self._groups[group] = known
         known.view, known.with_state = view.id, with_state
         effects: list[TransferEffect] = []
-        # This test only saves work at a site that has nothing to do with the group.
+        # This test only saves work at a site that has nothing to do with the group: it has no member there, no packet
+        # that came `early`, no former member that is still a donor (`_left`), and no joiner.
         if known.here or known.early or group in self._left or self.who in [p.at for p in with_state]:
             sharing = View(id=view.id, members=tuple([p for p in view.members if p in with_state]))
             # The creators of a group are in its first view. They have nobody to ask, and start with a state.
@@ -120,6 +122,7 @@ class StateTransferMachine(LocalMembers):
 
     def waiting(self) -> frozenset[Address]:
         """The local processes that wait for a state, or for a welcome, in a group that they have joined."""
+        # `_may_wait` has all who have begun to wait. Those whose inbox has drained since are removed here.
         if self._may_wait:
             self._may_wait = frozenset([process for process in self._may_wait if self.inboxes[process].waiting])
         return self._may_wait
@@ -241,7 +244,7 @@ class StateTransferMachine(LocalMembers):
     def state_withheld(self, process: Address, group: Address) -> list[TransferEffect]:
         """Note that a process which has left a group will hand over no more states of it."""
         for member in self._left.get(group, ()):
-            member.stopped |= member.who == process
+            member.stopped |= member.who == process  # as after a crash, so its joiners are told to ask another elder
         return self._run([], group)
 
     def bulk_received(self, block: StateBlock) -> list[TransferEffect]:

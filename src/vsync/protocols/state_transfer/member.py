@@ -14,7 +14,9 @@ A member has up to three roles in its life, and ``next_action`` chooses by the p
    are in ``donor``.
 3. When it ``has_left``, its site still serves the snapshots that it took, and declines all other requests.
 
-``StateTransferMachine`` has one of these machines for each local member of each group.
+``StateTransferMachine`` has one of these machines for each local member of each group. ``stopped`` says that its
+process has crashed. ``sources`` are the older members that a joiner can still ask, and ``blocks`` is what it has got
+from the present one, its ``donor``.
 
 Spec: StateTransfer.
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
@@ -102,7 +104,7 @@ class MemberMachine(Joiner):
     @action("StateTransfer!HearEnd")
     def hear_end(self, view: View) -> list[TransferEffect]:
         """Note a view without this member, which has left: keep only what the joiners of this view may need."""
-        self.left_at = self.left_at or view.id
+        self.left_at = self.left_at or view.id  # it is also told of later views, to see its joiners go
         self.blocks.clear()
         self.total = 0
         self.donor = None
@@ -116,6 +118,8 @@ class MemberMachine(Joiner):
     def next_action(self, sites: Collection[Address] | None) -> list[TransferEffect] | None:
         """Take one enabled action, or return None. ``sites`` are those of the current view, if it is known."""
         if self.has_left:
+            # The process crashed before it handed over a snapshot. That one is given up, so its joiner is declined
+            # below.
             if (lost := self.lost()) is not None:
                 return self.forfeit(lost)
             for joiner, request in self.asked.items():
