@@ -78,6 +78,8 @@ class LogNode(Speaker):
         self.pending.append(body["id"])
         for _ in range(2 if "proposes twice" in self.options else 1):
             self.append(body["id"])
+        if "logs an error" in self.options:
+            print("KeyError: term", file=sys.stderr, flush=True)
         if "acknowledges at once" in self.options:
             self.tell("ok", id=body["id"])
 

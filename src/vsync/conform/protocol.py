@@ -172,7 +172,7 @@ class Snapshot(_Body, frozen=True, tag="snapshot"):
     entries: tuple[Name, ...] | None
 
 
-class Ok(_Body, frozen=True, tag="ok"):
+class Ok(_Body, frozen=True, tag="ok", omit_defaults=True):
     """A request has succeeded. A proposal may be told its `index`, and a read gets the `entries`."""
 
     id: Name

@@ -69,7 +69,7 @@ class Activity:
             return
         match msgspec.json.decode(body):
             case {"type": "init"}:  # a restart cancels the timers
-                self.timers, self._last_timer = {}, ""
+                self.timers, self._last_timer = {}, f"it has set none since it started, at {at_ms} ms"
             case {"type": "timer", "timer": timer}:
                 self.timers.pop(timer, None)
                 self._last_timer = f'"{timer}" fired at {at_ms} ms, and was not set again'
@@ -111,7 +111,7 @@ class Activity:
 
     def _timers(self) -> str:
         if not self.timers:
-            return f"none is set; {self._last_timer or 'it has set none since it started'}"
+            return f"none is set; {self._last_timer}"
         soonest_first = sorted(self.timers.items(), key=lambda each: each[1])
         return some([f'"{timer}" is due at {due_ms} ms' for timer, due_ms in soonest_first])
 

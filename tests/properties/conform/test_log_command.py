@@ -24,10 +24,11 @@ def _in_a_new_folder(tmp_path, monkeypatch):
 
 
 def test_a_failure_is_reported_saved_explained_drawn_and_repeated(vsync):
-    command = log_program("proposes twice")
+    command = log_program("proposes twice", "logs an error")
     assert vsync("conform", "--level", "log", "--junit", "report.xml", "--", *command) == 1
     report = unwrapped(vsync.out)
     assert "was proposed once, but is at index 1 and at index 2" in report
+    assert "to stderr. The last is: KeyError: term" in report
     assert [each.get("name") for each in ElementTree.parse("report.xml").iterfind(".//testcase[failure]")] == [
         "AtMostOnce"
     ]

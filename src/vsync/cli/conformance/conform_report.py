@@ -21,6 +21,7 @@ from vsync.conform.cost import cost_nodes
 from vsync.conform.evidence import explained, told_moves
 from vsync.conform.extent import SITUATIONS
 from vsync.conform.levels import ALL_LEVELS, LOG, LOG_RULES
+from vsync.conform.protocol import shown
 from vsync.conform.results import PROTOCOL_RULE, RunResult
 from vsync.conform.search import Report
 from vsync.traces.format import PRIMITIVES
@@ -90,6 +91,15 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
         terminal.show(Text(f"However, {failure.sentence}.", style="bold"))
         if failure.details:
             terminal.show(Text(), *map(_hanging, failure.details))
+        if result.settings.level == LOG and failure.kind == "safety":  # the report of a stall has these lines already
+            terminal.show(*_last_errors(result))
+
+
+def _last_errors(result: RunResult) -> Iterator[Text]:
+    """Yield how each node's standard error ends. A library may swallow an exception, and only log it."""
+    for node, logged in result.stderr.items():
+        if lines := logged.strip().splitlines():
+            yield Text(f"{node} has written {counted(len(lines), 'line')} to stderr. The last is: {shown(lines[-1])}")
 
 
 def _hanging(line: str) -> Hanging:

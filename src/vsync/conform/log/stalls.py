@@ -112,9 +112,9 @@ def _causes(run: LogRun, activities: Mapping[str, Activity], fates: set[str], *,
         )
     if without_timer and not run.settings.real_time:
         return (
-            f"No timer is set at {', '.join(without_timer)}. Such a node cannot start an election or send a packet "
-            "again. Usual causes: the adapter does not set its timer again (each fires only once), or the library "
-            "has cancelled its election timeout and not restarted it."
+            f"No timer is set at {', '.join(without_timer)}. Such a node acts only when it gets an input, so it will "
+            "not repeat a failed election or a lost packet. Usual causes: the adapter does not set its timer again "
+            "(each fires only once), or the library has cancelled its election timeout and not restarted it."
         )
     if not any(activity.last_packet for activity in activities.values()):
         return (
