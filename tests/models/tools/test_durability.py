@@ -282,6 +282,20 @@ def test_one_voter_of_three_waits_until_an_operator_forces_a_quorum_and_then_res
         assert state._serving() == [1]
 
 
+def test_three_remaining_voters_and_a_non_voter_keep_their_sites_when_a_quorum_is_forced() -> None:
+    """Some of them hear of the new era before they have its view."""
+    with Quiet() as state:
+        state.reseed(nodes=7, non_voter=True)
+        state.wait(2)
+        state.crash([4, 5, 6])
+        supervisors = [state.cluster.sites[number].supervisor for number in (1, 2, 3, 7)]
+        sites = [each.discovery.site for each in supervisors]
+        assert state._step(lambda cluster: cluster.force_quorum(1), 0)
+        state.wait(6)
+        assert [each.discovery.site for each in supervisors] == sites
+        assert all(each.roster.listed.era and each.machine.stored.counts for each in supervisors)
+
+
 def test_evicted_nodes_that_have_restarted_by_themselves_give_way_to_the_later_era() -> None:
     with Quiet() as state:
         state.crash([2, 3])

@@ -89,7 +89,11 @@ class QuorumRecovery:
         view = self.site.agreed_view()
         if view is None or (set(sites).isdisjoint(view.sites) if sites else self.driver.has_quorum):
             return ""  # another surviving node has done it already
-        if self.driver.has_quorum or set(self.site.suspects()) != set(sites):
+        # The survivors get the order one after the other, and the first may have evicted some of the sites by now.
+        remaining = set(sites).intersection(view.sites)
+        if self.driver.has_quorum and remaining != set(sites):
+            return ""
+        if self.driver.has_quorum or set(self.site.suspects()) != remaining:
             return "the set of nodes that it cannot reach has changed"
         left = {site.site for site in view.sites if site not in sites}
         joining = self.site.joining_sites()
