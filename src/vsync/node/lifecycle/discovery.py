@@ -148,6 +148,7 @@ class DiscoveryMachine:
         Spec: Discovery!AllPledged, Lifecycle!MayFound.
         """
         pledged = {number: hello for number, hello in heard.items() if hello.system == self.system}
+        # That site has seen all pledges. A founder may have crashed since, and this node would wait for it in vain.
         if any(hello.incarnation for hello in pledged.values()):
             return True
         # What the proposer had heard of the others may be stale: one of them may have joined a running system since.

@@ -166,6 +166,8 @@ class LifecycleMachine(LifecycleState):
         if not (listed := hello.nodes):
             return []
         is_confirmed, effects = self.is_confirmed_by(hello), self._hear_of(listed, hello)
+        # Hearing of the list may have given the node a new identity, or it may have kept another list. It would then
+        # confirm one that the other node has not vouched for.
         if is_confirmed and self.stored.system and self.stored.nodes == listed:
             effects += self._confirm()
         # The sort is stable, and moves StopNode to the end, so that everything is stored before the node stops.
@@ -191,6 +193,7 @@ class LifecycleMachine(LifecycleState):
     def first_list_found(self, cluster: str, listed: NodeList) -> list[Effect]:
         """Take the addresses of a host name as the first list, unless the node knows a cluster."""
         roster = self.roster
+        # The addresses behind a name may change. A node that followed them would leave its cluster for a new one.
         knows_one = roster.has_run or roster.listed.version or self.discovery.system
         return [] if knows_one or cluster == roster.cluster else self._learn(cluster, listed, self.discovery.new)
 
@@ -347,6 +350,7 @@ class LifecycleMachine(LifecycleState):
             is_ahead = hello.view > view.id
         else:
             is_ahead = is_superseded(system, [hello])
+        # A first list is news only after a restore. Otherwise empty nodes with different settings would swap lists.
         is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
         if is_ahead and is_news:
             return self.list_learned(hello.cluster, listed, runs=bool(hello.view))
@@ -465,6 +469,7 @@ class LifecycleMachine(LifecycleState):
         listed = stored.latest_list or roster.listed
         roster.restore(stored.cluster, listed, stored.number, stored.added, stored.founders)
         roster.has_run = bool(stored.system)
+        # The list has this address under one number, and the owner of the directory under another.
         if roster.me and roster.number != stored.number and stored.number in roster.addresses:
             raise ForeignState(foreign)
         if is_fixed and roster.moved_from:

@@ -154,6 +154,8 @@ class Roster:
             self.cluster, self.known = cluster, {}
             self.number = self.added = self.founders = 0
         for node in listed.nodes:
+            # Processes still see the earlier views, whose sites would otherwise appear at an address that they never
+            # had.
             if view and (before := self.known.get(node.number)) and before.address != node.address:
                 self.former[node.number] = Former(node.number, view, before.address, before.machine)
             self.known[node.number] = node

@@ -124,6 +124,7 @@ class LifecycleState:
     def is_confirmed_by(self, hello: Hello) -> bool:
         """Whether that node has installed a list that this one has only heard of.  Spec: Lifecycle!MayConfirm."""
         stored, listed = self.stored, hello.nodes or UNKNOWN
+        # A list of a later era cannot be confirmed yet: the node may first have to forget its votes.
         is_news = listed.version > (stored.last_list or UNKNOWN).version and listed.era == self.roster.listed.era
         # Only a node of the same system can confirm it. One of another may know of a generation that this one has
         # missed, and which a restart by this node would then repeat.
@@ -203,6 +204,8 @@ class LifecycleState:
         """Whether its site has no quorum and should end, because it only prevents a restart or has never worked."""
         if not self.view or not self.is_willing():
             return False
+        # A founder may have failed before it started. The system has never acted, so nothing is lost by ending it, and
+        # the others would otherwise wait for it.
         if self.view.id == 1 and not self.seen.site.was_active and self.stored.counts:
             return True
         hellos = [self.hello(), *self.seen.heard.values()]
@@ -212,6 +215,8 @@ class LifecycleState:
 
     def is_superseded_by(self, hello: Hello) -> bool:
         """Whether another node has been in a later system; or, if that binds it, has pledged itself to one."""
+        # A pledge alone does not show that the new system has started. A site that is not bound stays, because its end
+        # could lose the only copy of a state.
         return max(hello.generation, hello.promised if self.is_bound else 0) > generation_of(self.discovery.system)
 
     def is_second(self, hello: Hello) -> bool:
@@ -235,6 +240,7 @@ class LifecycleState:
 
     def reason_to_end(self) -> str:
         """Return why its site has ended or can never have a quorum again, or an empty string if it can go on."""
+        # A site with a quorum never ends for what a single node announces, which may be stale.
         if self.seen.site.ended or not self.view or self.has_quorum():
             return self.seen.site.ended
         if any(map(self.is_superseded_by, self.seen.heard.values())):

@@ -105,6 +105,8 @@ class StoredState(msgspec.Struct, frozen=True):
     def joined(self, system: str, incarnation: int) -> StoredState:
         """Begin a site that has no view yet."""
         if system == self.system:
+            # Sealed votes stay sealed until the next view. Otherwise a node could undo its pledge by joining, and
+            # testify for the old system beside the new one.
             votes = self.votes | {incarnation: Votes()}
             return replace(self, attempt="", votes=votes, sealed=self.sealed and bool(self.votes))
         # The votes of the former system are dropped. Unless the new one is later, they may still have mattered.
