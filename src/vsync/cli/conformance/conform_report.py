@@ -91,8 +91,8 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
         terminal.show(Text(f"However, {failure.sentence}.", style="bold"))
         if failure.details:
             terminal.show(Text(), *map(_hanging, failure.details))
-        if result.settings.level == LOG and failure.kind == "safety":  # the report of a stall has these lines already
-            terminal.show(*_last_errors(result))
+    if result.settings.level == LOG and failure.kind == "safety":  # the report of a stall has these lines already
+        terminal.show(*_last_errors(result))
 
 
 def _last_errors(result: RunResult) -> Iterator[Text]:
