@@ -13,7 +13,8 @@ granted it. Two rules cover that. A site grants nothing once it has accepted a p
 the next view is committed. And a site that installs a view makes the same promise to all sites in it.
 
 Only *voters* count towards a majority. In a cluster that logs a service to disk, a lease also needs ``voters_min`` of
-them, half of those that are configured, however small the view is.
+them, half of those that are configured, however small the view is. Otherwise a view that has shrunk to one node of
+five could act, while the other four restart without knowing what it did.
 
 There are two assumptions: the rates of two clocks differ by at most ``DRIFT``, and ``site_ended`` is called only for a
 site that has really ended.

@@ -41,18 +41,19 @@ def begin_next(
     # Its calls wait with it. It also sees no new views meanwhile, and may welcome only the joiners of a view that it
     # has seen. `as_told` tells the groups which view that is.
     waiting, as_told = deliveries.transfers.waiting(), deliveries.as_told
-    # Step 1. Nothing can begin now, so only note whether something must begin when the next epoch does.
+    # Step 1 of the example: nothing can begin now. Only note whether something must begin with the next epoch.
     if multicasts.frozen:
         multicasts.keep_epoch_open(not is_idle and groups.has_to_begin(waiting, as_told))
         return None
-    # Step 3. A new multicast would have to wait inside the multicast protocols if they have a queue (`outgoing`), or
+    # Step 3 of the example: begin what can be sent at once.
+    # A new multicast would have to wait inside the multicast protocols if they have a queue (`outgoing`), or
     # too many unacknowledged messages (`held_back`). Its destinations could be stale by the time it is sent.
     # `may_begin` is the same test for one request, which may have to wait for an earlier ABCAST of this site.
     if not is_idle and not multicasts.outgoing and not multicasts.held_back():
         begun = groups.take_up(may_begin=multicasts.may_begin, waiting=waiting, as_told=as_told)
         if begun is not None:
             return begun
-    # Step 4. All that could begin has begun. Without this, another site's GBCAST would wait for this site forever.
+    # Step 4 of the example: all that could begin has begun. Without this, another site's GBCAST would wait forever.
     if multicasts.is_kept_open and (closing := multicasts.allow_close()):
         return closing
     # Nobody is closing the epoch yet, but work may be left, such as multicasts that wait for a batch. If a GBCAST

@@ -8,17 +8,17 @@ For example, a process makes three small ABCASTs to one group. The first begins 
 ``is_held`` keeps the second in the queue, with the third behind it. When the first has been delivered, the second
 begins, and ``take_batch`` adds the third to it. So the first message is not delayed, and batches grow with the load.
 
-After a batch, the next one also waits for the concurrent ABCASTs of other sites, behind which it would be delivered
-anyway. CBCASTs have no round trip to wait for: they form a batch when backpressure has queued them, or when the caller
-says that ``more`` follow.
+``is_held`` is the whole rule. A small ABCAST waits if both of these are true:
 
-Nothing is held back if a batch is full, or if waiting could lose the message: before a GBCAST or a view change stops
-all multicasts, and before the sender stops.
+- This site's previous ABCAST to the same destinations is in flight. Or that one was a batch, and a concurrent ABCAST of
+  another site is still being ordered, behind which the new one would be delivered anyway.
+- Waiting is safe, and can help: the batch is not full, and nothing is about to stop the sender. A GBCAST or a view
+  change would stop all multicasts. So would the end of the sender, or a call that *kills* one of its groups, which
+  ends all members. Such calls are in ``kills`` from the moment at which the site sees them until they are delivered.
 
-A sender also stops if one of its groups is *killed*, and then loses its queued requests. Suppose that p's multicast m
-waits for a batch when somebody kills p's group. The kill is itself an ABCAST, so the site sees it before it is
-delivered: when it ``began`` here, or in ``kill_received``. From then on it is in ``kills``, and nothing is held back,
-so m begins. That lasts until the kill is ``delivered``, or its view ends.
+CBCASTs have no round trip to wait for, so ``is_held`` never holds one. They form a batch if several are queued when
+the layers next run. ``Site.multicast`` brings that about when its caller says that ``more`` follow: it only queues the
+multicast, calls ``expect_more``, and does not run the layers until the last one has come, or a timer has fired.
 
 From ``RequestQueue`` come ``queues``, with one queue for each process, whose ``entries`` are (arrival number, request,
 size). Groups!Multicast says which multicasts may form a batch, but not when.
@@ -71,7 +71,7 @@ class BatchingQueue(RequestQueue):
         return queue is not None and (queue.bytes >= BATCH_BYTES_MAX or len(queue.entries) >= BATCH_MESSAGES_MAX)
 
     def may_enable(self, process: Address) -> bool:
-        """Whether the multicast that a process has just queued may let something begin. Most do not."""
+        """Take the last multicast of a series, or a single one. Return whether the layers have to run for it."""
         expected, self.expects_more = self.expects_more, False
         # A multicast behind others of its process changes nothing, unless it fills the batch or ends an announced
         # series. Skipping the rest saves a pass through all layers for each message.
@@ -105,7 +105,7 @@ class BatchingQueue(RequestQueue):
             while entries and len(batch) + 1 < BATCH_MESSAGES_MAX:
                 _, request, size = entries[0]
                 # The first request that does not fit ends this process's share: a later one must not overtake it. One
-                # with cached views begins by itself, since those views have to be checked.
+                # whose sender has named the views that it expects (`cached`) begins by itself, to have them checked.
                 if type(request) is not Multicasting or request.kind != kind or request.to != to or request.cached:
                     break
                 if size > room or size >= LARGE_BYTES_MIN + FRAME_BYTES:
@@ -164,9 +164,11 @@ class BatchingQueue(RequestQueue):
         """Whether an ABCAST of this site has no number yet, or has still to be delivered here."""
         multicasts = self._multicasts
         m = multicasts.received.get(id)
-        # An ABCAST's number is its position in the total order. The second case is for a sender that is no destination,
-        # and so never delivers it. `present` says that it is of the current view and epoch.
-        return m is not None and (multicasts.is_queued(m) or (not m.stamp.number and multicasts.present(m)))
+        if m is None:
+            return False
+        # A sender that is no destination never queues or delivers its message. It waits only for the message's number,
+        # which is its position in the total order. `present` says that it is of the current view and epoch.
+        return multicasts.is_queued(m) or (not m.stamp.number and multicasts.present(m))
 
     def _is_round_open(self, id: MessageId) -> bool:
         """Whether this ABCAST was a batch, and a concurrent one to all its destinations is the next to be delivered.
@@ -178,5 +180,9 @@ class BatchingQueue(RequestQueue):
         if m is None or type(m.payload) is not MessageBatch:
             return False
         other = self._multicasts.first_in_queue()
-        # The other is concurrent if its sender's clock had not passed the batch's number when it began.
-        return other is not None and other.stamp.clock <= m.stamp.number and m.to <= other.to
+        if other is None:
+            return False
+        # Clocks and numbers are on one scale: a site that delivers the number 7 sets its clock to at least 7, and
+        # stamps its next ABCAST with 8. So a stamp of 7 or less was made before its sender had delivered the batch.
+        is_concurrent = other.stamp.clock <= m.stamp.number
+        return is_concurrent and m.to.issubset(other.to)

@@ -212,7 +212,7 @@ class UniformAgreement(_AllDeliver):
 @guarantee("VSProperties!SafeIndication")
 class SafeIndication(_AllDeliver):
     """If a process is told that a message is stable, no member of its view leaves that view, or crashes, without the
-    message. A crash is excused if the process had installed a view without that member before it was told.
+    message. The exception is a member that crashes, and that the process had already seen leave when it was told.
     """
 
     needs = ("install", "deliver", "safe")

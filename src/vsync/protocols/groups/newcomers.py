@@ -95,9 +95,9 @@ class Newcomers:
         """The newcomers whom these running members can welcome.  Spec: Groups!MayWelcome."""
         found = []
         for g, p in sorted(self.unwelcomed):
-            # A welcomer may itself be a newcomer in a group that it joined later. If that barred it, two processes
-            # could wait for each other. So only this group counts.
             local = [q for q in directory[g].view.members if q in running]
+            # Only a newcomer of this very group cannot welcome. If being new in any group barred it, two processes
+            # that join each other's groups would wait for each other.
             older = [q for q in local if (g, q) not in self.unwelcomed]
             # It must have been told of a view with the newcomer: that makes it the member that goes into that view.
             if any(p in as_told(directory[g], q).view.members for q in older):

@@ -5,7 +5,7 @@ instance. Messages may be delayed for any time, so a site must not take each one
 
 For example, coordinator A proposes view 2 under ballot 1, and commits it with B's vote. Then it proposes view 3, again
 under ballot 1. Now C's vote for view 2 arrives. If A counted it, A could commit view 3 without a majority. So every
-message carries the latest ``views`` of its sender, and one that is based on an earlier view is ``stale``.
+message carries the latest ``views`` of its sender, and an answer about an earlier view is ``stale``.
 
 A stale message comes from a correct site, and is dropped silently. One that is not ``genuine`` comes from a faulty
 site, and raises an error.
