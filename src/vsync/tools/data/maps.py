@@ -67,8 +67,7 @@ class Record(_RecordFields[T]):
         ttl: The lifetime in seconds that the change has given it; None if it has none.
         ends_transaction: In a watch, False if further changes under the prefix were made in the same step: by
             ``transact``, ``delete_prefix``, or the end of a session or of lifetimes. A copy that follows the watch has
-            a state that the map had whenever this is True. If a member of vsync 0.3.0 or earlier has supplied the
-            changes, several transactions may count as one.
+            a state that the map had whenever this is True.
     """
 
     key: str

@@ -71,7 +71,7 @@ class Job(_JobFields[T]):
         token: The fencing token among the attempts of this job, which only grows. It is 0 in the result of ``failed``.
         key: The ``key`` that was passed to ``put``.
         error: In the result of ``failed``, why the last attempt has failed: the type and message of its exception, up
-            to 1,000 characters. It is empty if a worker or member of vsync 0.3.0 or earlier has dropped it.
+            to 1,000 characters.
     """
 
     body: T
@@ -87,7 +87,7 @@ class JobId(int):
 
     Attributes:
         added: True if this call has added the job; False if it has added nothing, and this is the id of an earlier job
-            with the key. None while a member runs vsync 0.3.0 or earlier, which does not tell.
+            with the key. It can be None during an upgrade.
     """
 
     added: bool | None

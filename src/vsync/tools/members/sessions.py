@@ -414,7 +414,7 @@ class Session:
     A call of a map, counter, queue, board, configuration, schedule or item inside the block, or in a task that was
     started there, waits until the session is back or lost. A read is repeated. A write takes effect exactly once and
     returns its first result, even if the service restarts from its logs. Only ``LockLost`` or a cancellation leaves its
-    outcome unknown. While a member runs vsync 0.3.0 or older, a write fails as it does outside a session.
+    outcome unknown.
 
     Args:
         node: An open node.
