@@ -71,7 +71,7 @@ class NeverCampaigns(LogNode):
         (Ignores, ["14 ignored: not answered, and nothing was sent or stored", '"tick" is due at']),
         (NeverCommits, ["not answered, so the outcome is unknown", 'refused without a "reason"', '"type":"ack"']),
         (NeverCampaigns, ["sent nothing in the whole run", "No node has ever sent a packet"]),
-        (without("apply"), ["applied [], unchanged since it started", "No node has ever written apply"]),
+        (without("apply"), ["applied [], unchanged since it started", "No node has ever written apply", "left out)"]),
         (without("ok"), ["applied, but not acknowledged (", "the adapter does not write ok"]),
     ],
 )

@@ -10,6 +10,8 @@ from vsync.conform.log.events import Event, listed, predicate
 from vsync.conform.run import Made
 
 _REQUESTS = ("propose", "read", "add_node", "remove_node")
+_ENDS_SHOWN = 6
+"""How many lines are shown at each end of a long check of progress."""
 
 
 def timeline(made: Sequence[Made], events: Sequence[Event]) -> Iterator[str]:
@@ -47,7 +49,11 @@ def _settling(settle: Made, following: Sequence[Event]) -> Iterator[str]:
         return
     yield from _lines([event for event in following if event["at_ms"] < calm_ms])
     yield f"{calm_ms:>5} ms  no fault is in effect; clients propose until all members have applied a new entry"
-    yield from _lines([event for event in following if event["at_ms"] >= calm_ms])
+    lines = [*_lines([event for event in following if event["at_ms"] >= calm_ms])]
+    # A cluster that leaves one node behind commits dozens of proposals, which would bury the rest of the report.
+    if (hidden := len(lines) - 2 * _ENDS_SHOWN) > 1:
+        lines[_ENDS_SHOWN:-_ENDS_SHOWN] = [f"{'':12}({hidden} lines are left out)"]
+    yield from lines
 
 
 def _effective_requests(events: Sequence[Event]) -> set[str]:
