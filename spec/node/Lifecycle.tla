@@ -39,23 +39,12 @@ Records(Q) == [n \in Q |-> disk[n]]
 Views      == {each.view : each \in decided}
 NewName    == Max({0} \cup {p.system.name : p \in pledges} \cup {view.system.name : view \in Views}) + 1
 
-(* With its list, a node announces the system of its current attempt. That  *)
-(* on its disk may be one of an earlier era.                                *)
-Announced(m) == [list |-> disk[m].list, system |-> SystemOf(m)]
-
-(* After a forced quorum, a learner may have votes of the earlier era,      *)
-(* which it would keep as a voter. It drops them when it joins, and then    *)
-(* asks for its own promotion. Being listed in the view is not enough: the  *)
-(* first view of a system also has the members that are missing.            *)
-HasJoined(n, view) == n \in NodesOf(view.sites) /\ Runs(n) /\ disk[n].view.list = view.list
-
 (* Any list may follow another, except that a voter has been a member.      *)
-Eligible(view) == view.list.voters \cup {n \in view.list.learners : view.list.era > 0 => HasJoined(n, view)}
-NextLists(list, eligible) ==
+NextLists(list) ==
     UNION {UNION {{List(list.era, list.version + 1, voters, learners, others) :
                        others \in SUBSET (Node \ (voters \cup learners))} :
                   learners \in SUBSET (Node \ voters)} :
-           voters \in SUBSET eligible}
+           voters \in SUBSET Members(list)}
 
 (* n disregards the logged service. It has the setting prefer_availability  *)
 (* although others do not, or it votes without a data directory. This step  *)
@@ -71,12 +60,12 @@ Next ==
         \/ \E offer \in offers[n] : Pledge(n, offer) \/ Join(n, offer)
         \/ \E ballot \in ballots : Accept(n, ballot) \/ Commit(n, ballot)
         \/ \E each \in decided : Install(n, each.view, each.marks) \/ Testify(n, each.view)
-        \/ \E m \in Node : Learn(n, Announced(m)) \/ Confirm(n, disk[m]) \/ Forget(n, disk[m])
+        \/ \E m \in Node : Learn(n, disk[m]) \/ Confirm(n, disk[m]) \/ Forget(n, disk[m])
         \/ Found(n) \/ Acquire(n) \/ Bind(n) \/ Guard(n) \/ LifecycleOutside(n)
         \/ Restart(n) \/ Cease(n) \/ LoseDisk(n)
         \/ \E Q \in SUBSET Node : Force(n, Q)
         \/ \E view \in {disk[n].view} :
-            \E sites \in SUBSET Candidates(view), list \in {view.list} \cup NextLists(view.list, Eligible(view)) :
+            \E sites \in SUBSET Candidates(view), list \in {view.list} \cup NextLists(view.list) :
                 Propose(n, sites, list)
     \/ \E lease \in leases : Expire(lease)
     \/ \E view \in Views : Raise(view)

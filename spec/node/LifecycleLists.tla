@@ -21,13 +21,14 @@ Adopt(n, d, e) ==
     /\ leases' = AwaitedBy(n)
     /\ UNCHANGED <<attempt, admission, agreement, raised>>
 
-IsOverruled(n, list) == list.era > disk[n].list.era /\ n \notin list.voters
+(* The list is of a later era, which began without the vote of n. Since     *)
+(* then, n may have continued or restarted the earlier era with the evicted *)
+(* nodes, even if it is a voter in this list. Its record would then seem to *)
+(* be later than those of the new era, and hide their views.                *)
+IsOverruled(n, list) == list.era > disk[n].list.era /\ \A next \in disk[n].accepted : next.list.era # list.era
 
-(* Only the sites that were told to continue pass into a later era.         *)
-MayKeepVotes(n, e) ==
-    \/ e.list.era = disk[n].list.era
-    \/ Seeks(n) /\ ~ IsOverruled(n, e.list)
-    \/ Runs(n) /\ SystemOf(n) = e.system /\ (n \in e.list.voters <=> n \in disk[n].list.voters)
+(* A site passes into a later era only by installing a view of it.          *)
+MayKeepVotes(n, e) == e.list.era = disk[n].list.era \/ (Seeks(n) /\ ~ IsOverruled(n, e.list))
 
 (* n learns a list of nodes from another node's record.                     *)
 Learn(n, e) == MayKeepVotes(n, e) /\ Adopt(n, disk[n], e)
@@ -57,10 +58,16 @@ ForcedList(list, Q) ==
          list.voters \cap Q, Members(list) \ (list.voters \cap Q), list.others)
 
 (* An operator tells the sites of the nodes Q to continue without the rest. *)
+(* n installs their view. Any of the other voters in it may have accepted   *)
+(* it by then; in the code, a majority has.                                 *)
 Force(n, Q) ==
     \E view \in {disk[n].view} :
         /\ n \in Q \cap Voters(view) /\ \A m \in Q : IsIn(m, view)
         /\ ~ IsQuorum(n, Q, view)
-        /\ Decide(n, View(view.system, view.id + 1, {SiteOf(m) : m \in Q}, ForcedList(view.list, Q)))
-        /\ UNCHANGED ballots
+        /\ \E next \in {View(view.system, view.id + 1, {SiteOf(m) : m \in Q}, ForcedList(view.list, Q))} :
+           \E acceptors \in SUBSET (next.list.voters \ {n}) :
+            LET voted == [m \in Node |-> IF m \in acceptors THEN Voted(disk[m], view, next) ELSE disk[m]]
+            IN  /\ disk' = [voted EXCEPT ![n] = Installed(@, SiteOf(n), next, {})]
+                /\ decided' = decided \cup {[view |-> next, marks |-> disk[n].marks]}
+        /\ UNCHANGED <<attempt, admission, ballots, leases, raised>>
 =============================================================================

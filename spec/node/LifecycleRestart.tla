@@ -90,8 +90,12 @@ Invitation(R, list, name) ==
 (* possible holders members.                                                *)
 LeasesHaveEnded(n, offer) == HasWaited(n) \/ (offer.list = FirstList /\ offer.founders = FirstList.voters)
 
-(* Since it was invited, the node may have learned or accepted a list.      *)
-IsCurrent(d, offer) == \A list \in {d.list} \cup d.proposed : list = offer.list \/ Precedes(list, offer.list)
+(* Since it was invited, the node may have learned or accepted a list. Then *)
+(* it refuses, and the next invitation supersedes that list. An inviter     *)
+(* disregards proposals that are no later than its own list, and those of   *)
+(* nodes that do not count. So must this node, or it would refuse for ever. *)
+IsCurrent(d, offer) ==
+    \A list \in {d.list} \cup LaterLists(Counted(<<d>>), d.list) : list = offer.list \/ Precedes(list, offer.list)
 
 Pledged(d, offer) ==
     [d EXCEPT !.sealed = TRUE, !.promised = offer.system.generation, !.proposed = Proposing(d, offer.list)]

@@ -54,10 +54,11 @@ After(view) ==
     {later \in {each.view : each \in decided} :
         later.system = view.system /\ later.list.era = view.list.era /\ later.id > view.id}
 
-(* The site of n votes in this view, or the witness of an ended one does.   *)
+(* The site of n votes in this view, or the witness of an ended one does. A *)
+(* vote in an earlier era would replace what n has stored of its own era.   *)
 Votes(n, view) ==
     /\ disk[n].system = view.system /\ disk[n].sites \cap view.sites # {}
-    /\ ~ disk[n].sealed
+    /\ ~ disk[n].sealed /\ view.list.era >= disk[n].list.era
 
 (* A witness takes the view from the request.                               *)
 Voted(d, view, next) == [d EXCEPT !.view = view, !.accepted = {next}, !.proposed = Proposing(d, next.list)]
@@ -137,8 +138,8 @@ Commit(n, ballot) ==
 (* n installs view `view.id`, with the sites `view.sites`. A site announces *)
 (* its watermarks before it shows a view (see Watermarks).                  *)
 Install(n, view, marks) ==
-    /\ HasSite(n) /\ view.system = SystemOf(n)
-    /\ Runs(n) => view.id > disk[n].view.id /\ ~ Precedes(view.list, disk[n].view.list)
+    /\ HasSite(n) /\ view.system = SystemOf(n) /\ view.list.era >= disk[n].list.era
+    /\ Runs(n) => view.id > disk[n].view.id
     /\ Enter(n, view, marks)
     /\ UNCHANGED agreement
 

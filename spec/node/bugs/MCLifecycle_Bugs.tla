@@ -62,7 +62,6 @@ KeepsTimer(n) == leases
 (* Eras                                                                     *)
 (****************************************************************************)
 KeepsEra(list, Q) == Changed(list, list.voters \cap Q, Members(list) \ (list.voters \cap Q), list.others)
-AnyLearner(view) == Members(view.list)
-StoredSystem(m) == disk[m]
+IsEvicted(n, list) == list.era > disk[n].list.era /\ n \notin list.voters
 KeepsVotes(d) == d
 =============================================================================

@@ -57,14 +57,18 @@ HandedOver == <<Invites(n2, {n2, n3}), Relists(n2, {n1}), Stops(n1), Invites(n1,
 Repaired   == <<Loses(n1), Grants(n2, n1), Proposes(n2, {n2, n3})>>
 Second     == <<Loses(n1), Invites(n1, {n1})>>
 Outgrown   == <<Stops(n3), Does(n1, "leases"), Relists(n1, {n3}), Invites(n3, {n3})>>
+Rejoins    == <<Does(n1, "forces"), Stops(n3), Invites(n3, Node \ {n1, n2}), Stops(n3)>>
 
-(* The promotions that Next allows in the last view with this list.         *)
-Promoted(list) ==
-    {next \in Promotions(list) : \A view \in Views : view.list = list /\ After(view) = {} => next.voters \subseteq Eligible(view)}
+Three == {{n1, n2, n3}}
 
-(* BoundedNext passes a disk to Learn, where Next passes an announcement.   *)
-(* That matters only for a non-voter after a forced quorum.                 *)
-LearnAnnounced(n, e) == \E m \in Node : disk[m] = e /\ MayKeepVotes(n, Announced(m)) /\ Adopt(n, disk[n], e)
+(* n3 is one of three voters of an era that acts.                           *)
+IsBackInEra == Acting # {} /\ disk[n3].list.era > 0 /\ Cardinality(disk[n3].list.voters) = 3
+
+(* It has restarted the earlier era with the evicted nodes.                 *)
+SometimesRejoinsInv == IsBackInEra => disk[n3].system.generation = 1
+
+(* It has only accepted the forced view, and still counts.                  *)
+SometimesKeepsVotesInv == IsBackInEra /\ disk[n3].view.list.era = 0 => ~ disk[n3].counts
 
 (* The operator hands the cluster over to one node.                         *)
 Successors(list) == {Changed(list, {n}, {}, {}) : n \in Members(list)}

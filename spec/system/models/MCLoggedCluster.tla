@@ -92,7 +92,7 @@ Gathering ==
                     Life!Invite(n, Life!Records(Q), Life!NewName)
              \/ \E m \in Life!Seekers, n \in Node :
                     /\ Acts(n) /\ offers[m] = {} /\ \A k \in Node : k < n => ~ Acts(k)
-                    /\ Life!Learn(m, Life!Announced(n)) \/ Life!Forget(m, disk[n]) \/ Life!Grant(n, m, disk[m])
+                    /\ Life!Learn(m, disk[n]) \/ Life!Forget(m, disk[n]) \/ Life!Grant(n, m, disk[m])
              \/ \E n \in Node : Life!Cease(n))
 
 (****************************************************************************)

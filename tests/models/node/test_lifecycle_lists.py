@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from support.lifecycle import (
+    ALL,
     CLUSTER,
     ERA,
     FIRST,
@@ -18,6 +19,7 @@ from support.lifecycle import (
     running,
     see,
     settings_of,
+    site,
     started,
     view,
     votes,
@@ -26,6 +28,7 @@ from vsync.node.lifecycle.interface import Dial, Phase
 from vsync.node.lifecycle.machine import ForeignState
 from vsync.node.lifecycle.roster import Roster, forced_list
 from vsync.node.values.calls import Former
+from vsync.node.values.frames import Remembered
 
 LONGER = listing(1, "vvvv")
 JOIN = {"join": (address(2),)}
@@ -248,21 +251,59 @@ def test_a_forced_list_makes_the_absent_voters_learners():
     assert forced_list(listing(ERA + 4, "vvn"), [1], 2) == listing(2 * ERA + 5, "vln")
 
 
+FORCED = listing(ERA + 1, "vvl")
+ENDS, FORGETS = "EndSite Store Dial ", "Store "
+
+
+def having_accepted(listed):
+    return started(1, disk(votes={1: votes(ALL, view(3, 1, 2, nodes=listed))}))
+
+
 @pytest.mark.parametrize(
-    ("make", "system", "roles", "ends", "forgets"),
+    ("make", "announced", "before_learning"),
     [
-        (running, SYSTEM, "vvl", False, False),
-        (running, SYSTEM, "lvl", True, True),
-        (running, "3-next", "vvl", True, False),
-        (pledged, SYSTEM, "vvl", True, False),
-        (lambda: started(1, disk()), SYSTEM, "lvl", False, True),
+        (running, {"nodes": listing(ERA + 1, "lvl")}, ENDS + FORGETS),
+        (running, {"system": "3-next"}, ENDS + FORGETS),
+        (running, {"remembered": Remembered(SYSTEM, (site(2),), ALL)}, ENDS + FORGETS),
+        (lambda: started(1, disk()), {"system": ""}, FORGETS),
+        (lambda: having_accepted(None), {}, FORGETS),
+        (lambda: having_accepted(LONGER), {}, FORGETS),
+        (lambda: having_accepted(FORCED), {}, ""),
     ],
 )
-def test_a_later_era_ends_what_was_overruled(make, system, roles, ends, forgets):
+def test_a_node_takes_its_votes_into_a_later_era_only_if_it_has_voted_for_that(make, announced, before_learning):
     machine = make()
-    effects = hears(machine, member(2, system=system, nodes=listing(ERA + 1, roles)))
-    assert effects == "EndSite Store Dial " * ends + "Store " * forgets + LEARNS
-    assert not (forgets and (machine.stored.votes or machine.stored.counts))
+    assert hears(machine, member(2, **{"nodes": FORCED, **announced})) == before_learning + LEARNS
+    assert bool(machine.stored.votes) == machine.stored.counts == (FORGETS not in before_learning)
+
+
+@pytest.mark.parametrize("make", [running, pledged])
+def test_a_node_waits_a_while_for_the_view_with_which_its_system_has_begun_an_era(make):
+    """If none comes, it may have continued with the evicted nodes."""
+    machine = make()
+    assert (hears(machine, member(2, nodes=FORCED)), machine.roster.listed) == ("", FIRST)
+    assert [kinds(machine.tick()) for _ in range(5)] == ["", "", "", "", ENDS + FORGETS + LEARNS]
+
+
+def test_a_site_that_gets_the_view_of_an_era_in_time_continues():
+    """It waits just as long for the next era."""
+    hears(machine := running(), member(2, nodes=FORCED))
+    machine.site_voted(votes(view(3, 1, 2, nodes=FORCED)))
+    assert not any(machine.tick() for _ in range(7))
+    hears(machine, member(2, nodes=listing(2 * ERA + 2, "vvl")))
+    assert [bool(machine.tick()) for _ in range(5)] == [False, False, False, False, True]
+
+
+def test_a_remaining_voter_that_has_restarted_the_earlier_era_does_not_end_a_site_of_the_new_one():
+    """Nodes 1, 2 and 3 of six were told to continue. Node 3 missed that, and began generation 3 with the others."""
+    forced, cluster = listing(ERA + 1, "vvvlll"), settings_of(size=6).digest
+    survivor = running(1, view(3, 1, 2, 3, nodes=forced), size=6)
+    stored = disk(3, view(1, 1, 2, 3, 4, 5, 6), system="3-rival", cluster=cluster, nodes=listing(0, "vvvvvv"))
+    rejoiner = started(3, stored, size=6)
+    rejoiner.hello_received(survivor.hello())
+    assert rejoiner.roster.listed == forced
+    assert not see(survivor, rejoiner.hello(), suspects=[2, 3]).reason_to_end()
+    assert rejoiner.hello().stored is None, "its record would hide the views of the new era"
 
 
 def test_a_stopping_node_leaves_a_later_era_to_its_next_start():

@@ -165,6 +165,22 @@ def test_a_node_pledges_only_to_a_list_that_supersedes_what_it_has_stored(stored
     assert machine.hello().founding == (founding if pledges else None)
 
 
+def test_all_nodes_restart_although_one_has_proposed_a_list_that_has_lost():
+    """Node 3 proposed version 1 and crashed. The others decided another version 1."""
+    decided = view(3, 1, 2, 3, nodes=listing(1, "vvv"))
+    machines = [started(n, disk(n, decided, last_list=decided.nodes)) for n in (1, 2)]
+    machines.append(started(3, disk(3, proposed=(listing(1, "vvvn"),))))
+    machines[2].hello_received(machines[0].hello())
+    for machine in machines * 2:
+        after(machine, *(each.hello() for each in machines if each is not machine), now_ms=PATIENT_MS)
+    assert [machine.phase for machine in machines] == [Phase.RUNNING] * 3
+
+
+def test_a_node_that_does_not_count_disregards_its_proposals():
+    """No inviter sees them, so none would supersede them."""
+    assert founders(started(1, disk(counts=False, proposed=(listing(1, "vv"),))), invitation(1, 2, 3))
+
+
 def test_an_offer_to_another_attempt_is_ignored():
     for incarnation in (1, 3):
         assert not see(started(), member(2, grants={1: ("earlier", incarnation)})).reconsider()

@@ -31,7 +31,7 @@ ChangesView(n) ==
 CatchesUp(n) ==
     \/ Runs(n) /\ \E each \in decided : Install(n, each.view, each.marks)
     \/ \E view \in Views : Testify(n, view)
-    \/ \E m \in Node : disk[m].list # disk[n].list /\ (Learn(n, Announced(m)) \/ Forget(n, disk[m]))
+    \/ \E m \in Node : disk[m].list # disk[n].list /\ (Learn(n, disk[m]) \/ Forget(n, disk[m]))
     \/ disk[n].lastList # disk[n].list /\ \E m \in Node : Confirm(n, disk[m])
     \/ Cease(n)
     \/ ~ disk[n].guarded /\ Guard(n)
@@ -50,8 +50,7 @@ ProposesSites(n) ==
     \E view \in {disk[n].view} : \E sites \in LikelySites(n, view) \ {view.sites} : Propose(n, sites, view.list)
 
 ProposesList(n) ==
-    \E view \in {disk[n].view} : \E list \in Later(view.list) :
-        list.voters \subseteq Eligible(view) /\ Propose(n, view.sites, list)
+    \E view \in {disk[n].view} : \E list \in Later(view.list) : Propose(n, view.sites, list)
 
 ManyRunsNext ==
     \E n \in Node :

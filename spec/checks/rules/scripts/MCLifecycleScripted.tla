@@ -24,6 +24,7 @@ Do(x) ==
       [] x[1] = "Force" -> Force(x[2], x[3])
       [] x[1] = "Forget" -> Forget(x[2], disk[x[3]])
       [] x[1] = "Testify" -> Testify(x[2], disk[x[3]].view)
+      [] x[1] = "TestifyToAny" -> \E view \in Views : Testify(x[2], view)
       [] x[1] = "Invite" -> x[3] \subseteq Seekers /\ Invite(x[2], Records(x[3]), NewName)
       [] x[1] = "Grant" -> Seeks(x[3]) /\ Grant(x[2], x[3], disk[x[3]])
       [] x[1] = "Pledge" -> \E offer \in offers[x[2]] : Pledge(x[2], offer)
@@ -32,7 +33,7 @@ Do(x) ==
       [] x[1] = "Commit" -> \E ballot \in ballots : Commit(x[2], ballot)
       [] x[1] = "Propose" -> Propose(x[2], {s \in Candidates(disk[x[2]].view) : s[1] \in x[3]}, x[4])
       [] x[1] = "Install" -> \E e \in decided : e.view.id = x[3] /\ Install(x[2], e.view, e.marks)
-      [] x[1] = "Learn" -> Learn(x[2], Announced(x[3]))
+      [] x[1] = "Learn" -> Learn(x[2], disk[x[3]])
 
 Starts(n) ==
     <<<<"Found", n>>, <<"Install", n, 1>>>>
@@ -62,11 +63,12 @@ VotesForLostSite ==
     AllStart \o RestartWithoutFirst \o Decides(3, {3}, FirstList) \o <<<<"LoseDisk", 2>>,
     <<"Grant", 1, 2>>, <<"Join", 2>>>> \o Decides(1, {1}, FirstList)
 
-(* 2 knows of a forced quorum, but joins a system of the era before it.     *)
+(* 2 has been in the era of a forced quorum, but joins a system of the era  *)
+(* before it, and so takes that generation.                                 *)
 JoinsEarlierEra ==
-    AllStart \o RestartWithoutFirst \o Decides(3, {3}, FirstList) \o <<<<"Force", 1, {1}>>,
-    <<"Restart", 2>>, <<"Grant", 3, 2>>, <<"Forget", 2, 1>>, <<"Join", 2>>,
-    <<"Propose", 3, {2, 3}, FirstList>>, <<"Commit", 3>>, <<"Install", 2, 3>>>>
+    AllStart \o RestartWithoutFirst \o Decides(3, {3}, FirstList)
+    \o <<<<"Force", 1, {1}>>, <<"Restart", 2>>, <<"Forget", 2, 1>>>> \o Admits(2) \o Alone({1, 2}, Forced(1, {1}, {2, 3}))
+    \o <<<<"Install", 2, 3>>, <<"Restart", 2>>, <<"Grant", 3, 2>>, <<"Join", 2>>>>
 
 (* A witness takes a view without its list, and restarts by the older one.  *)
 TestifiesWithoutList ==
@@ -87,23 +89,22 @@ AcceptsBeforeInstalling ==
     \o Agrees(1, 3, FirstVoters, FirstList) \o Decides(1, {1}, FirstList) \o <<<<"Install", 2, 3>>>>
     \o RestartWithoutFirst
 
-(* 2 and 3 become voters of a later era without dropping their records, and *)
-(* restart the cluster without its watermark.                               *)
-AdmittedWithOldVotes ==
-    AllStart \o <<<<"Force", 1, {1}>>, <<"Bind", 1>>, <<"Raise", 1>>, <<"Restart", 2>>, <<"Restart", 3>>>>
-    \o Admits(2) \o Admits(3) \o Promotes
-    \o <<<<"Restart", 2>>, <<"Restart", 3>>, <<"Learn", 2, 1>>, <<"Learn", 3, 1>>>> \o RestartWithoutFirst
+(* 2 is alone in the earlier era, with this list. 3 joins a later system    *)
+(* without its list, and so brings that generation into the era of 2.       *)
+JoinsLaterEra(list, learning) ==
+    AllStart \o Agrees(2, 3, {2}, list)
+    \o <<<<"Force", 1, {1}>>, <<"Restart", 1>>, <<"Invite", 1, {1}>>>> \o Starts(1)
+    \o <<<<"Restart", 3>>>> \o learning \o Admits(3)
 
-(* 1 returns to a view of the earlier era, and so forgets that 2 may be     *)
-(* alone.                                                                   *)
+(* By these steps, 1 takes a view of the earlier era, and so forgets that 2 *)
+(* may be alone.                                                            *)
 Repeats(id) == Agrees(2, 3, FirstVoters, FirstList) \o <<<<"Install", 3, id>>>>
-ReturnsToEarlierEra ==
+ReturnsToEarlierEra(steps) ==
     AllStart \o Repeats(2) \o Repeats(3) \o Repeats(4) \o Agrees(2, 3, {1, 2}, FirstList)
     \o <<<<"Force", 1, {1}>>, <<"Restart", 2>>, <<"Restart", 3>>, <<"Forget", 2, 1>>, <<"Forget", 3, 1>>>>
     \o Admits(2) \o Admits(3) \o Promotes \o <<<<"Install", 2, 4>>, <<"Install", 3, 4>>>>
     \o Agrees(2, 1, {2}, Forced(2, FirstVoters, {}))
-    \o <<<<"Install", 1, 5>>, <<"Restart", 1>>, <<"Restart", 3>>, <<"Invite", 1, {1, 3}>>, <<"Pledge", 3>>>>
-    \o Starts(1) \o Starts(3)
+    \o steps \o <<<<"Restart", 3>>, <<"Invite", 1, {1, 3}>>, <<"Pledge", 3>>>> \o Starts(1) \o Starts(3)
 
 (* The record of 3, from the earlier era, hides that 2 may be alone.        *)
 InvitesEarlierEra ==
@@ -113,14 +114,6 @@ InvitesEarlierEra ==
     \o <<<<"Install", 2, 5>>, <<"Install", 4, 5>>>> \o Agrees(2, 1, {2}, Forced(3, {1, 2, 4}, {3}))
     \o <<<<"Restart", 1>>, <<"Restart", 3>>, <<"Restart", 4>>, <<"Invite", 1, {1, 3, 4}>>, <<"Pledge", 3>>,
          <<"Pledge", 4>>>> \o Starts(1) \o Starts(4)
-
-(* 4 has no site, and neither has 2, from which it hears of a later era. It *)
-(* keeps the generation that it has reached in the earlier one.             *)
-LearnsWithoutSite ==
-    AllStart \o Decides(1, FirstVoters, WithFourth) \o <<<<"Install", 2, 2>>, <<"Install", 3, 2>>, <<"Learn", 4, 1>>>>
-    \o RestartWithoutFirst \o <<<<"Grant", 2, 4>>, <<"Join", 4>>>> \o Agrees(2, 3, Node, WithFourth)
-    \o <<<<"Install", 4, 2>>, <<"Force", 1, {1}>>, <<"Restart", 2>>, <<"Forget", 2, 1>>, <<"Restart", 4>>,
-         <<"Learn", 4, 2>>>>
 
 (* 3 and 4 are new, and the voters of a list that others have decided.      *)
 NewInLaterList ==
@@ -217,12 +210,6 @@ ForgetsPledgedList ==
     AllStart \o <<<<"Propose", 3, FirstVoters, Moved(1)>>, <<"Restart", 2>>, <<"Restart", 3>>, <<"Invite", 3, {2, 3}>>,
     <<"Pledge", 2>>>> \o Starts(3) \o Restarts(1, 2)
 
-(* As AdmittedWithOldVotes, where the earlier era has a list of the same    *)
-(* version as the forced one.                                               *)
-AdmittedByVersion ==
-    AllStart \o Agrees(2, 3, FirstVoters, Moved(1)) \o <<<<"Install", 3, 2>>>>
-    \o SubSeq(AdmittedWithOldVotes, Len(AllStart) + 1, Len(AdmittedWithOldVotes))
-
 (* Only 1 is guarded, and 3 has a later view. The restart is refused, but   *)
 (* would be safe here, where sites stay bound.                              *)
 GuardIsOutdated ==
@@ -264,10 +251,10 @@ Scripts ==
      TestifiesWithoutList |-> TestifiesWithoutList,
      AdoptsOlderList |-> AdoptsOlderList,
      AcceptsBeforeInstalling |-> AcceptsBeforeInstalling,
-     AdmittedWithOldVotes |-> AdmittedWithOldVotes,
-     ReturnsToEarlierEra |-> ReturnsToEarlierEra,
+     JoinsLaterEra |-> JoinsLaterEra(FirstList, <<>>),
+     InstallsEarlierEra |-> ReturnsToEarlierEra(<<<<"Install", 1, 5>>, <<"Restart", 1>>>>),
+     TestifiesInEarlierEra |-> ReturnsToEarlierEra(<<<<"Restart", 1>>, <<"TestifyToAny", 1>>>>),
      InvitesEarlierEra |-> InvitesEarlierEra,
-     LearnsWithoutSite |-> LearnsWithoutSite,
      NewInLaterList |-> NewInLaterList,
      AllVotersForget |-> AllVotersForget,
      RestartsBesideOne |-> RestartsBesideOne(<<>>),
@@ -289,7 +276,7 @@ Scripts ==
      JoinerIgnoresLease |-> JoinerIgnoresLease,
      LeaseWithoutGrants |-> AllStart \o RestartWithoutFirst \o <<<<"Acquire", 1>>>>,
      ForgetsPledgedList |-> ForgetsPledgedList,
-     AdmittedByVersion |-> AdmittedByVersion,
+     AdmittedByVersion |-> JoinsLaterEra(Moved(1), <<<<"Learn", 3, 2>>>>),
      GuardIsOutdated |-> GuardIsOutdated,
      LeaseAfterVote |-> LeaseAfterVote,
      GrantsTwice |-> GrantsTwice,

@@ -59,6 +59,18 @@ Situation ==
      Forced           |-> Three \o Relists({2, 3}, Moved(1)) \o Relists({2, 3}, Moved(2)) \o <<<<"Force", 1, {1}>>>>
                           \o Stop(2) \o Stop(3) \o Three \o Relists(FirstVoters, Forced(2, FirstVoters, {})) \o Lose(2) \o Three]
 
+(* Further situations, in which 3 has stored a list that was proposed and   *)
+(* never decided. In the first, the others decide another list of that      *)
+(* version. In the second, 3 does not count, and only the non-voter 4 has   *)
+(* the proposal too.                                                        *)
+StaleProposal ==
+    [RivalList        |-> Three \o <<<<"Propose", 3, FirstVoters, WithFourth>>>> \o Stop(3)
+                          \o Decides(1, FirstVoters, Moved(1)) \o StopAll \o Three,
+     UncountedWitness |-> Three \o Relists(FirstVoters, WithFourth) \o Run(Node) \o Lose(3) \o Run({1, 2, 4})
+                          \o <<<<"Learn", 3, 1>>>> \o Admits(3) \o Decides(1, Node, WithFourth) \o <<<<"Install", 4, 5>>>>
+                          \o StopAll \o <<<<"Propose", 4, Node, [WithFourth EXCEPT !.version = 2]>>, <<"Accept", 3>>,
+                                          <<"Invite", 1, FirstVoters>>, <<"Pledge", 2>>>> \o Three]
+
 Current   == Situation[script][played + 1]
 IsRunning == played < Len(Situation[script]) /\ Current[1] = "Run"
 Up        == Current[2]
@@ -68,7 +80,7 @@ First(Q)  == CHOOSE n \in Q : \A m \in Q : n <= m
 Reacts ==
     \/ \E lease \in leases : lease.holder \notin Up /\ Expire(lease)
     \/ \E n \in Up :
-        \/ \E m \in Up : Learn(n, Announced(m)) \/ Forget(n, disk[m]) \/ Confirm(n, disk[m])
+        \/ \E m \in Up : Learn(n, disk[m]) \/ Forget(n, disk[m]) \/ Confirm(n, disk[m])
         \/ \E offer \in offers[n] : Pledge(n, offer) \/ Join(n, offer)
         \/ \E ballot \in ballots : (n \notin ballot.votes /\ Accept(n, ballot)) \/ Commit(n, ballot)
         \/ \E each \in decided : Install(n, each.view, each.marks)
@@ -114,4 +126,13 @@ SituationsSpec == Init /\ ChooseScript(Situation) /\ [][SituationsNext]_<<vars, 
 AllActInv == IsAtRest => AllAct
 
 SometimesPromotedInv == \A n \in Acting : disk[n].list # Forced(2, FirstVoters, {})
+SometimesRestartedInv == \A n \in Acting : SystemOf(n).generation = 1
+
+(****************************************************************************)
+(* Planted bugs                                                             *)
+(****************************************************************************)
+Supersedes(offer, lists) == \A list \in lists : list = offer.list \/ Precedes(list, offer.list)
+
+HeedsLostProposals(d, offer)      == Supersedes(offer, {d.list} \cup IF d.counts THEN d.proposed ELSE {})
+HeedsUncountedProposals(d, offer) == Supersedes(offer, {d.list} \cup LaterLists(<<d>>, d.list))
 =============================================================================

@@ -190,12 +190,16 @@ class DiscoveryMachine:
         return next(filter(self.is_current, invitations), None)
 
     def is_current(self, invitation: Hello) -> bool:
-        """Whether a proposal supersedes all that this node has stored. Its witness may have voted since."""
-        # Since it was invited, the node may have learned of a later list or accepted one. A system with the older list
-        # would undo that change.
-        founding, lists = invitation.founding, (self.listed, *(self.stored.proposed if self.stored else ()))
+        """Whether an invitation supersedes the lists that this node knows.  Spec: Lifecycle!IsCurrent."""
+        # Since it was invited, the node may have learned of a later list, or its witness may have accepted one. A
+        # system with the older list would undo that change.
+        proposed = self.stored.proposed if self.stored else ()
+        # A proposal that is no later than the node's list has lost. No invitation supersedes it, so a node that
+        # insisted on that would refuse for ever.
+        pending = [each for each in proposed if each.version > self.listed.version]
+        founding = invitation.founding
         version = founding.version if founding else 0
-        return all(each == founding or each.version < version or not each.version for each in lists)
+        return all(each == founding or each.version < version or not each.version for each in (self.listed, *pending))
 
     def grantees(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Hello]:
         """Return the seeking nodes to which this site can grant incarnations now."""

@@ -35,7 +35,7 @@ from vsync.node.lifecycle.interface import (
     nodes_in,
 )
 from vsync.node.lifecycle.majority_restart import is_superseded
-from vsync.node.lifecycle.roster import numbers_of, restored_at
+from vsync.node.lifecycle.roster import UNKNOWN, restored_at
 from vsync.node.lifecycle.state import LifecycleState
 from vsync.node.lifecycle.stored import StoredState
 from vsync.node.values.events import REMOVED
@@ -61,6 +61,8 @@ class LifecycleMachine(LifecycleState):
         super().__init__(settings, name, may_be_dialled_late=may_be_dialled_late)
         self._waited_seconds = 0  # for how long it has been pledged or joining
         self._stranded_seconds = 0  # for how long its site, without a quorum, has stood in the way of a restart
+        self._deferred: Hello | None = None  # the announcement of a later era whose view its site should get soon
+        self._deferred_seconds = 0  # for how long it has put that off
         # Whether each action adds a record of itself to its effects.
         self.recording = bool(settings.steps or settings.record)
 
@@ -114,6 +116,8 @@ class LifecycleMachine(LifecycleState):
 
     def tick(self) -> list[Effect]:
         """Give up an attempt or a site that has waited too long. Called once a second."""
+        if effects := self._heed_deferred():
+            return effects
         self._waited_seconds += self.phase in (Phase.PLEDGED, Phase.JOINING)  # a bool counts as 0 or 1
         # The attempt's inviter or granter may have failed. To give up is safe at any time.
         if self._waited_seconds > JOIN_TIMEOUT_SECONDS:
@@ -173,8 +177,8 @@ class LifecycleMachine(LifecycleState):
         # The sort is stable, and moves StopNode to the end, so that everything is stored before the node stops.
         return sorted(effects, key=lambda effect: isinstance(effect, StopNode))
 
-    def list_learned(self, cluster: str, listed: NodeList, *, system: str = "", runs: bool = True) -> list[Effect]:
-        """Adopt the list of another node, which is in this ``system``, if it is later than this node's.
+    def list_learned(self, cluster: str, listed: NodeList, *, runs: bool = True) -> list[Effect]:
+        """Adopt the list of another node, if it is later than this node's.
 
         A seeking node that is removed stops only when it hears that from a node that ``runs``. Until then, the others
         may need to hear of the list from it, or a restart of the cluster may drop the removal.
@@ -186,7 +190,7 @@ class LifecycleMachine(LifecycleState):
             return self.refused(WAS_REMOVED) if is_final else []
         if self.is_stopping and listed.era > roster.listed.era:
             return []  # its next start finds out whether it was evicted
-        effects = self._leave_era(listed, system) if listed.era > roster.listed.era else []
+        effects = self._leave_era(listed.era) if listed.era > roster.listed.era else []
         effects += self._learn(cluster, listed, self.discovery.new and listed == roster.listed)
         return effects + self.refused(WAS_REMOVED) if runs and roster.is_removed else effects
 
@@ -337,7 +341,10 @@ class LifecycleMachine(LifecycleState):
         """Adopt the list that another node announces, if that node can be believed."""
         roster, system, view = self.roster, self.discovery.system, self.view
         if hello.cluster == roster.cluster and listed.era > roster.listed.era:
-            return self.list_learned(hello.cluster, listed, system=hello.system)
+            if self.expects_view_of_era(listed, hello):
+                self._deferred = hello
+                return []
+            return self.list_learned(hello.cluster, listed)
         if self.is_second(hello):
             return self.refused(
                 f"has bootstrapped a second cluster, while {hello.address} is in the first. Keep its data directory, "
@@ -390,16 +397,23 @@ class LifecycleMachine(LifecycleState):
         effects = self._grant(seeking, view) if seeking else []
         return effects + [RequestJoin(site=site) for site in self.discovery.given_up(seen.heard, view)]
 
-    def _leave_era(self, listed: NodeList, system: str) -> list[Effect]:
-        """End what the node does in the earlier era, unless its site is one of those that have continued."""
-        # Whether this node is a voter in the old list, and in the new one.
-        voted, votes = (self.roster.number in numbers_of(each, "voter") for each in (self.roster.listed, listed))
-        if self.view and system == self.discovery.system and voted == votes:
+    def _heed_deferred(self) -> list[Effect]:
+        """Adopt the list of a later era after all, if no view has brought it in time. Called once a second."""
+        if not (hello := self._deferred):
             return []
+        self._deferred_seconds += 1
+        if self._deferred_seconds <= self.patience_seconds:
+            return []
+        self._deferred, self._deferred_seconds = None, 0
+        # The other node announces itself again only when something changes, so this one could wait for ever.
+        return self.list_learned(hello.cluster, hello.nodes or UNKNOWN)
+
+    def _leave_era(self, era: int) -> list[Effect]:
+        """End what the node does in the era before this one."""
         effects = self._restart("an operator has forced a quorum without this node") if self.discovery.system else []
-        # An evicted node may have restarted the cluster in the old era. Its votes and generation must not count in the
-        # new.
-        return effects if votes else effects + self._forget()
+        # Even a node that was told to continue may have missed that, and gone on with the evicted ones. Its generation
+        # or its last view would then seem to be the latest of the new era, and allow a restart beside a running site.
+        return effects if self.stored.has_accepted_era(era) else effects + self._forget()
 
     # -- Helpers --------------------------------------------------------------------------------
 

@@ -23,7 +23,7 @@ from vsync.node.values.sick_members import HUNG_SECONDS
 from vsync.node.values.watermark_names import has_logs
 from vsync.protocols.lease import promise_ms
 from vsync.protocols.site_views import majority
-from vsync.types import SiteView
+from vsync.types import NodeList, SiteView
 
 PATIENCE_SECONDS: Final = 4
 """How long a node looks for a running site before it takes part in a restart, in units of ``failure_seconds``.
@@ -120,6 +120,16 @@ class LifecycleState:
             for number, hello in heard.items()
             if (hello.nodes.era if hello.nodes else 0) >= era or (system and hello.system == system)
         }
+
+    def expects_view_of_era(self, listed: NodeList, hello: Hello) -> bool:
+        """Whether the node may just be late for the view in which another has got the list of a later era."""
+        system = self.discovery.system
+        # Witnesses of the later era must not be asked for votes in the earlier one, so a site that hears of any ends.
+        if not system or hello.system != system or hello.remembered:
+            return False
+        # A voter that has lost its vote was evicted, and will get no view.
+        voted, votes = (self.roster.number in numbers_of(each, "voter") for each in (self.roster.listed, listed))
+        return voted == votes
 
     def is_confirmed_by(self, hello: Hello) -> bool:
         """Whether that node has installed a list that this one has only heard of.  Spec: Lifecycle!MayConfirm."""

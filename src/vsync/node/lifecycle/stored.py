@@ -75,17 +75,25 @@ class StoredState(msgspec.Struct, frozen=True):
         lists = [self.nodes, *(votes.known[-1].nodes for votes in self.votes.values() if votes.known)]
         return max(filter(None, lists), default=None)
 
+    @property
+    def accepted(self) -> tuple[SiteView, ...]:
+        """The proposals that its sites have accepted in the last view that they know."""
+        last = _last_view(self.votes.values())
+        latest = [votes for votes in self.votes.values() if votes.known[-1:] == (last,)]
+        return tuple(votes.accepted.view for votes in latest if votes.accepted)
+
+    def has_accepted_era(self, era: int) -> bool:
+        """Whether its last vote was for the view that begins this era.  Spec: Lifecycle!IsOverruled."""
+        return any(view.nodes and view.nodes.era == era for view in self.accepted)
+
     def record(self) -> Record | None:
         """Return what the node shows to the others for a restart, if it counts."""
         # A node that has forgotten votes cannot tell which views it has helped to decide, so it proves nothing.
         if not self.counts:
             return None
-        last = _last_view(self.votes.values())
-        latest = [votes for votes in self.votes.values() if votes.known[-1:] == (last,)]
-        accepted = tuple(votes.accepted.view for votes in latest if votes.accepted)
         sites = tuple(Address.of_site(self.number, incarnation) for incarnation in self.votes)
         promises = self.position, self.guarded, self.proposed, self.last_list
-        return Record(self.system, sites, last, accepted, self.founders, *promises)
+        return Record(self.system, sites, _last_view(self.votes.values()), self.accepted, self.founders, *promises)
 
     def remembered(self, running: Address | None) -> Remembered | None:
         """Return what the node announces about its ended sites, which are all but the ``running`` one."""
