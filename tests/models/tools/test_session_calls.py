@@ -98,7 +98,9 @@ async def test_concurrent_writes_return_their_first_results_and_errors(live: Liv
         writes = [build(client).update(amount) for amount in (1, 0, 1, 1, 1, 1)]
         first, error, *rest = await asyncio.gather(*writes, return_exceptions=True)
     assert (first, rest, a.tool.data.value) == (1, [102, 103, 104, 105], 105)
-    assert str(error) == f"'update t' of 's' at {a.me}: ZeroDivisionError('integer division or modulo by zero')"
+    with pytest.raises(ZeroDivisionError) as raised:  # its words differ between versions of Python
+        _ = 1 // 0
+    assert str(error) == f"'update t' of 's' at {a.me}: {raised.value!r}"
 
 
 @pytest.mark.guarantee("BoundedMemoryInv")
