@@ -1,6 +1,6 @@
 """A pytest plugin that divides the suite: plain `pytest` runs the main tests, and `pytest --rest` all others.
 
-The main tests take about eight minutes on two cores. They are all tests without a marker, most slow simulations of
+The main tests take about eight minutes on two cores. They are all tests without a marker, many slow simulations of
 the runtime, and a sample of everything else that reaches each package and each use of vsync. Nothing is left out of a
 run that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
 """
@@ -16,21 +16,41 @@ RUNTIME = tuple(f"tests/models/{name}/" for name in ("protocols", "site", "node"
 """The folders whose slow tests are main tests, unless they need more than Python."""
 
 SWEEPS = (
+    "tests/models/node/test_broken_links.py",
+    "tests/models/node/test_leases.py",
     "tests/models/node/test_many_restarts.py",
+    "tests/models/node/test_network_faults.py",
+    "tests/models/node/test_node_changes.py",
     "tests/models/node/test_quorum_loss.py",
+    "tests/models/node/test_rotation.py",
     "tests/models/node/test_simulated_applications.py",
+    "tests/models/node/test_state_streams.py",
+    "tests/models/protocols/test_gbcast.py::test_all_primitives",
     "tests/models/protocols/test_large_views.py",
+    "tests/models/protocols/test_lease.py::test_the_model_finds_a_planted_bug",
     "tests/models/site/test_indexed_multicast.py",
     "tests/models/site/test_monitors.py",
     "tests/models/site/test_site.py::test_every_action_is_reached",
     "tests/models/testing/test_cluster.py::test_a_seed_gives_one_run_with_task_groups_and_any_hash_seed",
+    "tests/models/testing/test_exact_replay.py",
     "tests/models/testing/test_nodes_machine.py",
+    "tests/models/tools/test_data_machines.py",
+    "tests/models/tools/test_durability.py",
+    "tests/models/tools/test_durability_mutants.py",
+    "tests/models/tools/test_job_runner.py",
+    "tests/models/tools/test_lock_machines.py",
+    "tests/models/tools/test_lock_tables.py",
+    "tests/models/tools/test_lock_users.py",
     "tests/models/tools/test_log_writer.py",
+    "tests/models/tools/test_logged_states.py",
     "tests/models/tools/test_lost_logs.py",
+    "tests/models/tools/test_prefetch.py",
     "tests/models/tools/test_recovery.py",
     "tests/models/tools/test_scaling.py",
+    "tests/models/tools/test_sick_members.py",
+    "tests/models/tools/test_space.py",
 )
-"""The exceptions in those folders: their slow tests go through many seeds, sizes or points of failure."""
+"""The exceptions in those folders: their slow tests go through many seeds, sizes or faults, or simulate a long time."""
 
 SAMPLE = (
     # Model checking, and the proofs
