@@ -261,11 +261,12 @@ def test_only_one_caller_is_told_that_it_came_first(seed):
     assert len(winners) == 1
 
 
-def join_while_an_update_raises(*, donor_fails=True, rejoins=False, later=None):
+def join_while_an_update_raises(*, donor_fails=True, rejoins=False, later=None, is_left_alone=False):
     """Node 1 gives its state to node 3, while node 2 lags behind and has yet to raise at the update 1.
 
     If the donor fails, the update has succeeded there. The joiner may send a `later` update, which raises only at
-    node 2. Return the last copies at nodes 2 and 3, and how often each node has begun.
+    node 2. Or it is left alone: node 2 fails, too, before the joiner has read on. Return the last copies at nodes 2
+    and 3, and how often each node has begun.
     """
     items, starts = {}, Counter()
 
@@ -294,9 +295,16 @@ def join_while_an_update_raises(*, donor_fails=True, rejoins=False, later=None):
         if later:
             await items[3].send(later)
             await asyncio.sleep(0.2)
+        if is_left_alone:
+            cluster.pause(3, only="application")
         cluster.crash(*[1] * donor_fails, only="application")
         await asyncio.sleep(0.2 if later else 0)  # so that node 2 gives up on the donor before the joiner has answered
         cluster.resume(2)
+        if is_left_alone:
+            await asyncio.sleep(0.3)
+            cluster.crash(2, only="application")
+            await asyncio.sleep(0.3)
+            cluster.resume(3)
 
     simulate(main, daemons=True, faults=faults, seconds=5)
     return [items[2].data, items[3].data], [starts[2], starts[3]]
@@ -318,6 +326,13 @@ def test_a_joiner_that_nobody_can_compare_joins_again(donor_fails, rejoins):
 def test_such_a_joiner_stays_if_the_other_member_leaves_on_its_word():
     """Otherwise each would leave because of the other, and the data would be lost."""
     assert join_while_an_update_raises(later=2) == ([[1, 2], [1, 2]], [2, 1])
+
+
+@pytest.mark.slow
+def test_such_a_joiner_stays_if_the_other_member_has_failed_meanwhile():
+    """It has the last copy."""
+    (_, copy), starts = join_while_an_update_raises(is_left_alone=True)
+    assert (copy, starts) == ([1], [1, 1])
 
 
 def test_data_without_a_checkpoint_is_reported_as_it_grows(caplog, monkeypatch):

@@ -205,7 +205,12 @@ class Doubts:
         if member.group.me not in told.joiners or member.group._membership.donor in told.agreeing:
             return
         reason = f"{told.entry!r} raised at {request.sender}, and this member of {member.name!r} may have applied it"
-        if self._has_vouched:  # the sender may be the one that leaves on its word, and then no copy would remain
+        # This member may be reading far behind. The watch has the latest members that its process knows of.
+        if set(member.watch.members) <= {member.group.me}:
+            return  # it has the last copy, which can differ from no other
+        # It must not leave unless a member remains from which it can get a copy. The sender may have failed since, or
+        # may be the one that leaves on this member's word.
+        if self._has_vouched or set(told.agreeing).isdisjoint(member.watch.members):
             member.log.warning("the replica may differ; restart this member", group=member.name, reason=reason)
         else:
             member.log.warning("the replica has diverged; the member leaves", group=member.name, reason=reason)
