@@ -198,7 +198,6 @@ class Node:
             StateIncomplete: The state was lost after ``state.load`` had begun, and ``create`` is true.
             Refused: The process is a member already, an argument is invalid, or the group keeps no state to transfer.
                 Or the transfer keeps failing, for instance because ``state.load`` stalls for ``unread_seconds_max``.
-                Or this task has stopped reading another group for the join, and that has caused a deadlock.
             Excluded: The process failed while it was joining.
             Exception: Whatever ``state.load`` raises.
         """

@@ -272,27 +272,29 @@ def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("nodes", "daemons"), [(2, False), (3, True)])
-def test_one_join_is_refused_when_last_holders_wait_for_each_other(nodes, daemons):
-    """Each stops reading its own group to join the next one's. The refused one reads on, so no state is lost."""
-    copies, refusals = {}, []
+def test_a_join_waits_for_a_slow_donor_although_another_joiner_waits_behind_it():
+    """From outside, this looks like a deadlock. To refuse the join would end the outer block, and lose its state."""
+    copies = {}
 
     async def main(node):
-        other = node.number % nodes + 1
-        async with node.join(str(node.number), state=Log([node.number])) as own:
-            await asyncio.sleep(1)
-            try:
-                async with node.join(str(other), state=(copy := Log())):
-                    copies[other] = copy
-            except vsync.Refused as error:
-                refusals.append(str(error))
-            async for _ in own:
+        if node.number == 1:
+            async with node.join("a", state=Log(["a"])) as a:
+                await asyncio.sleep(10)
+                async for _ in a:
+                    pass
+        elif node.number == 2:
+            async with node.join("b", state=Log(["b"])) as b:
+                await asyncio.sleep(1)
+                async with node.join("a", state=copies.setdefault("a", Log())):
+                    async for _ in b:
+                        pass
+        else:
+            await asyncio.sleep(2)
+            async with node.join("b", state=copies.setdefault("b", Log())):
                 pass
 
-    simulate(main, nodes=nodes, daemons=daemons, unread_seconds_max=2, seconds=9)
-    (refusal,) = refusals
-    assert "read each group in a task of its own" in refusal
-    assert copies == {number: [number] for number in range(2, nodes + 1)}
+    simulate(main, unread_seconds_max=2, seconds=12)
+    assert copies == {"a": ["a"], "b": ["b"]}
 
 
 @pytest.mark.slow
@@ -456,6 +458,40 @@ def test_a_service_raises_if_its_checkpoint_stalls_after_three_joins(blocks: boo
     simulate(main, daemons=blocks, directories=True, unread_seconds_max=2, seconds=18)
     assert (next(starts), len(outcomes)) == (4, 1)
     assert "checkpoint() of its state took too long" in outcomes[0]
+
+
+@pytest.mark.slow
+def test_a_member_whose_later_checkpoints_stall_keeps_coming_back() -> None:
+    """Each of its joins succeeds, so it has no reason to give up."""
+    starts = count(1)
+
+    async def main(node: vsync.Node) -> None:
+        checkpoints = count(1)
+
+        class Data:
+            def update(self, change: bytes) -> None:
+                pass
+
+            async def checkpoint(self):
+                if node.number == 3 and service.is_open and next(checkpoints) > 1:
+                    await asyncio.Event().wait()
+                yield b"data"
+
+            def restore(self, chunks) -> None:
+                pass
+
+        if node.number == 3:
+            next(starts)
+            await asyncio.sleep(1)
+        tools.Recovery(service := tools.Service(node, "s"), log_bytes=1000)
+        data = tools.Replicated(service, "data", Data)
+        async with service:
+            if node.number == 3:
+                await data.update(bytes(2000))
+            await service.serve()
+
+    simulate(main, directories=True, unread_seconds_max=2, seconds=22)
+    assert next(starts) > 4
 
 
 @pytest.mark.slow

@@ -253,8 +253,6 @@ class Receiver:
         self._line = line
         self._pieces: deque[calls.Piece] = deque()
         self._has_failed = self._is_complete = False
-        self.has_begun = False  # whether a piece has arrived
-        self._refusal = ""  # why the joiner has stopped waiting for the first piece
         self._loaded = 0
         self.stall_seconds = 0.0  # the longest time that ``load`` has spent on one chunk
         self._time = clock()
@@ -269,12 +267,6 @@ class Receiver:
                 self._interruption.reschedule(0)
         else:
             self._pieces.append(piece)
-            self.has_begun = True
-        self._waiters.wake()
-
-    def give_up(self, reason: str) -> None:
-        """Let ``load``, which waits for the first piece, raise ``Refused``."""
-        self._refusal = reason
         self._waiters.wake()
 
     async def load(self, state: Transferable) -> None:
@@ -333,10 +325,8 @@ class Receiver:
     async def _wait_for_piece(self) -> None:
         self.is_waiting = True
         try:
-            await self._waiters.until(lambda: self._pieces or self._has_failed or self._refusal)
+            await self._waiters.until(lambda: self._pieces or self._has_failed)
         finally:
             self.is_waiting = False
-        if self._refusal:
-            raise Refused(self._refusal)
         if self._has_failed:
             raise TransferFailed

@@ -288,9 +288,12 @@ class Member:
 
     def _count_stalled_checkpoint(self) -> None:
         """Raise ``Refused`` if a joiner keeps being excluded for its checkpoint. Each attempt holds up the service."""
-        stalls, seconds = self.service.node._stalled_checkpoints, self.group._membership.work_stall_seconds
+        stalls, membership = self.service.node._stalled_checkpoints, self.group._membership
+        seconds = membership.work_stall_seconds
         has_stalled = seconds >= unread_ticks_max(self.process.settings) - 1  # the first tick may come at once
-        if has_stalled and self.process.ended and not self.group.brought_state:
+        # Only the checkpoint of the join counts. A member that got past it has served, and may well do so again.
+        was_joining = membership.works_begun == 1 and not self.group.brought_state
+        if has_stalled and self.process.ended and was_joining:
             stalls.note(self.name, seconds)
         else:
             del stalls[self.name]
