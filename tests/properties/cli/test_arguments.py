@@ -124,7 +124,7 @@ def test_help_imports_no_command() -> None:
         assert "check" in done.stdout or "paths" in done.stdout
         imported = set(done.stderr.split())
         own = {name for name in imported if name.startswith("vsync") and not name.startswith("vsync.compat")}
-        assert own == {"vsync", "vsync.version", "vsync.cli", "vsync.cli.commands"}
+        assert own == {"vsync", "vsync.hooks", "vsync.version", "vsync.cli", "vsync.cli.commands"}
         assert not imported & {"argparse", "attrs", "json", "rich", "subprocess", "z3"}
 
 
