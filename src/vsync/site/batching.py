@@ -180,9 +180,6 @@ class BatchingQueue(RequestQueue):
         if m is None or type(m.payload) is not MessageBatch:
             return False
         other = self._multicasts.first_in_queue()
-        if other is None:
-            return False
         # Clocks and numbers are on one scale: a site that delivers the number 7 sets its clock to at least 7, and
         # stamps its next ABCAST with 8. So a stamp of 7 or less was made before its sender had delivered the batch.
-        is_concurrent = other.stamp.clock <= m.stamp.number
-        return is_concurrent and m.to.issubset(other.to)
+        return other is not None and other.stamp.clock <= m.stamp.number and m.to.issubset(other.to)
