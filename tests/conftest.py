@@ -1,8 +1,4 @@
-"""Settings for all tests: Hypothesis profiles, the markers for other programs, and the generated sample traces.
-
-The default profile, ``quick``, makes the same choices in every run, so a failure is caused by the change under test and
-not by chance. ``thorough`` (``--hypothesis-profile thorough``, or the environment variable HYPOTHESIS_PROFILE) makes
-new choices each time, and searches longer.
+"""Settings for all tests: the markers for other programs, and the generated sample traces.
 
 A test marked ``java``, ``browser`` or ``pyodide`` is skipped, with the reason, if TLC, Chromium or Pyodide is missing.
 If VSYNC_IN_CI is set, it fails instead: the installation includes TLC, and `.ci/run` installs the other two.
@@ -18,7 +14,6 @@ import signal
 import warnings
 
 import pytest
-from hypothesis import HealthCheck, settings
 
 from support.programs import skip_unless_in_ci
 from vsync.conform.isolation import without_local_constants
@@ -26,16 +21,6 @@ from vsync.errors import EngineError
 from vsync.jobs import progress
 from vsync.sim.generated_traces import update_generated_traces
 from vsync.testing import failed_runs
-
-COMMON = settings(
-    deadline=None,
-    print_blob=True,
-    suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too_much],
-)
-
-settings.register_profile("quick", COMMON, derandomize=True, max_examples=120, stateful_step_count=40)
-settings.register_profile("thorough", COMMON, max_examples=3000, stateful_step_count=80)
-settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "quick"))
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # A script's background jobs ignore SIGINT. Programs that the tests interrupt would inherit that, and never end.
@@ -71,11 +56,6 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_xdist_auto_num_workers() -> int:
     """Use one worker more than there are cores, since tests of real nodes mostly wait for timeouts and for the disk."""
     return (len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1) + 1
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Start the longest tests first. One that starts last would leave the other workers idle."""
-    items.sort(key=lambda item: not item.get_closest_marker("early"))
 
 
 def pytest_collection_finish() -> None:

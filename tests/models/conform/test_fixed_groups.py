@@ -145,7 +145,6 @@ def test_faults_after_until_apply_to_the_step_that_it_has_waited_for():
     assert run(Until("n1", "offer", 7), Wait(1)).made[1].at_ms == 7
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("features", [["restart"], ["restart", "reset"]])
 def test_a_restart_works_with_processes_and_is_drawn(features, tmp_path):
     moves = (Multicast("n1"), Settle(), Restart("n2", ms=30), Burst("n1", 3))
@@ -154,7 +153,6 @@ def test_a_restart_works_with_processes_and_is_drawn(features, tmp_path):
     assert "restarts" in save(result, tmp_path)["picture"].read_text()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("move", "message"),
     [
@@ -172,7 +170,6 @@ def test_the_python_api_refuses_a_move_that_cannot_be_made(move, message):
         run_scenario(PROGRAM, CAUSAL, Scenario(2, (move,)))
 
 
-@pytest.mark.slow
 def test_the_python_api_warns_of_a_skipped_move_and_refuses_a_fault_that_the_level_lacks():
     with pytest.warns(UserWarning, match=r"skipped: Multicast\(node='n1'"):
         run_scenario(PROGRAM, Settings(level="fifo", faults="crash"), Scenario(3, (Crash("n1"), Multicast("n1"))))
@@ -238,7 +235,6 @@ def test_the_init_of_a_restart_names_crashes_among_the_faults():
     assert ["crash" in init["faults"] for init in restarts(run(Restart("n2")))] == [True]
 
 
-@pytest.mark.slow
 def test_all_runs_have_the_prescribed_number_of_nodes():
     """Those that measure the costs do, too."""
     report = check_program([*PROGRAM, "reset"], Settings(level="causal", nodes=3), runs=5)
@@ -283,7 +279,6 @@ def test_a_report_keeps_the_delivery_that_forbids_the_loss_of_a_message_in_a_res
     assert cut.steps_left_out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("move", "nodes", "ignored"),
     [

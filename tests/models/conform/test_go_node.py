@@ -15,8 +15,6 @@ from support.programs import require_program
 from vsync.conform import Settings, assert_conforms, check_program, run_scenario
 from vsync.conform.slicing import sliced
 
-pytestmark = pytest.mark.slow
-
 SOURCE = Path(__file__).with_name("go")
 BUGS = tomllib.loads((SOURCE / "bugs.toml").read_text())
 RUNS = int(os.environ.get("VSYNC_GO_RUNS", "0"))

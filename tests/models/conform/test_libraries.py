@@ -7,8 +7,6 @@ from support.paths import ROOT
 from support.programs import require_program, skip_unless_in_ci
 from vsync.conform import check_program, run_scenario
 
-pytestmark = pytest.mark.slow
-
 
 def adapter(bug, folder, release=""):
     try:

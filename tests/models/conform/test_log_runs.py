@@ -56,7 +56,6 @@ def inputs(result, node):
     return [json.loads(step.line) for step in result.steps if step.node == node]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("connections", "membership"), ("no disk",)])
 def test_a_correct_log_passes_and_its_runs_repeat_without_the_search(options):
     nodes = log_nodes(*options)
@@ -65,7 +64,6 @@ def test_a_correct_log_passes_and_its_runs_repeat_without_the_search(options):
     assert all(play(nodes, LOG, run.scenario).steps == run.steps for run in runs)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "rule"),
     [
@@ -82,7 +80,6 @@ def test_the_search_finds_a_mistake(mistake, rule):
     assert search(mistake, shrinks=False).failed.failure.rule == rule
 
 
-@pytest.mark.slow
 def test_a_commit_amid_the_pieces_of_a_snapshot_is_found_and_shrunk():
     """This needs a deposed leader with an uncommitted entry, and a compaction at its successor."""
     failed = search("commits at a piece", "connections").failed
@@ -203,7 +200,6 @@ def test_a_connection_delivers_a_prefix_and_then_says_that_it_is_broken(moves, e
     assert at_the_receiver(*moves) == expected
 
 
-@pytest.mark.slow
 def test_under_the_search_no_connection_has_a_gap_and_its_notices_alternate():
     class Numbering(LogNode):
         def __init__(self, init):

@@ -32,8 +32,6 @@ from vsync_dev.conformance.mutant import program_for
 from vsync_dev.conformance.textbook import TextbookNode
 from vsync_dev.mutants.catalogue import CODE
 
-pytestmark = pytest.mark.slow
-
 
 def search(settings, runs, node=ReferenceNode):
     nodes = ReferenceNodes(node)

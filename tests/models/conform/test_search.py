@@ -15,8 +15,6 @@ from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play
 from vsync.conform.strategies import Adversary
 
-pytestmark = pytest.mark.slow
-
 FIFO = Settings(level="fifo")
 
 

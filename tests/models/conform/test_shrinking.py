@@ -19,8 +19,6 @@ from vsync.conform.slicing import sliced
 from vsync_dev.conformance.mutant import program_for
 from vsync_dev.mutants.catalogue import CODE
 
-pytestmark = pytest.mark.slow
-
 VIEWS, CBCAST = Settings(level="views"), Settings(level="state", primitives=["cbcast"])
 ANSWER_FIRST = (Delay("n1", "n3", 2), Multicast("n1"), Wait(1), Multicast("n2"))
 

@@ -13,8 +13,6 @@ from vsync.conform.evidence import told_moves
 from vsync.conform.moves import Commit, Compact, Crash, Lose, Multicast, Partition, Settle, Wait
 from vsync.conform.results import play
 
-pytestmark = pytest.mark.slow
-
 LOG = Settings(level="log", patience_ms=1_000)
 
 

@@ -48,7 +48,6 @@ MATRIX = read_matrix()
 SEARCHED = [mutant for mutant in CODE.values() if mutant.search]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", SEARCHED, ids=lambda mutant: mutant.name)
 def test_a_mutant_is_killed_by_its_rule(mutant: Mutant) -> None:
     """Each mutant breaks the rule that it names."""
@@ -64,14 +63,12 @@ def test_killers_exist() -> None:
     assert {mutant.search for mutant in SEARCHED} == KILLERS.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name, row in MATRIX.items() if row.simulated_checks])
 def test_a_mutant_is_killed_by_a_seeded_run(name: str) -> None:
     """Some run fails with the mutant as the matrix says, and is clean without it."""
     assert kill_again(name, MATRIX[name]), f"if another check kills it now, run: vsync dev mutants --write {name}"
 
 
-@pytest.mark.slow
 def test_runs_of_the_textbook_cbcast_pass_without_a_mutant() -> None:
     """Their environment keeps its side of the specification."""
     assert [seed for seed in range(100) if search.run_mutant(CODE["forgets_early"], seed, planted=False).failures] == []
@@ -147,7 +144,6 @@ def test_no_mutant_survives() -> None:
     assert {name for name, row in MATRIX.items() if not row.killed_by} == UNSEEN.keys()
 
 
-@pytest.mark.slow
 def test_each_guarantee_is_the_only_killer_of_something() -> None:
     """For each guarantee, some bad trace breaks only this one; and so does some mutant, or a reason is given."""
     for name, killer in only_killers.found(MATRIX).items():
@@ -184,7 +180,6 @@ def run_command(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, d
     return code, json.loads(capsys.readouterr().out)
 
 
-@pytest.mark.slow
 def test_there_are_enough_mutants(capsys: pytest.CaptureFixture[str]) -> None:
     """There are at least forty mutants of the code, in all protocols, and twenty-five of the specification."""
     code, listed = run_command(capsys, "--list", "--full")
@@ -195,7 +190,6 @@ def test_there_are_enough_mutants(capsys: pytest.CaptureFixture[str]) -> None:
     assert machines | {"FailureDetector", "Codec"} == {mutant["machine"] for mutant in listed["code"]}
 
 
-@pytest.mark.slow
 def test_the_command_says_what_kills_a_mutant(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     """The command names the guarantee that finds a mutant."""
     out = tmp_path / "matrix.json"
@@ -228,7 +222,6 @@ def test_a_survivor_is_a_violation(capsys: pytest.CaptureFixture[str], monkeypat
 
 
 @pytest.mark.usefixtures("no_bad_traces")
-@pytest.mark.slow
 def test_some_rows_of_the_matrix_are_renewed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """`--write` and `--hints` with names renew the rows of these mutants, and keep the others."""
     written: dict[str, Row] = {}
@@ -246,7 +239,6 @@ def test_some_rows_of_the_matrix_are_renewed(monkeypatch: pytest.MonkeyPatch, tm
 
 
 @pytest.mark.usefixtures("no_bad_traces")
-@pytest.mark.slow
 def test_a_search_resumes_after_an_interrupt(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Results are written at once, and `--resume` tries only the remaining mutants."""
     out = tmp_path / "results.json"

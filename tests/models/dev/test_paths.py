@@ -46,7 +46,6 @@ def few(name: str) -> Schedules:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.parametrize("name", QUICK)
 def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
     """In every state of a path, the variables and the possible steps are those of the specification."""
@@ -56,7 +55,6 @@ def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "model", "specified", "implemented"),
     [
@@ -75,7 +73,6 @@ def test_a_mutant_is_found_by_what_it_offers(mutant: str, model: str, specified:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_difference_names_the_step_the_variable_and_both_values(monkeypatch: pytest.MonkeyPatch) -> None:
     """If a mutant forgets that it has confirmed a view, the report names the variable `readies` and the process."""
     confirm = FlushMachine.confirm
@@ -96,7 +93,6 @@ def test_a_difference_names_the_step_the_variable_and_both_values(monkeypatch: p
     assert f"step {found.difference.number}, Confirm({process}, 2): readies[{process}]: specification" in str(found)
 
 
-@pytest.mark.slow
 def test_mutants_are_those_of_the_machines() -> None:
     """A mutant is tried on the models of the module that it changes."""
     breaks = {name: {m.checks for m in models} for name, (_, models) in mutants_of(MODELS.values()).items()}

@@ -11,7 +11,6 @@ from vsync.learn.examples import bank, chat, locks, seats
 from vsync.testing import ReplicasDiffer, search, simulate
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "error", "message", "faults"),
     [

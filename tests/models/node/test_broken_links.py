@@ -9,8 +9,6 @@ from vsync import tools
 from vsync.testing import Cluster, SteppedCluster
 from vsync.testing.node_faults import Crash, Start, inject
 
-pytestmark = pytest.mark.slow
-
 
 class Run(SteppedCluster):
     """Daemons with a logged map. Timeouts are all that tells a node of a failure."""

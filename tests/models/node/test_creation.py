@@ -136,7 +136,6 @@ def test_first_nodes_whose_states_are_all_damaged_do_not_take_that_for_their_fir
         assert voters_seen_by_all(stepped) == [1, 2]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("down_seconds", "settings"), [(0.1, {}), (6.5, {"new": True})])
 def test_a_first_node_with_the_setting_cluster_waits_for_those_that_it_has_added(down_seconds, settings) -> None:
     """Its host was silent, so the others still have their dead connections, or are in the middle of dialling it."""
@@ -160,7 +159,6 @@ def init(cluster: Cluster, number: int = 1, seconds: float = 10):
     return initialize(address_of(number), Plug(cluster._wires, "operator"), seconds)
 
 
-@pytest.mark.slow
 def test_empty_nodes_wait_for_init_and_never_create_a_cluster_again() -> None:
     """No setting changes. The first nodes lose their disks while the one that was added is partitioned."""
     with SteppedCluster(serve, nodes=2, directories=True) as stepped:
@@ -178,7 +176,6 @@ def test_empty_nodes_wait_for_init_and_never_create_a_cluster_again() -> None:
         assert cluster.sites[1].status()["cluster"] == [*map(address_of, (1, 2, 3))]
 
 
-@pytest.mark.slow
 def test_init_after_a_lost_disk_is_refused_whether_the_others_answer_or_not() -> None:
     async def refusal(cluster: Cluster) -> str:
         with pytest.raises(vsync.InputError) as caught:
@@ -195,7 +192,6 @@ def test_init_after_a_lost_disk_is_refused_whether_the_others_answer_or_not() ->
         assert cluster.sites[1].status()["cluster"] == []
 
 
-@pytest.mark.slow
 def test_init_starts_a_restored_cluster_also_at_a_node_that_is_empty() -> None:
     with SteppedCluster(serve, nodes=2, directories=True, services=["store"]) as stepped:
         stepped.wait(2)
@@ -206,7 +202,6 @@ def test_init_starts_a_restored_cluster_also_at_a_node_that_is_empty() -> None:
         assert voters_seen_by_all(stepped) == [1, 2]
 
 
-@pytest.mark.slow
 def test_the_status_promises_no_restart_with_one_disk_one_empty_node_and_one_down() -> None:
     with SteppedCluster(serve, directories=True) as stepped:
         stepped.wait(2)

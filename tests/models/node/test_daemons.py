@@ -51,7 +51,6 @@ class RawClient:
                 return notice
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH)
 async def test_a_process_fails_alone_and_all_fail_with_their_daemon(live: Live) -> None:
     """They find the next daemon by themselves, and get a state of 40 MB."""

@@ -79,13 +79,11 @@ class RestartingNodes(RuleBasedStateMachine):
         assert all(self.attempts.setdefault((n.system, n.site), n.attempt) == n.attempt for n in running), "OneLifeInv"
 
 
-@pytest.mark.slow
 def test_there_is_one_system_and_each_site_has_one_attempt() -> None:
     """That also holds with the setting ``new``."""
     run_state_machine_as_test(RestartingNodes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("decision", "bug", "broken"), [
     ("enough", lambda self, seeking: 2 * (len(seeking) + 1) > len(self.members), "OneSystemInv"),
     ("all_pledged", lambda self, heard: True, "OneSystemInv"),

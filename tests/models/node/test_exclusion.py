@@ -102,7 +102,6 @@ async def test_a_transaction_does_not_commit_through_a_later_membership(live: Li
         assert not new._table.data.values
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("directories", [True, False])
 def test_fencing_tokens_increase_and_ids_differ_across_restarts(directories):
     """With data directories, even if each next holder's wall clock is a day behind."""

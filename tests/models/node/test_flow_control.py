@@ -14,7 +14,6 @@ from vsync.testing import simulate
 from vsync.types import Address
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
 async def test_backpressure_is_per_destination(live: Live):
     """The same two processes share both groups. Only the multicasts to the one that is not read wait."""
@@ -40,7 +39,6 @@ async def test_backpressure_is_per_destination(live: Live):
     await until(lambda: len(logs[1].log) == 1000)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["restore", "checkpoint"])
 @pytest.mark.parametrize("size", [10, 10_000_000])
 def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(method, size):
@@ -83,7 +81,6 @@ def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(m
     assert 3 < updated[0] < 8
 
 
-@pytest.mark.slow
 def test_a_stopped_member_at_a_daemon_is_excluded_in_time():
     """It has nothing to read, so only its silence shows it. Its lock passes on."""
     took = []
@@ -121,7 +118,6 @@ async def test_an_operator_evicts_a_process_through_any_node(live: Live):
     assert live.supervisor(1).status()["view"] == 1
 
 
-@pytest.mark.slow
 @cluster_test(size=1, worlds=("virtual daemons",), unread_seconds_max=1)
 async def test_a_short_limit_does_not_exclude_a_process_between_two_reports(live: Live):
     """It reports once a second, and the daemon checks once a second. So a little delay puts two checks in between."""
@@ -132,7 +128,6 @@ async def test_a_short_limit_does_not_exclude_a_process_between_two_reports(live
     assert not member.task.done()
 
 
-@pytest.mark.slow
 @cluster_test(size=1, worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=1000, unread_seconds_max=1)
 async def test_a_short_limit_does_not_exclude_a_reader_that_blocks_others_for_a_moment(live: Live):
     """It is busy for long, but its queue is full only for the last 0.3 s. Some check falls into such a moment."""

@@ -30,7 +30,6 @@ async def test_acknowledgements_of_single_messages_are_delayed_but_sent(live: Li
     assert await seconds_until_stable(100_000) < 0.03
 
 
-@pytest.mark.slow
 @cluster_test(worlds=VIRTUAL)
 async def test_a_flush_is_not_delayed_by_the_acknowledgement_of_other_messages(live: Live) -> None:
     """That acknowledgement may be sent between the flush request and the delivery that it asks about."""

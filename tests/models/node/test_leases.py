@@ -10,8 +10,6 @@ from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.testing import block, simulate
 
-pytestmark = pytest.mark.slow
-
 
 def holders_under(fault, **options):
     """Node 1 takes a lock, then the fault strikes. Return who began and ended holding, in order."""

@@ -165,7 +165,6 @@ def test_one_system_is_active_at_a_time_and_a_majority_serves():
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "name", "bug", "message"),
     [

@@ -44,7 +44,6 @@ async def black_out(live: Live) -> None:
     await asyncio.sleep(0.1)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_any_two_of_three_start_after_each_power_failure(live: Live) -> None:
     """Also if one of them has missed the last restart. The third joins them in the end, and one alone waits."""
@@ -62,7 +61,6 @@ async def test_any_two_of_three_start_after_each_power_failure(live: Live) -> No
     assert live.nodes[2].status()["system"] == system
 
 
-@pytest.mark.slow
 @cluster_test(5, remember=True, worlds=VIRTUAL)
 async def test_a_majority_of_the_nodes_waits_for_those_that_continued_without_it(live: Live) -> None:
     """Two of five were the last view, and run behind a partition."""
@@ -74,7 +72,6 @@ async def test_a_majority_of_the_nodes_waits_for_those_that_continued_without_it
     assert f"{live.addresses[0]}, {live.addresses[1]}, which ran last" in live.nodes[3].status()["waits_for"]
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_a_node_that_lost_its_directory_does_not_count(live: Live) -> None:
     """It has voted for the view in which the partitioned node continues alone."""
@@ -91,7 +88,6 @@ async def test_a_node_that_lost_its_directory_does_not_count(live: Live) -> None
     assert ready(live) == {3}
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, lease_seconds=10)
 async def test_a_partitioned_site_has_lost_its_lease_before_the_restart_and_ends_after_it(live: Live) -> None:
     """Its lease is longer than the time for which the others look for it."""
@@ -107,7 +103,6 @@ async def test_a_partitioned_site_has_lost_its_lease_before_the_restart_and_ends
     assert isinstance(c.task.exception(), vsync.Excluded)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_a_site_that_knows_no_generations_is_dismissed(live: Live) -> None:
     """It ends as a site of release a663a14 does: when it is shown a later view without it."""
@@ -122,7 +117,6 @@ async def test_a_site_that_knows_no_generations_is_dismissed(live: Live) -> None
     await settle(live, 1, 2, 3)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_half_a_view_gives_way_to_a_majority_of_the_nodes_if_it_loses_nothing(live: Live) -> None:
     """Node 1 fails, then node 3, and node 1 is back. While node 2 has a state in memory, it waits for node 3."""
@@ -144,7 +138,6 @@ async def test_half_a_view_gives_way_to_a_majority_of_the_nodes_if_it_loses_noth
     await settle(live, 1, 2)
 
 
-@pytest.mark.slow
 @cluster_test(5, remember=True, worlds=VIRTUAL)
 async def test_a_coordinator_does_not_exclude_a_witness_that_it_needs(live: Live) -> None:
     """It proposed a view without node 2, just before three more nodes failed. It keeps its state."""
@@ -159,7 +152,6 @@ async def test_a_coordinator_does_not_exclude_a_witness_that_it_needs(live: Live
     assert not a.task.done()
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_a_restart_that_a_crash_interrupts_is_repeated(live: Live) -> None:
     """The proposer crashes when only the other node has begun. Its sealed votes are no witness any more."""
@@ -215,7 +207,6 @@ def test_a_vote_between_the_proposal_and_the_pledge_stops_the_restart() -> None:
     assert one.site is two.site is None
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_votes_that_an_older_release_has_stored_do_not_count(live: Live) -> None:
     """That release keeps no watermarks. So the cluster waits for all nodes."""

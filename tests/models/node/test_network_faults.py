@@ -31,7 +31,6 @@ async def send(member: Member, bodies, pause: float = 0) -> None:
             await asyncio.sleep(pause)
 
 
-@pytest.mark.slow
 @cluster_test(7)
 async def test_members_come_and_go_while_all_multicast_in_each_view(live: Live) -> None:
     """Those who stay have the same messages in each view; none arrives before the view that it names."""
@@ -76,7 +75,6 @@ async def test_a_reply_arrives_while_a_message_handler_waits_for_it(live: Live) 
     assert replies == [vsync.Message("reply", a.group.me)]
 
 
-@pytest.mark.slow
 @cluster_test()
 async def test_a_hundred_flushes_in_a_row(live: Live) -> None:
     """Each ends when all have the message before it."""
@@ -118,7 +116,6 @@ async def test_the_last_of_three_blocks_and_says_so(live: Live) -> None:
     await one.ready()
 
 
-@pytest.mark.slow
 @cluster_test(10, worlds=("virtual", "real"))
 async def test_gbcasts_among_ten_nodes_survive_the_crash_of_their_coordinator(live: Live) -> None:
     """The view is large before the crash of the oldest node, and after it. All have the same messages before each."""
@@ -137,7 +134,6 @@ async def test_gbcasts_among_ten_nodes_survive_the_crash_of_their_coordinator(li
     assert live.supervisor(2).driver.site.multicasts.gathers()
 
 
-@pytest.mark.slow
 @cluster_test(10)
 async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
     """Twice. All ten are in one view."""
@@ -149,7 +145,6 @@ async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
         await until(lambda: len({each.group.view.members for each in members.values()}) == 1)
 
 
-@pytest.mark.slow
 @cluster_test(5, worlds=CUT)
 async def test_a_view_comes_late_to_one_member(live: Live) -> None:
     """A message of the new view does not overtake it there."""
@@ -182,7 +177,6 @@ async def test_the_coordinator_crashes_amid_ordered_messages(live: Live) -> None
     assert await all_have([b, c], 50) == list(range(50))
 
 
-@pytest.mark.slow
 @cluster_test(trace="")
 async def test_many_tasks_send_as_fast_as_they_can(live: Live) -> None:
     """Each member sends 9,000 messages; all logs are equal, place by place."""
@@ -201,7 +195,6 @@ async def test_the_last_packet_is_lost_and_nothing_follows(live: Live) -> None:
     assert all(node.status()["view"] == 1 for node in live.nodes.values())
 
 
-@pytest.mark.slow
 @cluster_test(6, trace="")
 async def test_two_join_with_the_state_while_four_update_it(live: Live) -> None:
     """Nothing is lost or doubled at a join."""
@@ -214,7 +207,6 @@ async def test_two_join_with_the_state_while_four_update_it(live: Live) -> None:
     assert 1 < len(members[-1].events) < 4000
 
 
-@pytest.mark.slow
 @cluster_test(4)
 async def test_save_and_load_raise(live: Live) -> None:
     """A donor whose save fails gets the error, and the next member donates. A joiner whose load fails leaves."""
@@ -232,7 +224,6 @@ async def test_save_and_load_raise(live: Live) -> None:
     await until(lambda: b.size == c.size == 2)
 
 
-@pytest.mark.slow
 @cluster_test()
 async def test_a_joiner_gives_up_and_asks_again(live: Live) -> None:
     """Whenever it gives up, it is in the view once."""
@@ -247,7 +238,6 @@ async def test_a_joiner_gives_up_and_asks_again(live: Live) -> None:
     await until(lambda: c.size == 3 and a.group.view.number == c.group.view.number)
 
 
-@pytest.mark.slow
 @cluster_test(10)
 async def test_the_oldest_members_leave_all_at_once(live: Live) -> None:
     """Their nodes close too. Nobody waits for a timeout."""
@@ -265,7 +255,6 @@ async def test_the_oldest_members_leave_all_at_once(live: Live) -> None:
     assert not live.wires or asyncio.get_running_loop().time() - began < 0.5
 
 
-@pytest.mark.slow
 @cluster_test(10, worlds=CUT)
 async def test_ten_nodes_are_partitioned_four_ways_and_the_network_heals(live: Live) -> None:
     """The minorities learn of their exclusion, and return with the state. What they sent meanwhile is lost."""
@@ -297,7 +286,6 @@ async def test_a_suspected_node_that_is_heard_again_in_time_stays(live: Live) ->
     await all_have(members, 1)
 
 
-@pytest.mark.slow
 @cluster_test(5, worlds=VIRTUAL)
 async def test_long_outages_of_the_network_exclude_nobody(live: Live) -> None:
     """The connections are given up meanwhile, and not all are back at the same moment."""
@@ -311,7 +299,6 @@ async def test_long_outages_of_the_network_exclude_nobody(live: Live) -> None:
         await all_have(members, round)
 
 
-@pytest.mark.slow
 @cluster_test(trace="", unread_bytes_max=1 << 20)
 async def test_handlers_multicast_more_than_the_window_holds(live: Live) -> None:
     """They get backpressure, and one that would deadlock is refused."""
@@ -352,7 +339,6 @@ async def test_a_node_is_back_before_anybody_has_missed_it(live: Live) -> None:
             await again.ready()
 
 
-@pytest.mark.slow
 @cluster_test(5)
 async def test_nodes_stop_one_by_one_and_start_again(live: Live) -> None:
     """Each view has a majority of the one before, down to two."""
@@ -364,7 +350,6 @@ async def test_nodes_stop_one_by_one_and_start_again(live: Live) -> None:
     await until(lambda: all(each.size == 5 for each in (*members, last)))
 
 
-@pytest.mark.slow
 @cluster_test()
 async def test_a_sender_is_killed_amid_its_fragments(live: Live) -> None:
     """The survivors deliver the same messages, whole."""

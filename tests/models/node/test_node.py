@@ -116,7 +116,6 @@ async def test_a_large_state_arrives_although_its_connection_breaks(live: Live) 
     assert [len(view.members) for view in a.events] == [1, 2, 1, 2]
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
 async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(live: Live) -> None:
     """What waits for it is bounded, and its node stays in the cluster."""
@@ -171,7 +170,6 @@ async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live
     assert [each.log for each in joiners] == [["a", "stop"], ["b", "stop"]]
 
 
-@pytest.mark.slow
 @cluster_test(5, worlds=BOTH_WAYS)
 async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
     """It is the state of the oldest joiner. One with ``create=False`` gets an error."""
@@ -222,7 +220,6 @@ async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None
     await until(lambda: a.log == ["second"])
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
     """Senders to the group get backpressure. The other groups of the joiner continue."""
@@ -248,7 +245,6 @@ async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
     assert live.supervisor(2).counts["exclusions"] == 0
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None:
     """The reader is slow, and the last messages have to wait for longer than a second."""
@@ -321,7 +317,6 @@ async def test_bodies_in_one_batch_are_decoded_one_by_one(live: Live) -> None:
         assert [one.machine_of(each) for each in (group.me, await three.ready())] == ["a", "b"]
 
 
-@pytest.mark.slow
 @cluster_test(4, worlds=BOTH_WAYS)
 async def test_the_oldest_of_concurrent_joiners_donates_its_state(live: Live) -> None:
     """The creator leaves without saving, so the oldest joiner is asked before it knows that it has joined."""
@@ -336,7 +331,6 @@ async def test_the_oldest_of_concurrent_joiners_donates_its_state(live: Live) ->
         await until(lambda joiners=joiners: all(each.size == 3 for each in joiners))
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH_WAYS)
 async def test_a_leave_does_not_wait_for_a_joiner_that_waits_for_it(live: Live) -> None:
     """The leave is behind a call that needs the joiner."""

@@ -48,7 +48,6 @@ async def test_the_stream_ends_with_its_process(live: Live):
         await anext(events)
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual", "virtual daemons"))
 async def test_services_are_dispatched_in_one_order_even_while_one_loads(live: Live):
     """An order sees exactly the price that was sent before it, at a member that joins under load, too."""

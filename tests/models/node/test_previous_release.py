@@ -57,7 +57,6 @@ def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
     asyncio.run(run())
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_a_cluster_of_dad1e19e_is_upgraded_node_by_node_under_load(tmp_path):
     """All nodes draw tickets from a logged counter all the time. A lost update would show as a ticket drawn twice.

@@ -43,7 +43,6 @@ async def test_two_of_three_restart_and_the_third_continues(live: Live) -> None:
     await come_back(live, c, 1, 2)
 
 
-@pytest.mark.slow
 @cluster_test(5, remember=True, worlds=VIRTUAL)
 async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
     """Two of five are too few; three are enough. The four fall silent together, so no view is proposed between."""
@@ -59,7 +58,6 @@ async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
     await until(lambda: a.size == 1, seconds=1)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_of_two_that_ask_the_same_witness_one_continues(live: Live) -> None:
     """They do not reach each other. All fall silent at once, so no view with both is proposed in between."""
@@ -74,7 +72,6 @@ async def test_of_two_that_ask_the_same_witness_one_continues(live: Live) -> Non
     await until(lambda: {a.size, b.size} == {1, 3}, seconds=4)  # the witness first waits out its promises
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_an_excluded_node_is_not_a_survivor(live: Live) -> None:
     """The stored votes of the others show it a later view. All bootstrap again, and ``new`` does not do so earlier."""
@@ -113,7 +110,6 @@ def all_but_one(times: int):
     return inject
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_one_node_carries_the_state_through_crashes_of_all_others(seed: int) -> None:
     """The cluster is bootstrapped only once."""
@@ -124,7 +120,6 @@ def test_one_node_carries_the_state_through_crashes_of_all_others(seed: int) -> 
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     """It rejects a witness that has forgotten its promise; and it says when a log is missing."""
 
@@ -146,7 +141,6 @@ def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     assert "the logs of 2.1" in _check_protocol([tmp_path / "c"], None, None, 1)[0][1]
 
 
-@pytest.mark.slow
 @cluster_test(5)
 async def test_an_operator_forces_quorum_for_the_survivors(live: Live) -> None:
     """Nodes that have come back without a data directory are then admitted."""
@@ -163,7 +157,6 @@ async def test_an_operator_forces_quorum_for_the_survivors(live: Live) -> None:
     await coming
 
 
-@pytest.mark.slow
 @cluster_test(worlds=VIRTUAL)
 async def test_quorum_is_not_forced_against_nodes_that_are_seen_to_run(live: Live) -> None:
     """Either the operator reaches them, or they are back before the operator confirms."""
@@ -182,7 +175,6 @@ async def test_quorum_is_not_forced_against_nodes_that_are_seen_to_run(live: Liv
         await loss.force_quorum(network)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_an_operator_is_told_that_nothing_was_forced_if_the_lost_nodes_have_restarted_meanwhile(live: Live):
     """Their old sites are then out of the view, just as after an eviction."""
@@ -195,7 +187,6 @@ async def test_an_operator_is_told_that_nothing_was_forced_if_the_lost_nodes_hav
         await loss.force_quorum(network)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, errors=["stopping the node"])
 async def test_a_node_that_cannot_store_its_vote_does_not_give_it(live: Live) -> None:
     """It stops, and says why."""
@@ -239,7 +230,6 @@ def test_an_unusable_data_directory_is_refused(tmp_path) -> None:
     is_refused("is damaged; keep the file")
 
 
-@pytest.mark.slow
 @cluster_test(worlds=VIRTUAL)
 async def test_a_node_stays_out_while_it_does_not_reach_a_member(live: Live) -> None:
     """Otherwise it would be admitted and excluded repeatedly, and block the others each time."""

@@ -54,7 +54,6 @@ async def test_nodes_that_restarted_without_data_directories_name_the_command_th
     await until(lambda: not any(waits_for(live, number) for number in live.nodes))
 
 
-@pytest.mark.slow
 @cluster_test(5, worlds=VIRTUAL, remember=True)
 async def test_a_restarted_node_names_the_nodes_whose_votes_are_missing(live: Live) -> None:
     """Its own stored vote counts, but two of five are too few."""
@@ -84,7 +83,6 @@ async def test_a_node_names_the_member_that_it_cannot_reach(live: Live) -> None:
     assert waits_for(live, 3) == f"admission by {one}, which requires a connection with every member: {remedy}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", ["a firewall refuses", "they were down before the partition"])
 def test_refused_connections_are_no_reason_to_advise_forcing_a_quorum(case: str) -> None:
     """The other two nodes are a majority, and run."""
@@ -170,7 +168,6 @@ async def test_a_node_is_ready_only_while_it_runs_its_services(live: Live) -> No
         shop.cancel()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("daemons", [False, True])
 def test_a_rolling_restart_that_waits_for_readiness_keeps_the_state_of_slow_starters(daemons: bool, caplog) -> None:
     """The state is in memory only. The log says what is missing meanwhile."""
@@ -195,7 +192,6 @@ def test_a_rolling_restart_that_waits_for_readiness_keeps_the_state_of_slow_star
     assert "a member of 'shop' at this node" in caplog.text
 
 
-@pytest.mark.slow
 def test_logged_services_become_ready_at_the_first_start_and_after_a_restart_of_all_nodes() -> None:
     """Their members need each other, but nobody's readiness."""
     states = []

@@ -66,7 +66,6 @@ class Hosts:
         return history, times
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
     """The history is linearizable across a last restart from the logs. Run with -s, it prints the longest pauses."""

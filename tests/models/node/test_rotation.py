@@ -146,7 +146,6 @@ def test_only_a_log_that_lacks_a_part_is_called_incomplete(tmp_path):
         assert notes(*without)[0] == "The log of 1.1.1 is missing or incomplete."
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("keeps_all", [True, False])
 def test_a_missing_first_part_is_named(parts, tmp_path, keeps_all):
     """It is known to be lost if the node removes none."""

@@ -13,7 +13,6 @@ from vsync.testing import crashes, simulate
 from vsync_dev.mutants.catalogue import CODE
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_an_application_keeps_one_state_under_simulated_faults(seed: int) -> None:
     """Nodes crash, lose power and are partitioned. The application restarts wherever it was excluded."""
@@ -42,14 +41,12 @@ def test_one_node_crashes_where_there_is_no_minority(nodes: int, directories: bo
     assert len(started) > nodes
 
 
-@pytest.mark.slow
 def test_a_seed_gives_the_same_run_byte_for_byte() -> None:
     """Another seed gives another run."""
     one, again, other = (simulate(counting({}), seed=seed, faults=crashes(2), seconds=20) for seed in (1, 1, 2))
     assert one.traces == again.traces != other.traces
 
 
-@pytest.mark.slow
 def test_the_simulator_finds_mistakes() -> None:
     """Those of the application, with the seed and the node; and those of the protocols."""
     logs = {}

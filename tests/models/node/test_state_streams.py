@@ -48,7 +48,6 @@ def slowly(pause):
     return state
 
 
-@pytest.mark.slow
 @given(st.lists(st.binary(max_size=300) | st.sampled_from([b"", b"\\"]), max_size=8), st.booleans())
 def test_chunks_arrive_as_they_were_saved(chunks, in_a_service):
     """However pieces cut them, and even if they look like the marks between the states of a service."""
@@ -69,7 +68,6 @@ def test_chunks_arrive_as_they_were_saved(chunks, in_a_service):
         assert simulate(main, nodes=1).results[1] == chunks
 
 
-@pytest.mark.slow
 @cluster_test()
 async def test_only_the_donor_saves_and_it_stays_within_the_window(live: Live):
     """The joiner is slow. Other groups of both processes continue meanwhile, and the status names the missing state."""
@@ -152,7 +150,6 @@ def test_a_joiner_asks_again_when_a_save_has_failed(error, streams):
     assert not errors
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH, unread_seconds_max=3)
 async def test_a_save_that_trickles_does_not_hang(live: Live):
     """All its chunks fit into one piece, and another member has the state, too."""
@@ -170,7 +167,6 @@ async def test_a_save_that_trickles_does_not_hang(live: Live):
     assert not any(each.task.done() for each in members)
 
 
-@pytest.mark.slow
 @cluster_test(worlds=BOTH)
 async def test_the_next_member_donates_the_state_when_the_donor_fails_midway(live: Live):
     """The joiner begins again, and keeps nothing of the first attempt."""
@@ -250,7 +246,6 @@ def with_slow_transfers(faults, save=0, load=0, **options):
     return list(seen.values()), next(starts)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("daemons", [False, True])
 def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
     """Two of three crash. Its save may take much longer than anybody waits for a reader."""
@@ -271,7 +266,6 @@ def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
     assert slowest == ([["precious"]] * 3, 4)
 
 
-@pytest.mark.slow
 def test_a_join_waits_for_a_slow_donor_although_another_joiner_waits_behind_it():
     """From outside, this looks like a deadlock. To refuse the join would end the outer block, and lose its state."""
     copies = {}
@@ -297,7 +291,6 @@ def test_a_join_waits_for_a_slow_donor_although_another_joiner_waits_behind_it()
     assert copies == {"a": ["a"], "b": ["b"]}
 
 
-@pytest.mark.slow
 def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     """Otherwise each join would cause the next."""
 
@@ -308,7 +301,6 @@ def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     assert with_slow_transfers(restart_one, save=5, load=5, nodes=5) == ([["precious"]] * 5, 6)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["power", "cut", "evicted"])
 def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
     """Either its host accepts no connection, so it is not merely slow, or it hangs and an operator evicts it."""
@@ -370,7 +362,6 @@ async def test_a_large_item_is_streamed_logged_and_reloaded(live: Live):
         await asyncio.gather(*tasks)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_a_successor_whose_state_is_lost_sees_no_place_of_its_own(seed):
     """All members crash after its join, and before the state has come."""
@@ -397,7 +388,6 @@ def test_a_successor_whose_state_is_lost_sees_no_place_of_its_own(seed):
     assert simulate(main, seed=seed, faults=crash_the_donor, seconds=10).results[2].me not in places
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("blocks", "daemons", "stalls"), [(False, False, 2), (False, False, 3), (True, True, 3), (True, False, 3)]
 )
@@ -426,7 +416,6 @@ def test_a_join_raises_if_its_load_stalls_three_times(blocks: bool, daemons: boo
     assert ("joined" if stalls < 3 else "raise unread_seconds_max") in outcomes[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("blocks", [False, True])
 def test_a_service_raises_if_its_checkpoint_stalls_after_three_joins(blocks: bool) -> None:
     """Each stall holds up the service until the joiner is excluded, and the application is restarted."""
@@ -460,7 +449,6 @@ def test_a_service_raises_if_its_checkpoint_stalls_after_three_joins(blocks: boo
     assert "checkpoint() of its state took too long" in outcomes[0]
 
 
-@pytest.mark.slow
 def test_a_member_whose_later_checkpoints_stall_keeps_coming_back() -> None:
     """Each of its joins succeeds, so it has no reason to give up."""
     starts = count(1)
@@ -494,7 +482,6 @@ def test_a_member_whose_later_checkpoints_stall_keeps_coming_back() -> None:
     assert next(starts) > 4
 
 
-@pytest.mark.slow
 @cluster_test(1, worlds=("virtual",), trace="")
 async def test_a_join_raises_if_its_donor_can_never_save(live: Live) -> None:
     """The donor ignores the error, and stays a member."""

@@ -31,7 +31,6 @@ def test_a_directory_is_restored_only_with_its_write_ahead_logs(tmp_path: Path) 
         asyncio.run(tools.restore(tmp_path / "3", tmp_path / "empty"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("late", "early"), [((), {1, 2, 3}), ((1,), {2, 3}), ((3,), set())])
 def test_stopped_directories_open_whole(late: tuple[int, ...], early: set[int]) -> None:
     """A majority without the latest log waits for it. Once all have run, that disk may be lost."""

@@ -14,7 +14,6 @@ from vsync.types import Address
 from vsync_dev.machines.failure_detector_search import PACE, FailureDetectorSearch
 
 
-@pytest.mark.slow
 def test_failure_detector() -> None:
     """Crashed sites are suspected, wrong suspicions need ever longer silences, and paused sites suspect nobody."""
     run_state_machine_as_test(FailureDetectorSearch, settings=settings(stateful_step_count=30))
@@ -82,7 +81,6 @@ def test_invalid_input_changes_nothing() -> None:
     assert machine.snapshot() == before
 
 
-@pytest.mark.slow
 @given(st.lists(st.integers(0, 20_000), min_size=40, max_size=40), st.integers(1, 5000))
 def test_the_estimator_converges(before: list[int], interval_ms: int) -> None:
     """With equal intervals the estimate converges to the interval, up to one percent and 8 ms."""

@@ -40,13 +40,11 @@ def multicast(sites: DrivenSites, source: Address, to: Address) -> None:
     sites.ask(source, lambda site: site.multicast(source.process(1), [to.process(1)], "m"))
 
 
-@pytest.mark.slow
 def test_the_heartbeats_of_a_site_do_not_grow_with_the_view() -> None:
     """In each period, there are a heartbeat, a vouch and its acknowledgement for each site."""
     assert 20 <= idle_datagrams(3) < idle_datagrams(9) < idle_datagrams(40) < 33
 
 
-@pytest.mark.slow
 def test_heartbeats_are_relayed_at_high_latency_too() -> None:
     """An answer takes three periods."""
     sites = running()
@@ -57,7 +55,6 @@ def test_heartbeats_are_relayed_at_high_latency_too() -> None:
     assert sites.datagrams - before < 40 * len(SITES)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("number", "waits"), [(3, False), (10, False), (3, True), (24, True)])
 def test_an_oldest_site_that_receives_nothing_is_excluded(number: int, waits: bool) -> None:
     """The second site has to take over, though it has nothing for the oldest; at once, if the third one waits."""
@@ -71,7 +68,6 @@ def test_an_oldest_site_that_receives_nothing_is_excluded(number: int, waits: bo
     assert sites.site(SITES[1]).views.current.sites == tuple(sites.linked)[1:]
 
 
-@pytest.mark.slow
 def test_a_partition_between_two_idle_sites_is_eventually_detected() -> None:
     """Each site probes the others in turn."""
     sites = running()
@@ -104,7 +100,6 @@ def test_only_the_crashed_site_is_excluded(crashed: list[int]) -> None:
     all_are_in_one_view_but(sites, *(SITES[number] for number in crashed))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("crashed", [[], [0], [7]])
 def test_all_running_sites_continue_after_an_outage(crashed: list[int]) -> None:
     """The whole network is down for three seconds."""
@@ -161,7 +156,6 @@ class Silences(RuleBasedStateMachine):
                     assert record.heard_ms <= self.crashed_ms[other] + 300, "CompleteInv"
 
 
-@pytest.mark.slow
 def test_silences_are_bounded_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
     """A running site is heard of, whatever happens to the oldest; a crashed one is not."""
     monkeypatch.setattr(heartbeats, "FEW", 2)

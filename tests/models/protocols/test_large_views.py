@@ -63,7 +63,6 @@ def test_a_late_acknowledgement_takes_back_nothing() -> None:
     assert machine.heard[TWO] == {ONE: 5, TWO: 1}
 
 
-@pytest.mark.slow
 def test_the_messages_of_a_multicast_do_not_grow_with_the_view() -> None:
     """A multicast to seven others takes fewer than four messages for each of them; a change, four for each site."""
     for each in growth((16, 32)):
@@ -87,7 +86,6 @@ def test_a_gbcast_takes_the_same_steps_among_any_number() -> None:
     assert steps_for_a_gbcast(9).total() == 5
 
 
-@pytest.mark.slow
 def test_a_gathered_gbcast_takes_four_delays() -> None:
     """One more than in a small view."""
     assert [one.before for one in primitives(9) if one.kind == "gbcast" and not one.crash] == [4]
@@ -145,7 +143,6 @@ def test_no_message_goes_through_the_gatherer() -> None:
     assert held == {f"{TWO}:1"}
 
 
-@pytest.mark.slow
 def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
     """All orders hold, and nothing is forgotten before all its destinations have it."""
     monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", 2)
@@ -153,7 +150,6 @@ def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("few", [2, 3, 4])
-@pytest.mark.slow
 def test_whole_runs(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs with all faults keep all guarantees, and settle: nobody holds a message at the end."""
     monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)

@@ -79,13 +79,11 @@ class Leasing(RuleBasedStateMachine):
             assert self.machines[site].active_until_ms() <= self.clock(site), "an excluded site holds a lease"
 
 
-@pytest.mark.slow
 def test_no_site_holds_a_lease_once_a_view_without_it_is_committed():
     """Lease!ExclusionInv."""
     run_state_machine_as_test(Leasing)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "name", "bug"),
     [

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections import deque
 
-import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
@@ -100,7 +99,6 @@ class Streams(RuleBasedStateMachine):
         assert not any(link.queue for link in self.links)
 
 
-@pytest.mark.slow
 def test_links_over_streams() -> None:
     """Messages arrive once and in order, and no fragment is sent twice on a connection that lasts."""
     run_state_machine_as_test(Streams)

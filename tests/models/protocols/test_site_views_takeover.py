@@ -25,7 +25,6 @@ def test_a_take_over_completes_the_proposal_that_it_is_told_of() -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_takeover_that_forgets_the_proposal_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the new coordinator proposes its own view instead, AgreementInv is broken, and TLC names the line."""
     to_propose = SiteViewsMachine.to_propose

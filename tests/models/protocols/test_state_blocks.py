@@ -25,7 +25,6 @@ OLD, NEW, GROUP = HERE.process(1), THERE.process(1), Address(1, 1, 1, Kind.GROUP
 FIRST, SECOND = View(id=1, members=(OLD,)), View(id=2, members=(OLD, NEW))
 
 
-@pytest.mark.slow
 @given(
     blocks=st.lists(st.binary(max_size=40), max_size=6),
     piece=st.integers(1, 9),

@@ -74,7 +74,6 @@ class WitnessSearch(SiteViewsSearch):
         return super().calm_round()
 
 
-@pytest.mark.slow
 def test_witnesses() -> None:
     """The guarantees of SiteViews hold, and the sites that run end in one view."""
     run_state_machine_as_test(WitnessSearch)

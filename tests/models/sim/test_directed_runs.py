@@ -18,8 +18,6 @@ from vsync.protocols.site_views import agreement
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.scenario_runner import run_scenario
 
-pytestmark = pytest.mark.slow
-
 Search = Callable[[Random], DirectedRun]
 
 #: How many runs each search makes: so many that it finds each of the bugs below several times.

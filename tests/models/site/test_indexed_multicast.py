@@ -60,7 +60,6 @@ def search(plain: type[GbcastMachine], indexed: type[GbcastMachine]) -> type[Ord
     return Compared
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [lambda machine: machine, large], ids=["small views", "large views"])
 def test_both_take_the_same_steps_through_crashes_and_joins(size) -> None:
     """All kinds of multicast, to any lists, with crashes between any two effects."""
@@ -128,7 +127,6 @@ class CarriesTooLittle(IndexedMulticast):
         self._index.common = message.to
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wrong", [TrustsTheHeap, MissesAcknowledgements, CarriesTooLittle])
 def test_a_wrong_index_is_noticed(wrong) -> None:
     """The comparison fails for an index that is stale."""

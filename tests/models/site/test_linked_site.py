@@ -50,7 +50,6 @@ def ran(seed: int, **given: Any) -> Run:
     return checked_run(rough(seed, **given), seed, recording=False)
 
 
-@pytest.mark.slow
 def test_a_lossy_network_costs_no_guarantee() -> None:
     """On a lossy network every guarantee holds, and runs settle or wait for a lost majority."""
     counts: Counter[str] = Counter()
@@ -70,7 +69,6 @@ def test_failures_are_detected_over_links(seed: int) -> None:
     assert not ran(seed, detector=True).failure
 
 
-@pytest.mark.slow
 def test_a_run_over_links_replays(tmp_path: Path) -> None:
     """The configuration and the seed give the same bytes again, and so do the moves alone."""
     configuration = rough(3, cuts=2)

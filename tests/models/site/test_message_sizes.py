@@ -179,7 +179,6 @@ def test_parts_without_end_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
         received.joined(Part(data=encode(Part(data=b"", last=True)), last=True))
 
 
-@pytest.mark.slow
 def test_a_new_site_learns_of_all_groups_however_much_they_keep() -> None:
     """The directory of the groups may be larger than any message."""
     sites = Sites(2)

@@ -90,7 +90,6 @@ def seen(history: History, first: int, *, cancelled: int | None = None) -> list[
 
 
 @given(histories(), st.data())
-@pytest.mark.slow
 def test_all_sites_see_the_same_sequence(history: History, data: Any) -> None:
     """From its first view on, a site reports the same events in the same order as the others."""
     whole = seen(history, 1)
@@ -99,7 +98,6 @@ def test_all_sites_see_the_same_sequence(history: History, data: Any) -> None:
 
 
 @given(histories(), st.sampled_from((ALL, THIRD, MEMBERS, ONE)))
-@pytest.mark.slow
 def test_who_cancels_hears_no_more_and_others_all_the_same(history: History, ticket: int) -> None:
     """Cancelling one monitor does not change the events of the others."""
     whole = [[notice for notice in notices if notice.ticket != ticket] for notices in seen(history, 1)]
@@ -107,7 +105,6 @@ def test_who_cancels_hears_no_more_and_others_all_the_same(history: History, tic
 
 
 @given(histories())
-@pytest.mark.slow
 def test_a_monitor_sees_what_has_happened(history: History) -> None:
     """Each join and each departure is reported once, with the right kind; departures first, oldest first."""
     for k, notices in enumerate(seen(history, 1), 1):

@@ -43,7 +43,6 @@ CALLS = st.tuples(st.sampled_from(MEMBERS), st.lists(TABLES, max_size=4), KINDS,
 
 
 @given(st.lists(CALLS, max_size=8))
-@pytest.mark.slow
 def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
     plain, together = bootstrapped(), bootstrapped(together=True)
     for sites in (plain, together):

@@ -6,7 +6,6 @@ import re
 from collections import Counter
 from itertools import product
 
-import pytest
 from hypothesis import settings
 from hypothesis.stateful import (
     run_state_machine_as_test,
@@ -30,7 +29,6 @@ OVERRIDDEN = {
 }  # fmt: skip
 
 
-@pytest.mark.slow
 def test_the_system() -> None:
     """Every guarantee holds in every run, and at the end the system settles or waits for a lost majority."""
     run_state_machine_as_test(SystemSearch, settings=settings())
@@ -49,7 +47,6 @@ def test_the_rules_are_the_moves() -> None:
     assert rules == MOVES.keys() - in_time - of_nodes - OF_DATAGRAMS - {"cut", "heal"} | {"arrive_everywhere"}
 
 
-@pytest.mark.slow
 def test_every_action_is_reached() -> None:
     """The simulated runs take each action of the specification at least once."""
     rough = Configuration(

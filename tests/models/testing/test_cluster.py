@@ -37,7 +37,6 @@ for daemons in (False, True) * 2:
 """
 
 
-@pytest.mark.slow
 def test_a_seed_gives_one_run_with_task_groups_and_any_hash_seed():
     """The traces are the same within a process, and in processes with different hashes of strings."""
     outputs = [
@@ -74,7 +73,6 @@ def members_after(fault, seconds: float = 8, **options) -> list[int]:
     return seen
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "options", "left"),
     [
@@ -213,7 +211,6 @@ def test_pytest_fail_anywhere_in_a_process_fails_the_run(where: str) -> None:
     assert [note.partition(",")[0] for note in notes] == ["at node 1", "in the simulation with seed=0"]
 
 
-@pytest.mark.slow
 def test_a_run_logs_its_unretrieved_exceptions_itself_and_leaves_none_for_a_later_test(caplog) -> None:
     """Its own error is raised and not logged, and a killed process raises nothing."""
     kept = []

@@ -58,7 +58,7 @@ async def restart_a_member(cluster):
     cluster.crash(*cluster.numbers)
 
 
-@pytest.mark.parametrize("daemons", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("daemons", [False, True])
 def test_simulate_reports_different_results(daemons):
     """The error names the item, the change, each result, and the likely cause."""
     simulate(application(lambda number: Tickets()), faults=restart_a_member, daemons=daemons)
@@ -70,7 +70,6 @@ def test_simulate_reports_different_results(daemons):
     assert "checkpoint()" in advice
 
 
-@pytest.mark.slow
 def test_search_finds_a_field_that_the_checkpoint_omits():
     """The checkpoints are all equal, so only the results show it."""
     search(application(lambda number: Tickets()), runs=2)
@@ -97,7 +96,6 @@ def test_equal_sets_are_not_different_results():
     simulate(application(Numbers), seconds=2)
 
 
-@pytest.mark.slow
 def test_different_checkpoints_are_shown_with_the_item_and_the_change():
     """Nothing of the toolkit's envelopes appears."""
 
@@ -118,7 +116,6 @@ def test_different_checkpoints_are_shown_with_the_item_and_the_change():
     assert max(map(len, text.splitlines())) <= 120
 
 
-@pytest.mark.slow
 def test_commuting_updates_without_a_checkpoint_may_come_in_any_order():
     """Such a replica is saved as the list of its changes, whose order means nothing with CBCAST."""
 

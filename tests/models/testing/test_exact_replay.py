@@ -20,7 +20,6 @@ JOURNALS = int(os.environ.get("VSYNC_JOURNALS", 0))
 REAL_RUNS = int(os.environ.get("VSYNC_REAL_JOURNAL_RUNS", 1))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_the_application_sees_the_same_values_in_the_same_order(name, tmp_path):
     """Each run has a crash and a restart, and in the long version a second fault. Its data directories are gone."""
@@ -40,7 +39,6 @@ def test_the_application_sees_the_same_values_in_the_same_order(name, tmp_path):
     assert values > 2 * journals
 
 
-@pytest.mark.slow
 def test_code_with_one_more_step_replays_through_a_crash(tmp_path):
     """The tolerant player keeps together the notices that came together, such as those of a view change."""
 
@@ -54,7 +52,6 @@ def test_code_with_one_more_step_replays_through_a_crash(tmp_path):
         assert again[: len(seen)] == seen
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 @pytest.mark.parametrize("run", range(REAL_RUNS))
 def test_the_journals_of_killed_processes_replay(run, tmp_path):

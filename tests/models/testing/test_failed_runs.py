@@ -19,8 +19,6 @@ from vsync.cli import main as command
 from vsync.testing import SteppedCluster, failed_runs, search, simulate
 from vsync.testing.nodes_machine import NodesMachine
 
-pytestmark = pytest.mark.slow
-
 AT_ONCE = 1e-9
 """A time limit that is over before the first run ends."""
 

@@ -136,7 +136,6 @@ def test_tasks_are_cancelled_in_the_recorded_order(tmp_path) -> None:
     assert replay(main, tmp_path / "journal") == recorded != sorted(recorded)
 
 
-@pytest.mark.slow
 def test_a_journal_cut_anywhere_replays_up_to_there(restarted, tmp_path) -> None:
     """A killed process leaves such a file. Damage inside a file is an error."""
     data = restarted.read_bytes()
@@ -150,7 +149,6 @@ def test_a_journal_cut_anywhere_replays_up_to_there(restarted, tmp_path) -> None
         replay(selling, tmp_path / "cut")
 
 
-@pytest.mark.slow
 def test_a_journal_does_not_change_a_simulated_run(tmp_path) -> None:
     """So a seed that fails can be run again with journals."""
 
@@ -171,7 +169,6 @@ def test_a_journal_does_not_change_a_simulated_run(tmp_path) -> None:
     assert seen[:6] == seen[6:]
 
 
-@pytest.mark.slow
 def test_a_journal_of_version_2_replays_with_a_copy_of_its_log(tmp_path) -> None:
     """It does not have the log itself."""
     files = Path(till.__file__).parent
@@ -179,7 +176,6 @@ def test_a_journal_of_version_2_replays_with_a_copy_of_its_log(tmp_path) -> None
     assert replay(partial(till.sell, directory=tmp_path), files / "till.journal.gz") == 2
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 @pytest.mark.parametrize("library", ["asyncio", "uvloop"])
 def test_a_real_loop_is_recorded_and_then_left_as_it_was(library, tmp_path) -> None:

@@ -10,8 +10,6 @@ from hypothesis.stateful import Bundle, invariant, precondition, rule
 from vsync import InputError, tools
 from vsync.testing.nodes_machine import NodesMachine
 
-pytestmark = pytest.mark.slow
-
 RUNS = settings(max_examples=50, stateful_step_count=6, derandomize=True)
 
 

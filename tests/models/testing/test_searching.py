@@ -36,7 +36,6 @@ def seller(kind: str, state=Sold):
     return sell
 
 
-@pytest.mark.slow
 def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
     """The correct one holds. CBCASTs need no fault to fail, and a state that is not loaded needs one."""
 
@@ -53,7 +52,6 @@ def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
         assert main(["show", where.split()[-3], "-o", "page.html"]) == 1
 
 
-@pytest.mark.slow
 def test_members_that_return_are_compared() -> None:
     """Each leaves when it has all three numbers."""
 
@@ -92,7 +90,6 @@ async def sell_in_a_launched_program(node, kind: str) -> None:
         await asyncio.Event().wait()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sell", [sell_through_node_events, sell_in_a_grandchild, sell_in_a_launched_program])
 def test_members_are_compared_however_they_start_and_read(sell) -> None:
     """With ABCAST they agree, also after a fault. With CBCAST they do not."""
@@ -131,7 +128,6 @@ def test_the_callback_names_still_import_but_are_not_listed() -> None:
     assert imported["Application"] is callbacks.Application
 
 
-@pytest.mark.slow
 def test_a_state_whose_save_awaits_is_compared() -> None:
     class Slow(Sold):
         async def save(self):

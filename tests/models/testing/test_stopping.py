@@ -32,7 +32,6 @@ def seconds_to_stop(main, prepare=lambda cluster: None, **options) -> float:
     return took[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("daemons", "only"), [(False, None), (True, None), (True, "application")])
 def test_a_stopped_worker_gives_back_its_job_and_its_keys_at_once(daemons: bool, only) -> None:
     """Its shutdown can still make calls, and the job loses no attempt."""

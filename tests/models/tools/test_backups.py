@@ -80,7 +80,6 @@ def operator(live: Live, number: int, path, **options):
     return backup_through(live.addresses[number - 1], Plug(live.wires, "an operator"), path, **options)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=BOTH, trace="")
 async def test_a_restored_cluster_has_what_was_acknowledged_before_the_backup(live: Live) -> None:
     """Under load, by address and by node. It has other addresses, one restored node, and no smaller watermark."""
@@ -115,7 +114,6 @@ async def test_a_restored_cluster_has_what_was_acknowledged_before_the_backup(li
     assert await token_of(a) > token
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, trace="")
 async def test_a_backup_survives_the_failure_of_the_member_that_it_copies(live: Live) -> None:
     """It begins again at another."""
@@ -131,7 +129,6 @@ async def test_a_backup_survives_the_failure_of_the_member_that_it_copies(live: 
     assert [each.tool.data for each in await members(live)] == [[7]] * 3
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, trace="")
 async def test_a_backup_that_cannot_be_complete_leaves_the_earlier_one(live: Live) -> None:
     """A service is not running, the node loses its majority, or the file is something else."""
@@ -158,7 +155,6 @@ async def test_a_backup_that_cannot_be_complete_leaves_the_earlier_one(live: Liv
     await until(lambda: not live.supervisor(1).clients()[1:])
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, trace="")
 async def test_a_backup_whose_node_crashes_fails_and_leaves_no_file(live: Live) -> None:
     """The command does not wait for the node to come back."""
@@ -172,7 +168,6 @@ async def test_a_backup_whose_node_crashes_fails_and_leaves_no_file(live: Live) 
     assert not list(live.folder.glob("*backup*"))
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, trace="")
 async def test_a_backup_does_not_bypass_access_control(live: Live) -> None:
     """It needs the credentials of a joiner, and has to pass the filters."""
@@ -191,7 +186,6 @@ async def test_a_backup_does_not_bypass_access_control(live: Live) -> None:
     assert (await operator(live, 1, live.folder / "backup", credentials="sesame")).services == {"s": 0}
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, trace="")
 async def test_a_cluster_is_restored_from_the_directories_that_are_left(live: Live) -> None:
     """The latest log is chosen. One that is known to be behind needs consent, and a running node is refused."""
@@ -218,7 +212,6 @@ async def test_a_cluster_is_restored_from_the_directories_that_are_left(live: Li
     assert [each.tool.data for each in await members(live)] == [[1]] * 3
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL, trace="")
 async def test_a_restored_cluster_rejects_the_nodes_of_the_old_one(live: Live) -> None:
     """They have its addresses, and later logs, watermarks and lists. An empty node meets one of them first."""

@@ -22,7 +22,6 @@ class Numbers(set):
         self.add(number)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(RUNS))
 def test_one_system_acts_and_no_acknowledged_update_is_lost(seed: int) -> None:
     """In the end all nodes run, and the service works without an operator."""

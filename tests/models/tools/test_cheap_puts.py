@@ -15,8 +15,6 @@ from vsync.tools.rpc.batches import BatchCall
 from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.group_watches import GroupWatch
 
-pytestmark = pytest.mark.slow
-
 DELAY = 0.01
 
 

@@ -10,8 +10,6 @@ from vsync.tools.data import map_watches, maps, queue_claims, queue_data, queue_
 from vsync.tools.data.values import decoded
 from vsync.tools.members import service_clock, sessions
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("machine", [MapMachine, QueueMachine])
 def test_random_runs_agree_with_the_model(machine) -> None:

@@ -59,7 +59,6 @@ STEPS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_the_replicas_of_both_releases_agree_and_the_old_log_opens(tmp_path) -> None:
     """New calls are refused only while an old member is there, and never keep it from joining."""
@@ -119,7 +118,6 @@ def random_change(chance: Random, data: queue_data.QueueData) -> queue_data.Chan
     )
 
 
-@pytest.mark.slow
 def test_both_releases_apply_the_changes_of_a_queue_alike(tmp_path, monkeypatch) -> None:
     """Now and then, each continues from a checkpoint of the other."""
     command_of_previous_release(tmp_path, "", "dad1e19e")

@@ -55,7 +55,6 @@ def run(script, fails, *, updates="abcast", logged=False, seed=0, **options):
     return copies, dict(starts)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("logged", [False, True])
 @pytest.mark.parametrize("failing", [{1}, {3}, {1, 2}])
 def test_a_member_at_which_an_update_raises_alone_rejoins(failing, logged):
@@ -92,7 +91,6 @@ def test_an_update_that_raises_everywhere_excludes_nobody():
     assert run(script, lambda node, value: value == 1) == ([[2]] * 3, {1: 1, 2: 1, 3: 1})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("updates", ["abcast", "cbcast"])
 @pytest.mark.parametrize("seed", range(5))
 def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed):
@@ -108,7 +106,6 @@ def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed
     assert 1 in starts.values()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_checkpoint", [False, True])
 def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
     """Its cause has passed when a member joins, and when the group restarts. One that always raises is made again."""
@@ -145,7 +142,6 @@ def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
     simulate(main, faults=faults, directories=True, seconds=10)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_current_never_returns_a_replica_in_doubt(seed):
     """A second doubt arises while it waits for the first."""
@@ -168,7 +164,6 @@ def test_current_never_returns_a_replica_in_doubt(seed):
     run(script, lambda node, value: value == 2 or (node, value) == (3, 3), daemons=True, seed=seed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_donor_in_doubt_does_not_wait_for_a_member_that_has_rejoined(seed):
     """The donor asks when member 3 is back under the same address, and waits for the donor's state."""
@@ -187,7 +182,6 @@ def test_a_donor_in_doubt_does_not_wait_for_a_member_that_has_rejoined(seed):
     assert starts == {1: 1, 2: 1, 3: 2}
 
 
-@pytest.mark.slow
 def test_different_results_are_reported(caplog):
     """Nobody can tell which copy is right."""
 
@@ -202,7 +196,6 @@ def test_different_results_are_reported(caplog):
     assert "different results" in caplog.text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("linearizable", [False, True])
 def test_only_a_linearizable_read_never_goes_back(linearizable):
     """The update is on its way to a member whose process is paused; a read has shown it; then that member reads."""
@@ -238,7 +231,6 @@ def test_members_refuse_a_value_that_their_readers_could_not_decode():
     assert list(simulate(main).results.values()) == [{}] * 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_only_one_caller_is_told_that_it_came_first(seed):
     """The first to hear so is partitioned in that moment."""
@@ -310,7 +302,6 @@ def join_while_an_update_raises(*, donor_fails=True, rejoins=False, later=None, 
     return [items[2].data, items[3].data], [starts[2], starts[3]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("donor_fails", "rejoins"), [(False, False), (True, False), (True, True)])
 def test_a_joiner_that_nobody_can_compare_joins_again(donor_fails, rejoins):
     """Its donor applied an update, and fails before the member at which that raises has asked.
@@ -322,13 +313,11 @@ def test_a_joiner_that_nobody_can_compare_joins_again(donor_fails, rejoins):
     assert starts == [1, 2 if donor_fails else 1]
 
 
-@pytest.mark.slow
 def test_such_a_joiner_stays_if_the_other_member_leaves_on_its_word():
     """Otherwise each would leave because of the other, and the data would be lost."""
     assert join_while_an_update_raises(later=2) == ([[1, 2], [1, 2]], [2, 1])
 
 
-@pytest.mark.slow
 def test_such_a_joiner_stays_if_the_other_member_has_failed_meanwhile():
     """It has the last copy."""
     (_, copy), starts = join_while_an_update_raises(is_left_alone=True)

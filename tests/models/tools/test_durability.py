@@ -18,8 +18,6 @@ from vsync.tools.logs.log import LogFile
 from vsync_dev.machines.durability import DurabilitySearch
 from vsync_dev.machines.durability_runs import SEARCH
 
-pytestmark = pytest.mark.slow
-
 
 class Quiet(DurabilitySearch):
     has_clients = False

@@ -5,8 +5,6 @@ import pytest
 from vsync_dev.machines.durability import DurabilitySearch
 from vsync_dev.machines.durability_mutants import MUTANTS
 
-pytestmark = pytest.mark.slow
-
 PROGRAMS = {
     "counts_only_the_view": [
         "state.reseed(nodes=5)",

@@ -12,8 +12,6 @@ from vsync.testing import simulate
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.envelopes import LOGGED
 
-pytestmark = pytest.mark.slow
-
 
 class Account:
     """An update withdraws. Updates and reads of an empty account raise."""

@@ -118,7 +118,6 @@ def test_two_kinds_of_election_with_one_name_are_reported(caplog) -> None:
     assert "cron" in warning
 
 
-@pytest.mark.slow
 def test_candidates_that_stand_in_both_kinds_exclude_those_of_either() -> None:
     """That is how a running program changes from one kind to the other. It works because the kinds are independent."""
     for other_kind in "node", "locks":

@@ -63,7 +63,6 @@ def test_only_a_long_fault_of_its_node_or_the_majority_may_lose_a_session(nodes,
         assert is_excused
 
 
-@pytest.mark.slow
 def test_the_sum_is_exact_in_a_few_random_runs(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["simulated", "--runs=1", "--faults=2"]) == 0
     assert "1 runs hold, 0 fail" in capsys.readouterr().out
@@ -76,19 +75,16 @@ def blip_and_total_failure() -> None:
         state.blip(3, how="in")
 
 
-@pytest.mark.slow
 def test_sessions_ride_out_a_total_failure_and_a_blip() -> None:
     blip_and_total_failure()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_the_same_faults_find_each_mutant(name: str) -> None:
     with MUTANTS[name].applied(), pytest.raises(AssertionError, match=MUTANTS[name].killer):
         blip_and_total_failure()
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_real_processes_end_with_the_exact_sum(tmp_path) -> None:
     experiment = Experiment(tmp_path, seed=0)

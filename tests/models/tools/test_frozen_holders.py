@@ -11,7 +11,6 @@ from vsync.node.values.events import TIMED_OUT
 from vsync.testing import Cluster, block, simulate
 from vsync.tools.members.presence import PRESENCE
 
-pytestmark = pytest.mark.slow
 FROZEN_AT = 1.5
 
 

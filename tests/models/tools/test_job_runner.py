@@ -85,7 +85,6 @@ class Runner:
         return max(later - earlier for earlier, later in pairwise([*(tick[0] for tick in self.ticks), *ends]))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("are_members", "daemons"), [(False, False), (True, True)])
 def test_a_partition_of_two_seconds_pauses_the_leader_for_at_most_four(are_members: bool, daemons: bool) -> None:
     """It stays the leader, no host is deregistered, and each count is added and queued once."""
@@ -103,7 +102,6 @@ def test_a_partition_of_two_seconds_pauses_the_leader_for_at_most_four(are_membe
     assert sorted(runner.done)[: len(counts) - 1] == list(counts[:-1])
 
 
-@pytest.mark.slow
 def test_a_leader_rides_out_blips_that_put_its_member_on_probation() -> None:
     """After the fourth, the member has to stay away for 4 s. Its program continues as a client."""
     runner = Runner(are_members=True)
@@ -119,7 +117,6 @@ def test_a_leader_rides_out_blips_that_put_its_member_on_probation() -> None:
     assert (runner.deregistered, runner.starts) == ([], 3)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("are_members", [False, True])
 def test_a_rolling_deployment_pauses_the_leader_for_at_most_two_seconds(are_members: bool) -> None:
     runner = Runner(are_members=are_members)

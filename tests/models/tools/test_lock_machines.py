@@ -16,8 +16,6 @@ from vsync.node.client.process import Process
 from vsync.tools.locking import grace_period, semaphores
 from vsync.tools.locking.withdrawals import Withdrawals
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("machine", [SemaphoresMachine, TransactionsMachine, ElectionMachine])
 def test_random_runs_agree_with_the_model(machine) -> None:

@@ -64,7 +64,6 @@ class PlainLocks:
             outcomes.append((lock.number, bool(free)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("families", "children", "depths"), [(5, 2, (0, 0, 1, 2)), (2, 4, (0, 1, 1, 1, 1, 2))])
 def test_the_lock_table_decides_as_its_definition(families, children, depths) -> None:
     """With children, scans, ages and two stores; and a joiner's copy goes on in the same way."""
@@ -120,7 +119,6 @@ def deadlocked(lines: dict[str, list[Claim]]) -> set[int]:
     return {c.number for s, c in waiting if s in stuck and any(holders[t] & {c.task, *c.blocks} for t in far[s])}
 
 
-@pytest.mark.slow
 def test_the_semaphores_decide_as_their_definition() -> None:
     """With counting semaphores, and tasks that await others."""
     refusals, me = 0, PROCESSES[0]

@@ -286,7 +286,6 @@ async def test_a_scan_sees_own_writes_and_admits_no_phantom(live: Live) -> None:
             await phantom
 
 
-@pytest.mark.slow
 @cluster_test(1, worlds=ONE_WORLD)
 async def test_a_reader_of_ten_keys_does_not_starve_among_writers(live: Live) -> None:
     """Each writer holds a later key and waits for an earlier one, so the reader's request completes each deadlock."""

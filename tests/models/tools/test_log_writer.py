@@ -155,7 +155,6 @@ class SlowTable(Table):
         return tools.Snapshot(chunks(super().checkpoint()))
 
 
-@pytest.mark.slow
 def test_a_kill_at_every_write_of_a_checkpoint_that_overlaps_with_updates(tmp_path, monkeypatch) -> None:
     """The parts are tiny, so it is staged, swapped, deleted and freed in many steps. Each copy can be written again."""
     monkeypatch.setattr(log, "PART_BYTES", 200)
@@ -224,7 +223,6 @@ class ListedTable(Table):
         return list(super().checkpoint())
 
 
-@pytest.mark.slow
 def test_the_deleted_values_of_a_map_leave_its_log(tmp_path) -> None:
     """But watches can read them for five minutes."""
 

@@ -27,7 +27,6 @@ async def restarted(live: Live, members: list, build) -> list:
     return members
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual daemons",), remember=True)
 async def test_a_configuration_survives_from_the_updates_and_from_the_checkpoint(live: Live) -> None:
     """A member sets it, and then a client. The last restart finds it only in the checkpoints of the one before."""
@@ -41,7 +40,6 @@ async def test_a_configuration_survives_from_the_updates_and_from_the_checkpoint
         assert [await each.tool.get() for each in members] == ["by a client"] * 3
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual",), remember=True)
 async def test_a_change_of_a_configuration_returns_only_when_all_members_have_logged_it(live: Live) -> None:
     """One disk is slow."""
@@ -78,7 +76,6 @@ def test_each_state_of_a_tool_is_logged_or_listed_as_ending_with_the_members() -
     assert simulate(main, nodes=1).results[1] == {"semaphores", "locks Store", "migration", "sensors", "past readings"}
 
 
-@pytest.mark.slow
 def test_a_restart_without_the_state_of_the_application_is_reported(caplog) -> None:
     """Once: the first start has lost nothing."""
 
@@ -128,7 +125,6 @@ async def contents(made: dict) -> list:
     return [*carts, (await made["jobs"].counts()).ready, await made["mode"].get(), await made["users"].get("ann")]
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual",), remember=True)
 async def test_the_data_of_removed_tools_is_in_every_log_until_they_return(live: Live) -> None:
     """The earlier release restarts from logs that it has written itself, too."""
@@ -142,7 +138,6 @@ async def test_the_data_of_removed_tools_is_in_every_log_until_they_return(live:
     assert await contents((await restarted(live, members, later))[2].tool) == [1, None, 1, "changed", 4]
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual",), remember=True)
 async def test_removed_tools_return_node_by_node_with_their_data(live: Live) -> None:
     """Members with and without the tools hand it on. Once they are enabled, a joiner gets their current state."""
@@ -168,7 +163,6 @@ async def test_removed_tools_return_node_by_node_with_their_data(live: Live) -> 
     assert await contents((await restarted(live, members, later))[0].tool) == [5, None, 1, "changed", 4]
 
 
-@pytest.mark.slow
 def test_the_data_of_a_removed_tool_is_reported_and_deleted_only_on_request(tmp_path, caplog) -> None:
     """Naming an item whose tool is there does nothing."""
 

@@ -81,7 +81,6 @@ def run(script):
     simulate(tills.main, nodes=5, faults=faults, directories=True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("damage", ["lost log", "lost directory", "outdated log", "outdated directory"])
 def test_the_group_waits_for_the_latest_log(damage):
     """Nodes 1 and 2 are all of the latest view that they know of. When node 3 comes, nothing is lost."""
@@ -105,7 +104,6 @@ def test_the_group_waits_for_the_latest_log(damage):
     run(script)
 
 
-@pytest.mark.slow
 def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
     """That member refuses to join, however far the group has got since. The manual's way back to its log works."""
 
@@ -143,7 +141,6 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
     run(script)
 
 
-@pytest.mark.slow
 def test_an_order_holds_only_for_the_members_that_the_operator_saw():
     """The one with the approved log fails before it has acted. Another, whose log is lost, does not restart."""
 
@@ -164,7 +161,6 @@ def test_an_order_holds_only_for_the_members_that_the_operator_saw():
     run(script)
 
 
-@pytest.mark.slow
 def test_the_group_waits_when_the_nodes_that_continued_have_lost_everything():
     """The third has an old log, and an old watermark that it reaches."""
 
@@ -191,7 +187,6 @@ def holders_of_the_farthest_log(marks, listing):
     return listing.counted(restarts.best_of(marks))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_broken", [False, True])
 def test_the_group_waits_when_the_only_holder_that_missed_a_join_has_continued_and_is_lost(is_broken, monkeypatch):
     """Nodes 2 and 3 look like a majority of the holders. The planted bug shows that the run gets to that point."""
@@ -227,7 +222,6 @@ def test_the_group_waits_when_the_only_holder_that_missed_a_join_has_continued_a
     simulate(tills.main, nodes=2, faults=faults, directories=True)
 
 
-@pytest.mark.slow
 def test_a_member_that_has_missed_restarts_joins():
     """Its log is behind, not ahead."""
 

@@ -54,7 +54,6 @@ async def test_a_name_that_no_group_can_have_is_refused(live: Live) -> None:
         await tools.watching(*await live.start(), 5, present=True).__aenter__()
 
 
-@pytest.mark.slow
 def test_an_added_node_joins_once_and_recovers_afterwards() -> None:
     """Also one that does not vote, and so never changes its role."""
     events = []

@@ -149,7 +149,6 @@ def now() -> float:
     return asyncio.get_running_loop().time()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("log_bytes", [1 << 20, 1], ids=["from the changes", "from a checkpoint"])
 def test_a_delay_continues_after_restarts_and_never_ends_early(log_bytes: int) -> None:
     """No run lasts as long as a delay. The later job does not inherit the time that was counted for the first."""
@@ -170,7 +169,6 @@ def test_a_delay_continues_after_restarts_and_never_ends_early(log_bytes: int) -
     assert added[0]
 
 
-@pytest.mark.slow
 def test_a_long_lifetime_continues_after_a_restart_but_leaves_a_minute_for_a_renewal() -> None:
     """Both keys have had 40 seconds when the only member stops."""
     ended = {}

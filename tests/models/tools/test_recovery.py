@@ -54,7 +54,6 @@ def orders(left: frozenset):
 ORDERS = [*orders(frozenset(range(1, 5)))][:: int(os.environ.get("VSYNC_KILL_STRIDE", "5"))]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", ORDERS, ids=str)
 def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     """Who failed first is back first, and has to wait. If a member is left, nobody restarts. Views shrink freely."""
@@ -79,7 +78,6 @@ def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     simulate(lambda node: node.ready(), nodes=4, faults=faults, directories=True, prefer_availability=True)
 
 
-@pytest.mark.slow
 @cluster_test(remember=True, worlds=("virtual",), prefer_availability=True)
 async def test_a_joiner_writes_nothing_before_an_older_member_has_logged_it(live: Live) -> None:
     """Else both could take themselves for the last one."""
@@ -97,7 +95,6 @@ async def test_a_joiner_writes_nothing_before_an_older_member_has_logged_it(live
     await until(lambda: b.is_open and b.tool.data == [1])
 
 
-@pytest.mark.slow
 @cluster_test(remember=True)
 async def test_all_nodes_are_killed_under_load(live: Live) -> None:
     """The state is that of the longest log, with each update that was acknowledged."""
@@ -141,7 +138,6 @@ def update_alone(folder, times: int, acknowledged: list) -> None:
     simulate(main, nodes=1)
 
 
-@pytest.mark.slow
 def test_a_kill_at_every_write_of_200_updates(tmp_path) -> None:
     """A kill leaves the files as they are, so a copy of them is recovered. Each update is synced before its reply."""
     acknowledged, kills, connect = [], [], sqlite3.connect
@@ -165,7 +161,6 @@ def test_a_kill_at_every_write_of_200_updates(tmp_path) -> None:
     assert {sure for when, sure, found in kills if when == "after xSync" and len(found) > sure} == set(range(200))
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_a_disk_that_is_full_from_any_write_on(tmp_path) -> None:
     """The member ends with the reason. When there is space, it continues with all that was acknowledged."""
@@ -201,7 +196,6 @@ def test_a_damaged_log_is_refused(damage: str, tmp_path) -> None:
         update_alone(tmp_path, 3, [])
 
 
-@pytest.mark.slow
 def test_a_changed_application_reads_its_log_or_leaves_it_alone(tmp_path) -> None:
     """It has a mistake in its update, or in its checkpoint; then it has a right one. Nobody waits for the update."""
 

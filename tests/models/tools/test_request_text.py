@@ -3,7 +3,6 @@
 import ast
 import asyncio
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec import Raw
@@ -63,7 +62,6 @@ async def main(node):
     await client.call("deposit", {"amount": 5})
 
 
-@pytest.mark.slow
 def test_the_calls_of_a_client_are_recovered_from_its_requests(monkeypatch):
     """With their results, and without the requests that the tools make by themselves."""
     sent, post = [], Process.post

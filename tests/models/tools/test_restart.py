@@ -19,8 +19,6 @@ from vsync.tools.logs.log import CHANGES, LogFile
 
 RESTART_SECONDS = 9
 
-pytestmark = pytest.mark.slow
-
 
 class Total:
     value = 0

@@ -18,7 +18,6 @@ from vsync.tools.locking.lock_table import Lock
 from vsync.tools.locking.locks import LocksMachine
 from vsync.types import Address
 
-pytestmark = pytest.mark.slow
 ME = Address.of_site(1).process(1)
 
 

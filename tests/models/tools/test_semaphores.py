@@ -66,7 +66,6 @@ async def test_each_p_says_what_a_failure_does_and_a_joiner_knows(live: Live) ->
     await b.tool.acquire("kept")
 
 
-@pytest.mark.slow
 @cluster_test(5)
 async def test_five_ask_for_one_lock_and_holders_are_killed(live: Live) -> None:
     """One holds it at a time, and no grant is lost."""
@@ -149,4 +148,4 @@ class SemaphoresSearch(RuleBasedStateMachine):
             assert held == min(held + waits, permits)
 
 
-TestSemaphores = pytest.mark.slow(SemaphoresSearch.TestCase)
+TestSemaphores = SemaphoresSearch.TestCase

@@ -146,7 +146,6 @@ async def test_a_write_is_recognized_after_a_restart_from_the_log(live: Live) ->
         assert (await writing, await reading, await item.update(1)) == (2, 2, 3)
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual",), remember=True, seconds=60)
 async def test_a_remembered_result_waits_until_it_is_durable(live: Live) -> None:
     """One member of three has logged the write, and is too few to acknowledge it."""
@@ -209,7 +208,6 @@ async def test_members_that_begin_an_era_refuse_the_writes_of_earlier_sessions(l
     assert a.tool.data.value == 1
 
 
-@pytest.mark.slow
 @one_node
 async def test_every_data_tool_works_through_exclusions(live: Live) -> None:
     """The holder is excluded during each call, and each write is applied once."""
@@ -377,7 +375,6 @@ async def test_members_refuse_what_is_malformed_or_for_a_session_of_another_node
         assert await build(client).update(1) == a.tool.data.value == 2
 
 
-@pytest.mark.slow
 @cluster_test(worlds=("virtual",), seconds=30)
 async def test_a_session_that_is_closed_during_a_partition_is_released_when_its_node_is_back(live: Live) -> None:
     """The end of its block does not wait for that."""

@@ -50,7 +50,6 @@ class Keys:
         return [await each.get("k") for each in self.maps]
 
 
-@pytest.mark.slow
 @pytest.mark.guarantee("PatienceInv")
 @three_nodes
 async def test_a_holder_that_is_back_in_time_keeps_all_that_it_holds(live: Live) -> None:
@@ -65,7 +64,6 @@ async def test_a_holder_that_is_back_in_time_keeps_all_that_it_holds(live: Live)
     assert (keys.is_relied_on, await keys.values()) == (True, HELD)
 
 
-@pytest.mark.slow
 @pytest.mark.guarantee("OneWorkerInv")
 @three_nodes
 async def test_a_holder_that_stays_away_is_told_before_it_loses_anything(live: Live) -> None:

@@ -52,7 +52,6 @@ async def increment_with_ever_later_exclusions(store: tools.Store, node: vsync.N
         attempts.append(await task)
 
 
-@pytest.mark.slow
 @one_node
 async def test_each_increment_of_a_client_counts_once(live: Live) -> None:
     """Some exclusions abort the transaction, and the last ones lose only the reply to its commit."""
@@ -77,7 +76,6 @@ async def test_the_requests_of_an_aborted_transaction_are_not_reported_as_lost(l
     assert await a.tool.snapshot() == {"k": 1}
 
 
-@pytest.mark.slow
 @one_node
 async def test_each_increment_of_a_member_that_rejoins_counts_once(live: Live) -> None:
     (a,), client = await services(live, build, 1)

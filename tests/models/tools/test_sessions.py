@@ -219,7 +219,6 @@ def test_the_keys_of_a_run_end_after_the_application_has_restarted() -> None:
     assert 10 <= claims[1] - claims[0] < 12
 
 
-@pytest.mark.slow
 @cluster_test(1, worlds=("virtual",))
 async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs_and_keys(live: Live) -> None:
     """In any session. Without vsync.run, the next call raises for the keys, once. A worker that waits continues."""
@@ -283,7 +282,6 @@ async def test_keys_are_lost_when_the_members_name_another_state(live: Live) -> 
         await asyncio.sleep(1)
 
 
-@pytest.mark.slow
 def test_a_holder_is_told_if_the_last_member_fails_while_another_joins() -> None:
     """In some of these runs the joiner continues the group, without its state."""
     groups_continue = []

@@ -14,8 +14,6 @@ from vsync.node.values.sick_members import MEMORY_SECONDS
 from vsync.testing import block, simulate
 from vsync.tools.durability import health
 
-pytestmark = pytest.mark.slow
-
 SICK = "127.0.0.1:7003"
 
 

@@ -100,7 +100,6 @@ def contents(world) -> list[dict]:
 # -- The alarm ----------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_the_smallest_disk_stops_growth_everywhere_and_writes_resume_after_deletions(caplog, tmp_path) -> None:
     """Reads, backups, joins and restarts work meanwhile. The operator is warned first, and is told where and why."""
 
@@ -158,7 +157,6 @@ class Tags(set):
         return not change[0]
 
 
-@pytest.mark.slow
 def test_each_tool_refuses_what_adds_data_and_takes_what_removes_it() -> None:
     """Jobs are worked off, and keys end with their lifetimes and sessions. More room ends the alarm, too."""
 
@@ -221,7 +219,6 @@ def test_each_tool_refuses_what_adds_data_and_takes_what_removes_it() -> None:
     run(scenario, build)
 
 
-@pytest.mark.slow
 def test_overwrites_raise_no_alarm_on_a_disk_that_has_room_for_the_data() -> None:
     """The log alone would fill the disk, before its usual size for a checkpoint and after it."""
 
@@ -233,7 +230,6 @@ def test_overwrites_raise_no_alarm_on_a_disk_that_has_room_for_the_data() -> Non
     run(scenario)
 
 
-@pytest.mark.slow
 def test_a_small_service_leaves_a_large_one_on_its_disk_the_room_to_compact() -> None:
     async def scenario(world) -> None:
         large, small = (world.members[name, 1].table for name in ("large", "small"))
@@ -254,7 +250,6 @@ async def _space(path):
     return disk_space(path)
 
 
-@pytest.mark.slow
 def test_no_alarm_is_raised_while_a_member_knows_none(caplog) -> None:
     """It would apply what the others refuse. The alarm comes when it has left."""
 
@@ -272,7 +267,6 @@ def test_no_alarm_is_raised_while_a_member_knows_none(caplog) -> None:
     run(scenario)
 
 
-@pytest.mark.slow
 def test_a_member_whose_disk_something_else_has_filled_leaves_unless_it_is_needed() -> None:
     """Its writes still succeed, but its alarm would stop a healthy majority."""
 
@@ -294,7 +288,6 @@ def test_a_member_whose_disk_something_else_has_filled_leaves_unless_it_is_neede
     run(scenario)
 
 
-@pytest.mark.slow
 def test_a_member_whose_disk_something_else_has_filled_leaves_although_the_others_warn(caplog) -> None:
     async def scenario(world) -> None:
         for number in range(30):
@@ -309,7 +302,6 @@ def test_a_member_whose_disk_something_else_has_filled_leaves_although_the_other
     run(scenario)
 
 
-@pytest.mark.slow
 def test_nobody_leaves_when_the_data_fills_disks_of_nearly_the_same_size(caplog) -> None:
     """Something else has most of each disk, as is usual on a shared one."""
 
@@ -323,7 +315,6 @@ def test_nobody_leaves_when_the_data_fills_disks_of_nearly_the_same_size(caplog)
     run(scenario, size=10 * MIB)
 
 
-@pytest.mark.slow
 def test_the_write_ahead_log_does_not_fill_a_disk_that_has_shrunk_since_the_log_was_opened(caplog) -> None:
     """What waits in that log takes its room twice when it is merged."""
 
@@ -371,7 +362,6 @@ async def keys_in_log(directory) -> set[str]:
     return set(replica.data.rows)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_longer", [False, True], ids=["the joiner's log is shorter", "longer"])
 def test_a_joiner_without_room_continues_a_log_that_is_needed(is_longer: bool, caplog) -> None:
     """The third member is gone, so neither log may be dropped. Afterwards each alone has the state of the group."""
@@ -406,7 +396,6 @@ def test_a_joiner_without_room_continues_a_log_that_is_needed(is_longer: bool, c
     run(scenario, size=64 * MIB, daemons=True)
 
 
-@pytest.mark.slow
 def test_a_joiner_without_room_drops_its_log_only_after_the_others_have_covered_a_view(caplog, tmp_path) -> None:
     """Its log cannot be continued, because the updates of an item have no order. So at first it stays out."""
 
@@ -462,7 +451,6 @@ def test_the_log_of_an_older_release_is_continued_whole(release: str, tmp_path) 
         assert file.read() == Batch(before.mark, before.checkpoint, [*before.changes, (item, change)])
 
 
-@pytest.mark.slow
 def test_a_member_whose_checkpoint_does_not_fit_starts_over_and_ends_its_alarm() -> None:
     """It has joined with a large log. After deletions the data would fit, but not beside that log."""
 

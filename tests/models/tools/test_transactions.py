@@ -110,4 +110,4 @@ class LocksSearch(RuleBasedStateMachine):
         assert (self.running, self.machine.held, self.machine.waiting) == ([()], [], [])
 
 
-TestLocks = pytest.mark.slow(LocksSearch.TestCase)
+TestLocks = LocksSearch.TestCase

@@ -312,14 +312,12 @@ def wrong_in_history(events: list[ServiceEvent]) -> set[str]:
     return wrong(merged, first_false(merged))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", TRACES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_without_a_bug_the_checker_is_right(path: Path) -> None:
     """Without a planted bug, the checker agrees with the formulas on each bad trace."""
     assert wrong_in_trace(path) == set(), "these checkers differ from their functions in tests/support/formulas.py"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_bug_in_the_checker_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each planted bug makes the checker differ from the formula on some trace or history."""

@@ -69,7 +69,6 @@ def save(logs: dict[str, bytes]) -> None:
 # -- Traces of nodes
 
 
-@pytest.mark.slow
 def test_a_closed_run_holds_without_a_remark(run, tmp_path) -> None:
     """The run that the other tests cut has every kind of multicast. Its end marks count as no events."""
     result, text = checked(run[0], tmp_path), b"".join(run[0].values())
@@ -78,7 +77,6 @@ def test_a_closed_run_holds_without_a_remark(run, tmp_path) -> None:
     assert result.counts.events == text.count(b'"event"') - len(run[0])
 
 
-@pytest.mark.slow
 def test_a_killed_cluster_passes_and_its_logs_are_named(vsync, run) -> None:
     """Unless the user knows that they lack nothing."""
     save({name: killed(data) if name == "1.jsonl" else data for name, data in run[0].items()})
@@ -89,7 +87,6 @@ def test_a_killed_cluster_passes_and_its_logs_are_named(vsync, run) -> None:
     assert vsync.json["files"][0]["judgement"]["ends_early"] == [*run[0]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rotate_bytes", [0, 6000])
 def test_a_correct_run_is_not_violated_wherever_its_logs_are_cut(run, tmp_path, rotate_bytes) -> None:
     """Each log, and each part, is cut at a byte of its own."""
@@ -101,7 +98,6 @@ def test_a_correct_run_is_not_violated_wherever_its_logs_are_cut(run, tmp_path, 
         assert result.ends_early
 
 
-@pytest.mark.slow
 def test_a_violation_before_the_cuts_is_still_found(run, tmp_path) -> None:
     """The logs are cut anywhere after the events that show it."""
     found = set()
@@ -116,7 +112,6 @@ def test_a_violation_before_the_cuts_is_still_found(run, tmp_path) -> None:
     assert len(found) >= 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lose", "phrase"),
     [
@@ -134,7 +129,6 @@ def test_a_known_loss_is_undecided_unless_allowed(vsync, run, lose, phrase) -> N
     assert check_file("all", allow=["cut-off"]).holds
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [0, 20])
 def test_a_log_that_is_cut_in_its_header_still_belongs_to_its_run(vsync, run, size) -> None:
     """So the messages of its clients, which are in no view, do not look invented."""
@@ -253,7 +247,6 @@ def test_a_custom_guarantee_sees_no_effect_without_its_cause() -> None:
 # -- Recordings and histories
 
 
-@pytest.mark.slow
 def test_recordings_may_be_cut_anywhere(vsync, run) -> None:
     """The replay does not depart, and neither it nor its trace passes for whole."""
     for seed in range(CUTS // 4):
@@ -267,7 +260,6 @@ def test_recordings_may_be_cut_anywhere(vsync, run) -> None:
         assert not result.holds
 
 
-@pytest.mark.slow
 def test_the_recording_of_a_killed_node_passes_and_is_named(vsync, run) -> None:
     """It lacks only its end mark."""
     path = Path(shutil.copy(run[1] / "site-3.1.recording", "."))
@@ -297,7 +289,6 @@ def concurrent_history(path: str, *, is_stale: bool) -> tuple[bytes, int]:
     return Path(path).read_bytes(), size
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_history_may_be_cut_anywhere(vsync, is_stale) -> None:
     """Between two records it passes, and within one it is undecided. A stale read before the cut is found."""

@@ -113,7 +113,6 @@ def violations() -> list[tuple[Path, Violation]]:
     return [(path, violation) for path in BAD for violation in check_file(path).violations]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", GUARANTEES)
 def test_an_explanation_is_sufficient_and_minimal(guarantee: str, violations: list[tuple[Path, Violation]]) -> None:
     """Each bad trace is explained by at most ten events, which suffice and are all needed."""
@@ -130,7 +129,6 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str, violations: li
     assert count >= 2, f"traces/bad needs two traces that violate {guarantee}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", PLANTED)
 def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp_path: Path) -> None:
     """One violation among over a thousand events is found, explained by at most ten events, and minimised."""
@@ -186,7 +184,6 @@ def test_a_part_that_lies_about_the_trace_is_none() -> None:
     assert breaks(violation.lines)
 
 
-@pytest.mark.slow
 @settings(max_examples=40)
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered()))
 def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -> None:
@@ -255,7 +252,6 @@ def abcasts_together(events: Sequence[ServiceEvent], group: str) -> list[list[li
     return list(moves.values())
 
 
-@pytest.mark.slow
 @settings(max_examples=60)
 @given(st.one_of(disordered(), bent(legal_of_groups()), noise(), noise().map(by_process)))
 def test_z3_and_the_checker_agree_about_orders(events: list[ServiceEvent]) -> None:
@@ -332,7 +328,6 @@ def test_each_way_to_lose_the_primary_component_has_its_reason(trace, because, c
     assert f"However, {because}" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_explain_minimises(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """A foreign log without clocks is reduced to a small trace that breaks the guarantee for the same reason."""
     small = tmp_path / "small.jsonl"

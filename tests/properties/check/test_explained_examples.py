@@ -74,7 +74,6 @@ def test_the_words_of_small_examples(guarantee: str) -> None:
     assert "\n".join(line.plain for line in explanation_lines(explanation(record, violation))) == WORDS[guarantee]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", LONG)
 def test_long_examples_are_explained_by_few_events(guarantee: str) -> None:
     """A violation in a run of over a thousand events is explained by a few events, and each is needed."""

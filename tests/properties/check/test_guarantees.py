@@ -29,7 +29,6 @@ from vsync.traces.format import Delivered, ServiceEvent
 from vsync.traces.merge import merge
 
 
-@pytest.mark.slow
 @given(ANY_ORDER)
 @settings(max_examples=500, deadline=None)
 def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEvent]) -> None:
@@ -40,7 +39,6 @@ def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEv
     assert found == first_false(merged)
 
 
-@pytest.mark.slow
 @given(st.one_of(legal(), legal_of_groups()))
 @settings(max_examples=200, deadline=None)
 def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[ServiceEvent]) -> None:
@@ -49,7 +47,6 @@ def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[Ser
     assert check_events(by_process(events)).violations == ()
 
 
-@pytest.mark.slow
 @given(ANY, st.permutations(NAMES), st.permutations(NAMES))
 @settings(max_examples=300, deadline=None)
 def test_the_verdict_does_not_depend_on_the_order_of_the_logs(
@@ -96,7 +93,6 @@ def _checked(merged: list[ServiceEvent]) -> CheckResult:
     return checker.result()
 
 
-@pytest.mark.slow
 @given(ANY_ORDER)
 @settings(max_examples=200, deadline=None)
 def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> None:
@@ -108,7 +104,6 @@ def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> 
             assert f"line {finding.violation.line}" in finding.violation.sentence
 
 
-@pytest.mark.slow
 @given(noise())
 @settings(max_examples=200, deadline=None)
 def test_causal_pasts_are_the_sets_of_the_specification(events: list[ServiceEvent]) -> None:

@@ -3,8 +3,6 @@
 import subprocess
 import sys
 
-import pytest
-
 import vsync
 from vsync.check import Status, check_file, properties
 from vsync.locate import traces_directory
@@ -23,7 +21,6 @@ def test_the_checker_classes_are_in_properties() -> None:
         assert getattr(properties, name) is properties.GUARANTEES[name]
 
 
-@pytest.mark.slow
 def test_they_are_there_without_another_import() -> None:
     """A program may import nothing else."""
     subprocess.run([sys.executable, "-c", "from vsync.check.properties import StateAtJoin"], check=True)

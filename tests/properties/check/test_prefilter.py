@@ -65,7 +65,6 @@ def compare(path: Path) -> None:
         assert "StrongTotalOrder" not in {*whole.with_status(Status.HELD)} - {*part.with_status(Status.HELD)}
 
 
-@pytest.mark.slow
 @given(st.one_of(ANY_ORDER, bent(RECORDED)), st.sampled_from(["primary", "primary", *PROFILES]))
 @settings(max_examples=250, deadline=None)
 def test_the_prefilter_finds_what_the_checker_finds(events, profile: str) -> None:
@@ -74,7 +73,6 @@ def test_the_prefilter_finds_what_the_checker_finds(events, profile: str) -> Non
         compare(written(events, folder, profile=profile, promises=PROMISED))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", [*BAD, *(path for path in GOOD if path.stat().st_size < 20_000)], ids=named)
 def test_the_prefilter_on_the_traces_of_this_project(path: Path) -> None:
     """It names the same guarantees."""
@@ -82,7 +80,6 @@ def test_the_prefilter_on_the_traces_of_this_project(path: Path) -> None:
     assert prefiltered(path).with_status(Status.VIOLATED) == check_file(path).with_status(Status.VIOLATED)
 
 
-@pytest.mark.slow
 @given(st.one_of(ANY_ORDER, RUNS, bent(RECORDED)), st.sampled_from(["primary", "primary", *PROFILES]))
 @settings(max_examples=250, deadline=None)
 def test_orderly_views_get_the_verdict_of_the_checker(events, profile: str) -> None:
@@ -93,7 +90,6 @@ def test_orderly_views_get_the_verdict_of_the_checker(events, profile: str) -> N
             assert quick == prefiltered(path)
 
 
-@pytest.mark.slow
 @given(RUNS, st.data())
 @settings(max_examples=250, deadline=None)
 def test_what_was_not_recorded_is_no_violation(events, data) -> None:
@@ -112,7 +108,6 @@ def test_what_was_not_recorded_is_no_violation(events, data) -> None:
         assert check_file(path).violations == prefiltered(path).violations == ()
 
 
-@pytest.mark.slow
 @given(RUNS)
 @settings(max_examples=60, deadline=None)
 def test_a_correct_system_holds_without_the_numbers_of_its_views(events) -> None:
@@ -157,7 +152,6 @@ def test_counting_continues_after_two_views_with_one_number(tmp_path: Path) -> N
     assert [(f.guarantee, f.times) for f in check_result.findings if f.times] == [("PrimaryComponentMembership", 1)]
 
 
-@pytest.mark.slow
 def test_the_checker_gets_few_events_of_a_long_trace(tmp_path: Path) -> None:
     """One log is missing, one process loses a hundred messages, and that is counted."""
     lines = []
@@ -172,14 +166,12 @@ def test_the_checker_gets_few_events_of_a_long_trace(tmp_path: Path) -> None:
     assert len(checked.events) < 30
 
 
-@pytest.mark.slow
 def test_simulated_runs_usually_need_no_checker(tmp_path: Path) -> None:
     """Their views are orderly."""
     runs = (FileCheck(written(run_of(seed), str(tmp_path))) for seed in range(2, 8))
     assert sum(bool(orderly_groups(run.normalized)) for run in runs) > 3
 
 
-@pytest.mark.slow
 def test_a_trace_of_medium_length_gets_its_first_violation(tmp_path: Path) -> None:
     """Without a violation the checker gets no event; with one it gets them all."""
     lines = [{"event": "install", "process": "a", "view": {"id": 1, "members": ["a"]}}]

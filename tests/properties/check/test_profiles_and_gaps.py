@@ -20,7 +20,6 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("logs", "header", "broken"), CASES)
 def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     """All commands say the same."""
@@ -87,7 +86,6 @@ def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_checker() -> 
     assert explanation(checked.record(), violation, events_max=3).however == violation.sentence
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("logs", "header", "broken"), [case for case in CASES if case[2]])
 def test_a_minimised_trace_breaks_the_same(vsync, logs: str, header: dict, broken: str) -> None:
     assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1

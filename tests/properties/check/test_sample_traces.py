@@ -47,7 +47,6 @@ def by_tlc() -> dict[Path, TlcCheckResult]:
     return dict(zip(paths, check_files_with_tlc(paths), strict=True))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", GOOD, ids=named)
 def test_a_good_trace_is_accepted(path: Path) -> None:
     """A good trace violates no guarantee, and exercises several."""
@@ -91,7 +90,6 @@ def _later(number: re.Match[str]) -> str:
     return f'"{number[1]}": {int(number[2]) + 1_700_000_000_000}'
 
 
-@pytest.mark.slow
 def test_each_guarantee_says_no_and_yes() -> None:
     """Each guarantee rejects at least two of its own bad traces, and holds in at least one good trace."""
     rejects: defaultdict[str, int] = defaultdict(int)
@@ -141,7 +139,6 @@ def test_a_client_has_no_sending_view_and_its_message_one_view() -> None:
     assert findings["SameViewDelivery"] is Status.VIOLATED
 
 
-@pytest.mark.slow
 def test_groups_need_no_clock(tmp_path: Path) -> None:
     """Good traces of several groups also hold if their logs are concatenated process by process."""
     for path in (traces_directory() / "good" / "service").glob("*.jsonl"):

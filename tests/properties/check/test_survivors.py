@@ -192,7 +192,6 @@ def can_all_continue(events) -> bool:
     return legal is not None
 
 
-@pytest.mark.slow
 def test_a_conflict_is_exactly_that_the_survivors_cannot_all_continue():
     """That is decided by trying every continuation, with the guarantees that are checked event by event."""
     outcomes = Counter()
@@ -218,7 +217,6 @@ def unfinished_traces(tmp_path_factory):
     return paths
 
 
-@pytest.mark.slow
 def test_the_prefilter_hides_no_conflict(unfinished_traces):
     """It finds those of each guarantee."""
     seen = set()

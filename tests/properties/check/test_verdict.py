@@ -90,7 +90,6 @@ def test_a_late_message_breaks_atomicity_unless_the_system_may_deliver_late() ->
     assert check_file(trace(LATE), ["Atomicity"], without=["SendingViewDelivery"]).holds
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("logs", "header"),
     [

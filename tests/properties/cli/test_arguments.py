@@ -115,7 +115,6 @@ def test_with_json_an_internal_error_is_an_object(vsync: CommandLine, monkeypatc
     assert "Traceback" in vsync.err
 
 
-@pytest.mark.slow
 def test_help_imports_no_command() -> None:
     """Help imports only the names of the commands, so it is fast."""
     code = "import sys; from vsync.cli import main; main(sys.argv[1:]); print(*sys.modules, file=sys.stderr)"
@@ -144,7 +143,6 @@ def test_each_help_has_its_own_exit_codes(vsync: CommandLine, monkeypatch: pytes
         assert f"  vsync {command}" in vsync.out.partition("examples:")[2]
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("bash") is None, reason="needs bash")
 def test_bash_completes_commands_names_and_files(vsync: CommandLine, tmp_path: Path) -> None:
     """The completion script makes bash offer commands, options, names and files where they fit."""

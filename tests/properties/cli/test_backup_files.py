@@ -25,7 +25,7 @@ from vsync.testing import simulate
 from vsync.testing.local import free_addresses
 from vsync.tools.logs import streams
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not hasattr(os, "fork"), reason="needs the files of Unix")]
+pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs the files of Unix")
 
 NOBODY = 65534
 RESTORED = ["memory.sqlite", "memory.sqlite-progress", "numbers.log.sqlite", "numbers.log.sqlite-progress"]

@@ -33,7 +33,6 @@ BAD = sorted((TRACES / "bad").rglob("*.jsonl"))
 TWO_VIOLATIONS = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
 
 
-@pytest.mark.slow
 def test_good_traces_hold_and_bad_ones_name_guarantee_and_lines(vsync: CommandLine) -> None:
     """`check` takes directories, and names guarantee, lines and reason for each violation."""
     assert vsync("check", traces_directory() / "good") == 0
@@ -49,7 +48,6 @@ def test_good_traces_hold_and_bad_ones_name_guarantee_and_lines(vsync: CommandLi
     assert vsync("check", bad, "--guarantee", "FIFO", "--guarantee", "SelfInclusion") == 0
 
 
-@pytest.mark.slow
 def test_the_worst_file_decides(vsync: CommandLine, tmp_path: Path) -> None:
     """If one file cannot be checked, the exit code is 2, and the others are still checked."""
     bad = traces_directory() / "bad" / "fifo"
@@ -144,7 +142,7 @@ def test_arguments_that_match_nothing_are_refused(vsync: CommandLine, tmp_path: 
     assert "unknown guarantee Fifo" in vsync.json["error"]
 
 
-@pytest.mark.parametrize("more", [(), pytest.param(("--spec",), marks=[pytest.mark.java, pytest.mark.slow])])
+@pytest.mark.parametrize("more", [(), pytest.param(("--spec",), marks=pytest.mark.java)])
 def test_standard_input_is_a_trace(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch, more: tuple[str, ...]) -> None:
     """`-` is checked like a file, also by TLC."""
     bad = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
@@ -153,7 +151,6 @@ def test_standard_input_is_a_trace(vsync: CommandLine, monkeypatch: pytest.Monke
     assert vsync.out.startswith("standard input: violated: FIFO")
 
 
-@pytest.mark.slow
 def test_the_report_on_a_bad_trace_fits_a_screen(screen: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """First comes the verdict, then the explanation, then a command that shows it."""
     monkeypatch.chdir(TRACES)
@@ -193,7 +190,6 @@ def test_long_names_are_not_cut(screen: CommandLine, tmp_path: Path) -> None:
         assert rows(screen.out) <= ROWS, screen.out
 
 
-@pytest.mark.slow
 def test_each_failing_file_has_a_line(screen: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each failing file has a line, on a screen as many as fit; one line covers all others."""
     assert screen("check", TRACES / "bad" / "fifo", TRACES / "good") == 1
@@ -278,7 +274,6 @@ def test_options_about_tlc_are_refused_without_it(vsync: CommandLine) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_step_that_the_specification_forbids_is_named(vsync: CommandLine, tmp_path: Path) -> None:
     """TLC checks protocol events, and names the line and the variable with a wrong value."""
     trace = tmp_path / "1.jsonl"

@@ -265,7 +265,6 @@ def test_two_runs_in_a_file_are_no_difference(vsync: CommandLine, tmp_path: Path
     assert vsync("replay", path) == 2
 
 
-@pytest.mark.slow
 def test_histories_need_no_node() -> None:
     """Loading the node and the tools takes longer than checking most histories."""
     program = "import sys, vsync.cli.traces.check_histories; sys.exit('vsync.node' in sys.modules)"

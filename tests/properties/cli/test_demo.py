@@ -13,8 +13,8 @@ from vsync.learn.examples.twenty.relation import Query, read_file
     ("step", "question", "members"),
     [
         (1, "*price >9000", [0]),
-        pytest.param(2, "*price >9000", [0, 1, 2, 3, 4], marks=pytest.mark.slow),
-        pytest.param(4, "make =Ford", [4], marks=pytest.mark.slow),
+        (2, "*price >9000", [0, 1, 2, 3, 4]),
+        (4, "make =Ford", [4]),
     ],
 )
 def test_twenty_says_who_answered_for_which_rows(
@@ -46,7 +46,6 @@ def test_an_option_of_another_demo_is_refused(vsync: CommandLine) -> None:
     assert vsync.err == "vsync: --step applies only to 'vsync demo twenty'\n"
 
 
-@pytest.mark.slow
 def test_fab_explains_itself_and_counts_the_coats(vsync: CommandLine) -> None:
     """The output says what must hold before it says that it did."""
     assert vsync("demo", "fab") == 0

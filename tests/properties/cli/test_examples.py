@@ -27,7 +27,6 @@ def run_tests(folder: Path) -> "subprocess.CompletedProcess[str]":
     return subprocess.run(words, cwd=folder, env=environment, capture_output=True, encoding="utf-8", check=False)
 
 
-@pytest.mark.slow
 def test_the_application_is_right_as_long_as_bookings_are_ordered(folder: Path) -> None:
     """The tests of the application pass, and fail after the change that the page proposes."""
     assert "2 passed" in run_tests(folder).stdout
@@ -38,7 +37,6 @@ def test_the_application_is_right_as_long_as_bookings_are_ordered(folder: Path) 
     assert "ReplicasDiffer: after all messages were delivered" in done.stdout
 
 
-@pytest.mark.slow
 def test_what_is_missing_is_written_again(folder: Path, vsync: CommandLine) -> None:
     """Missing files are written again beside unchanged ones."""
     Path("seats.py").unlink()
@@ -46,7 +44,6 @@ def test_what_is_missing_is_written_again(folder: Path, vsync: CommandLine) -> N
     assert vsync.json["written"] == ["seats.py"]
 
 
-@pytest.mark.slow
 def test_nothing_is_overwritten(folder: Path, vsync: CommandLine) -> None:
     """If a file was changed, nothing is written, and the message says why."""
     Path("seats.py").write_text("mine")
@@ -74,7 +71,6 @@ def test_the_error_for_a_missing_sample_says_how_to_get_it(
     assert ("run `vsync examples DIR`" in unwrapped(vsync.out + vsync.err)) == ("service" in words[1])
 
 
-@pytest.mark.slow
 def test_the_worked_applications_hold_and_their_mistakes_are_found(folder: Path) -> None:
     """They run in the folder that they are written to."""
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_worked.py"]
@@ -82,7 +78,6 @@ def test_the_worked_applications_hold_and_their_mistakes_are_found(folder: Path)
     assert "3 passed, 3 xfailed" in done.stdout, done.stdout
 
 
-@pytest.mark.slow
 def test_the_generated_traces_and_the_manual_are_written_and_no_link_dangles(folder: Path) -> None:
     """The files that only serve to build vsync are left out."""
     assert len(list(folder.glob("traces/forbidden/*/*.jsonl"))) > 50

@@ -13,7 +13,6 @@ from vsync.modelcheck.catalog.models import load_models
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_models_are_checked_listed_and_named(vsync: CommandLine, spec: Path) -> None:
     """The quick models are checked, or those named; they are listed without being checked."""
     where = ("--spec-directory", spec)
@@ -30,7 +29,6 @@ def test_models_are_checked_listed_and_named(vsync: CommandLine, spec: Path) -> 
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_module_selects_its_quick_models(vsync: CommandLine, spec: Path) -> None:
     """A module's quick models are checked. The report counts the others, and says how to check them."""
     assert vsync("models", "Counter", "--spec-directory", spec) == 0
@@ -40,7 +38,6 @@ def test_a_module_selects_its_quick_models(vsync: CommandLine, spec: Path) -> No
 
 
 @pytest.mark.parametrize("columns", ["80", ""])
-@pytest.mark.slow
 def test_names_in_the_list_are_whole(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch, columns: str) -> None:
     """Each name is listed unbroken, on a narrow screen and in a pipe."""
     monkeypatch.setenv("COLUMNS", columns)
@@ -49,7 +46,6 @@ def test_names_in_the_list_are_whole(vsync: CommandLine, monkeypatch: pytest.Mon
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
     """What `--pin` writes is expected from then on, and another count is a violation."""
     where = ("--spec-directory", spec)
@@ -66,7 +62,6 @@ def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_an_unknown_model_suggests_a_similar_one(vsync: CommandLine, spec: Path, tmp_path: Path) -> None:
     """An unknown name, a directory without models and a syntax error exit with 2."""
     assert vsync("models", "CounterSmal", "--spec-directory", spec) == 2
@@ -110,7 +105,6 @@ def test_the_summary_of_models_agrees_with_their_number(wrong: list[str], number
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @needs_proc
 @pytest.mark.parametrize(
     ("words", "child"),
@@ -137,7 +131,6 @@ def test_a_removed_model_names_its_replacement(vsync: CommandLine, words: list[s
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_plain_tlc_checks_an_exported_model(vsync: CommandLine, tmp_path: Path) -> None:
     """The printed command needs no library path, and does not stop where a run ends. No other file is overwritten."""
     assert vsync("models", "MCFlush_ForwardsNothing", "--export", tmp_path / "flush", "--json") == 0

@@ -26,7 +26,6 @@ def my(tmp_path: Path) -> Path:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
     """It holds, or its counterexample is printed; a module may have several configurations."""
     assert vsync("models", my / "Small.cfg") == 0
@@ -41,7 +40,6 @@ def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_module_that_hides_a_bundled_one_is_named_if_parsing_fails(vsync: CommandLine, my: Path) -> None:
     (my / "VSTypes.tla").write_text("---- MODULE VSTypes ----\nStep == 1\nx == 1\n====\n")
     assert vsync("models", my / "Small.cfg") == 2
@@ -49,7 +47,6 @@ def test_a_module_that_hides_a_bundled_one_is_named_if_parsing_fails(vsync: Comm
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [

@@ -44,7 +44,6 @@ def change_first_delivery(trace: Path, **header: Any) -> tuple[int, dict[str, An
     return index + 1, delivery
 
 
-@pytest.mark.slow
 def test_a_simulation_is_checked_and_replayed(vsync: CommandLine, tmp_path: Path) -> None:
     """`check` accepts what `simulate` writes, and `replay` repeats it, also step by step."""
     trace = tmp_path / "3.jsonl"
@@ -189,7 +188,6 @@ def test_each_kind_of_move_has_its_own_sentence() -> None:
     assert len(sentences) == len(MOVES)
 
 
-@pytest.mark.slow
 def test_a_replay_waits_for_its_reader_on_a_terminal(trace: Path) -> None:
     """On a terminal, a key shows the next steps, or skips them; the verdict comes in any case."""
     ours, theirs = pty.openpty()

@@ -13,8 +13,6 @@ from vsync.node.client.journal_format import HEAD, Cancelled, Closed, entries_of
 from vsync.node.values.frames import framed
 from vsync.testing import simulate
 
-pytestmark = pytest.mark.slow
-
 PROGRAM = """\
 import asyncio
 from vsync import tools

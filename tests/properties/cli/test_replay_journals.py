@@ -12,8 +12,6 @@ from models.node.dad1e19e import till
 from support.command_line import as_process, unwrapped
 from vsync.testing import simulate
 
-pytestmark = pytest.mark.slow
-
 PROGRAM = """\
 import vsync
 from vsync import tools

@@ -72,7 +72,6 @@ def test_the_replay_has_the_events_of_the_run_in_causal_order(vsync, recorded, l
     assert vsync("check", trace) == 0
 
 
-@pytest.mark.slow
 def test_the_setting_steps_writes_what_a_replay_derives(vsync, tmp_path) -> None:
     """With leases, and a view that the stored votes of two crashed nodes decide."""
 
@@ -230,7 +229,6 @@ def test_a_full_disk_keeps_the_whole_lines_and_shows(tmp_path, room) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_tlc_follows_the_derived_steps(vsync, logs, tmp_path) -> None:
     """Up to the view that follows the crash."""
     assert vsync("replay", logs, "--actions", "--until", "installs view 4", "-o", tmp_path / "run.jsonl") == 0

@@ -20,8 +20,6 @@ from vsync.node.site.recording_format import FIRST_LINE, Entry, framed, read
 from vsync.node.site.replay import Replayed, RunTime
 from vsync.testing import simulate
 
-pytestmark = pytest.mark.slow
-
 SECRET = "<b>invoice</b>\x1b[2J"
 
 

@@ -27,7 +27,6 @@ from vsync.sim.configuration import Configuration
 from vsync.sim.world import World
 
 
-@pytest.mark.slow
 def test_each_field_of_the_configuration_is_a_flag(vsync: CommandLine, tmp_path: Path) -> None:
     """Each field of the configuration has an option, and its value is in the trace's header."""
     assert set(MEANINGS) == {field.name for field in attrs.fields(Configuration)}
@@ -48,7 +47,6 @@ def test_each_field_of_the_configuration_is_a_flag(vsync: CommandLine, tmp_path:
     assert not (tmp_path / "0.jsonl").exists()
 
 
-@pytest.mark.slow
 def test_an_option_about_links_implies_them(vsync: CommandLine, tmp_path: Path) -> None:
     """Options for datagrams imply `--links`."""
     for option, links in (["--loss", "10"], True), (["--all-steps"], True), (["--all-steps", "--detector"], False):
@@ -59,7 +57,6 @@ def test_an_option_about_links_implies_them(vsync: CommandLine, tmp_path: Path) 
     assert "--service-only cannot be combined with --all-steps" in vsync.err
 
 
-@pytest.mark.slow
 def test_whole_nodes_ignore_service_only_with_a_warning(vsync: CommandLine, tmp_path: Path) -> None:
     """Releases accepted the two options together, so the run is made."""
     assert vsync("simulate", "--seed", "3", "--nodes", "--service-only", "-o", tmp_path / "3.jsonl") == 0
@@ -67,7 +64,6 @@ def test_whole_nodes_ignore_service_only_with_a_warning(vsync: CommandLine, tmp_
     assert (tmp_path / "3.jsonl").is_file()
 
 
-@pytest.mark.slow
 def test_on_a_terminal_a_simulation_writes_a_file(tmp_path: Path) -> None:
     """On a terminal the trace goes to a file, which replaces only earlier runs."""
     trace = tmp_path / "run.jsonl"
@@ -117,7 +113,6 @@ def test_a_violating_run_is_reported_and_its_trace_kept(
     assert vsync("check", tmp_path / "3.jsonl") == 1
 
 
-@pytest.mark.slow
 def test_a_seed_is_the_same_bytes_in_every_process(tmp_path: Path) -> None:
     """The trace of a seed does not depend on the process, nor on Python's hash seed."""
     written = []
@@ -131,7 +126,6 @@ def test_a_seed_is_the_same_bytes_in_every_process(tmp_path: Path) -> None:
     assert len(written[0].splitlines()) > 100
 
 
-@pytest.mark.slow
 def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
     """If a trace cannot be written completely, no part of it is left, and an old file stays as it was."""
 
@@ -154,7 +148,6 @@ def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
     assert (tmp_path / "old.jsonl").read_text() == "the old one"
 
 
-@pytest.mark.slow
 @needs_proc
 @pytest.mark.parametrize("is_pipe", [False, True])
 def test_a_link_to_standard_output_is_like_a_dash(is_pipe: bool, tmp_path: Path) -> None:
@@ -177,7 +170,6 @@ def test_a_place_that_cannot_be_written_to_is_reported(vsync: CommandLine, tmp_p
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.slow
 @needs_proc
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_simulation_that_is_stopped_leaves_nothing(tmp_path: Path, number: signal.Signals) -> None:

@@ -44,7 +44,6 @@ def test_forced_colours_do_not_enable_the_progress_bar(
     assert "\x1b[2K" not in vsync.err
 
 
-@pytest.mark.slow
 def test_a_full_disk_is_reported(tmp_path: Path) -> None:
     """If output cannot be written, there is a one-line error and exit code 2."""
     bad = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
@@ -73,7 +72,6 @@ def test_a_full_disk_is_reported(tmp_path: Path) -> None:
     assert Path("/dev/full").is_char_device()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [

@@ -42,7 +42,6 @@ def test_comments_and_strings_may_have_any_character(tmp_path: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "old", "new", "words"),
     [
@@ -82,7 +81,6 @@ def test_a_list_pins_nothing(vsync: CommandLine, spec: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_files_that_were_not_read_are_named(vsync: CommandLine, spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An edited module that only a slow model uses, and a configuration without a table."""
     monkeypatch.setattr(verify, "_run_scenarios", lambda _: [])
@@ -106,7 +104,6 @@ def test_files_that_were_not_read_are_named(vsync: CommandLine, spec: Path, monk
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_the_distributed_mode_does_not_skip_the_cases_to_reach(vsync: CommandLine, spec: Path) -> None:
     """It cannot watch for them, so it is used only if the record shows that they are reached."""
     module, listed = spec / "Counter.tla", spec / "models.toml"

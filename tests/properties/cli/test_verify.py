@@ -18,7 +18,7 @@ from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import write
 from vsync.sim.world import World
 
-pytestmark = [pytest.mark.java, pytest.mark.slow]
+pytestmark = pytest.mark.java
 
 
 def test_verify_reports_models_scenarios_and_runs(vsync: CommandLine, spec: Path, tmp_path: Path) -> None:

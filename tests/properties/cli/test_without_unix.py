@@ -11,8 +11,6 @@ import pytest
 import vsync
 from vsync.cli.commands import COMMANDS, DEV
 
-pytestmark = pytest.mark.slow
-
 IMITATION = Path(__file__).with_name("without_unix")
 RUN_ALL = """
 import json, sys

@@ -18,8 +18,6 @@ from vsync.conform.repeatability import first_difference
 from vsync.conform.run import Step
 from vsync.conform.search import NotStarted
 
-pytestmark = pytest.mark.slow
-
 ON_PAYLOAD = "    def on_payload(self, sender, payload):\n"
 ONE_MESSAGE = Scenario(2, (Multicast("n1"),))
 CHILDREN = (

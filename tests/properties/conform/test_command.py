@@ -19,8 +19,6 @@ from vsync.conform.starters import STARTERS
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 
-pytestmark = pytest.mark.slow
-
 TRACE = "conform-failure/run.jsonl"
 NO_RESET = ('features=["reset"]', "features=[]")
 SENT = '{"message": message})'

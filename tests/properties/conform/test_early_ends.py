@@ -11,8 +11,6 @@ import pytest
 from support.command_line import as_process, unwrapped
 from vsync.conform import Settings, assert_conforms, check_program
 
-pytestmark = pytest.mark.slow
-
 TRACE = "conform-failure/run.jsonl"
 DELIVERY = 'self.tell("deliver", message=payload["message"], sender=sender)'
 DELIVERS_TWICE = (DELIVERY, f"{DELIVERY}; {DELIVERY}")

@@ -12,8 +12,6 @@ from vsync.conform import Scenario, Settings, assert_conforms, run_scenario
 from vsync.conform.moves import Commit, Duplicate, Multicast, Restart
 from vsync.errors import InputError
 
-pytestmark = pytest.mark.slow
-
 TRACE = "conform-failure/run.jsonl"
 LOG = Settings(level="log")
 

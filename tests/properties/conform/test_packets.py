@@ -3,15 +3,11 @@
 import re
 from pathlib import Path
 
-import pytest
-
 from support.pictures import having, history_in, playbacks_in
 from vsync.conform import Scenario, Settings, run_scenario
 from vsync.conform.evidence import save
 from vsync.conform.moves import Delay, Duplicate, Lose, Multicast, Wait
 from vsync.conform.slicing import sliced
-
-pytestmark = pytest.mark.slow
 
 
 def fates(page, link):

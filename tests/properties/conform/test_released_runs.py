@@ -9,8 +9,6 @@ import pytest
 from support import gossip_node
 from vsync.conform import Scenario, Settings, run_scenario
 
-pytestmark = pytest.mark.slow
-
 RELEASED = Path(__file__).with_name("released")
 
 

@@ -54,7 +54,6 @@ def test_the_example_of_the_page_is_valid():
     assert all(is_valid(line, "input" if sign == ">" else "output") for sign, line in lines)
 
 
-@pytest.mark.slow
 def test_the_lines_of_real_runs_are_valid_and_have_every_input():
     moves = (Multicast("n1"), Flush("n1"), Join(), Settle(), Suspect("n2", 1, "n3"), Leave("n3"), Settle(), Crash("n4"))
     samples = {}

@@ -33,7 +33,6 @@ def short(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(speed, "LATENCY_MESSAGES", 20)
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_every_form_of_state_reaches_a_joiner(capsys: pytest.CaptureFixture[str]) -> None:
     """Each form is transferred embedded and at daemons, and Linux reports the memory of every process."""
@@ -46,7 +45,6 @@ def test_every_form_of_state_reaches_a_joiner(capsys: pytest.CaptureFixture[str]
         assert sys.platform != "linux" or len(each["peak_multiples"]) == (6 if each["at_daemons"] else 3)
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_a_damaged_state_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A joiner that loads the right chunks in the wrong order fails the checksum."""
@@ -59,7 +57,6 @@ def test_a_damaged_state_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyP
         asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False))
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch) -> None:
     """The third process is stopped until the others have excluded it; the transfer still completes."""
@@ -120,7 +117,6 @@ def test_the_interval_is_that_of_the_sign_test(pairs: int, interval: tuple[int, 
     assert (ratio.median, ratio.interval) == ((pairs + 1) / 2, interval)
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_two_real_clusters_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """Both answer every kind of burst."""
@@ -131,7 +127,6 @@ def test_two_real_clusters_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     assert all(len(each) == 2 and min(map(min, each)) > 0 for each in pairs.values())
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_the_tools_are_measured_beside_raw_multicasts() -> None:
     """Each call has a rate for each round, with one call in flight and with many."""
@@ -140,7 +135,6 @@ def test_the_tools_are_measured_beside_raw_multicasts() -> None:
     assert all(len(each) == 2 and min(each) > 0 for of_call in samples.values() for each in of_call)
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_the_table_is_measured_and_its_leader_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each load has a rate. Without trust in refused connections, the gap includes the rest of a lease."""
@@ -181,7 +175,6 @@ def test_puts_are_compared_burst_by_burst(capsys: pytest.CaptureFixture[str], mo
     assert 2 * firsts.count("vsync") == len(firsts), "each goes first in half of the pairs"
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_a_map_is_measured_in_a_checkpoint_and_a_join() -> None:
     """Puts go on in both."""
@@ -189,7 +182,6 @@ def test_a_map_is_measured_in_a_checkpoint_and_a_join() -> None:
     assert all(0 < phase.put_seconds <= phase.seconds for phase in (found.checkpoint, found.join))
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_the_other_release_runs_its_own_members_and_daemons(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It finds vsync only in its own environment, whatever PYTHONPATH says."""
@@ -210,7 +202,6 @@ def test_the_other_release_runs_its_own_members_and_daemons(tmp_path: Path, monk
     assert len(set(started.read_text().split())) == 6
 
 
-@pytest.mark.slow
 def test_the_other_release_gets_the_member_programs_of_this_one(tmp_path: Path) -> None:
     """A program finds this tree's `vsync_dev`, although the other release has one, and the other release's `vsync`."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "other"], check=True)
@@ -241,7 +232,6 @@ def test_a_benchmark_names_the_program_that_it_lacks(tmp_path: Path, monkeypatch
         speed.System(found.name, found.command).gap()
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 @pytest.mark.parametrize("system", [speed.VSYNC, peers.BASELINE], ids=lambda system: system.name)
 def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,7 +9,6 @@ from support.command_line import CommandLine
 from vsync.sim.world import World
 
 
-@pytest.mark.slow
 def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: CommandLine, tmp_path: Path) -> None:
     """A campaign reports its speed, and how many runs were made twice."""
     assert vsync("campaign", "--runs", "6", "--twice", "3", "--keep", tmp_path / "kept", "--json") == 0
@@ -19,7 +18,6 @@ def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: CommandLine, tm
     assert not (tmp_path / "kept").exists()
 
 
-@pytest.mark.slow
 def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
     vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

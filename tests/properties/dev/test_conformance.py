@@ -1,9 +1,5 @@
 """The commands that test and measure the conformance harness, with the nodes as processes."""
 
-import pytest
-
-pytestmark = pytest.mark.slow
-
 
 def test_the_survey_finds_a_mutant(vsync):
     assert vsync("dev", "conformance", "delivers_again", "--json") == 0

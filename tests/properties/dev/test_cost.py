@@ -38,7 +38,6 @@ def test_an_abcast_that_waits_for_nobody_is_noticed(monkeypatch: pytest.MonkeyPa
     assert before()["abcast", False] == 1
 
 
-@pytest.mark.slow
 def test_the_command_reports_and_draws(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The JSON has both tables; the chart is valid, and has all sizes and values."""
     path = tmp_path / "growth.svg"

@@ -13,7 +13,6 @@ from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.tla.tla_source import without_comments
 from vsync_dev.evidence import COMPOSED, Evidence
 
-pytestmark = pytest.mark.slow
 SERVICES = {"Service", "GroupService", "Store", COMPOSED}
 
 

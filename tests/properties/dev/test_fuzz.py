@@ -29,7 +29,6 @@ def told(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str
     return code, result
 
 
-@pytest.mark.slow
 def test_the_fuzzer_finds_nothing_in_the_decoders() -> None:
     """Nothing crashes, hangs, allocates without bound, or is accepted though malformed; and both verdicts occur."""
     report = fuzz.fuzz(6000, seed=2)
@@ -39,7 +38,6 @@ def test_the_fuzzer_finds_nothing_in_the_decoders() -> None:
     assert {how for _, how, _ in report.verdicts} == {way.__name__.replace("_", " ") for way in MUTATIONS}
 
 
-@pytest.mark.slow
 def test_valid_input_is_accepted() -> None:
     """An encoding that is left as it is, is accepted: the decoders do not refuse everything."""
     report = fuzz.fuzz(3000, seed=3)
@@ -48,7 +46,6 @@ def test_valid_input_is_accepted() -> None:
         assert report.verdicts[decoder.name, "unchanged", False] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS.values(), ids=lambda bug: bug.name)
 def test_each_planted_bug_is_found(bug: Mutant) -> None:
     """A decoder that is broken is found out, by the symptom that the bug is known to have."""
@@ -59,7 +56,6 @@ def test_each_planted_bug_is_found(bug: Mutant) -> None:
     assert report.inputs < ENOUGH
 
 
-@pytest.mark.slow
 def test_a_finding_is_repeated_by_its_number() -> None:
     """Seed and number alone give the input again."""
     with BUGS["any_version"].applied():
@@ -68,7 +64,6 @@ def test_a_finding_is_repeated_by_its_number() -> None:
     assert again == found
 
 
-@pytest.mark.slow
 def test_the_same_seed_gives_the_same_inputs() -> None:
     """Nothing but seed and number decides what is given."""
 
@@ -87,7 +82,6 @@ def greeting(data: bytes) -> str:
     return "hello"
 
 
-@pytest.mark.slow
 def test_any_decoder_can_be_fuzzed() -> None:
     """The fuzzer takes any decoder with its encoder and samples."""
     more = Decoder(name="greetings", decode=greeting, encode=str.encode, sample=lambda chance: b"hello")
@@ -124,7 +118,6 @@ def test_the_value_must_give_the_same_bytes() -> None:
 # -- The command ------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_the_command_ends_with_0_if_nothing_is_found() -> None:
     """Exit code 0, and a JSON object with how many inputs were accepted and refused."""
     # In a process of its own, since the measure of memory would include the threads of earlier tests.
@@ -137,7 +130,6 @@ def test_the_command_ends_with_0_if_nothing_is_found() -> None:
     assert result["memory"]["per_byte"] < fuzz.MEMORY_PER_BYTE
 
 
-@pytest.mark.slow
 def test_the_command_ends_with_1_if_something_is_found(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 1; a finding says how to repeat it and what happened."""
     code, result = told(capsys, "--inputs", "2000", "--seed", "1", "--planted", "any_version")
@@ -165,7 +157,6 @@ def test_a_wrong_command_line_ends_with_2(words: list[str], capsys: pytest.Captu
     assert "vsync: argument" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_the_text_output_lists_the_findings(capsys: pytest.CaptureFixture[str]) -> None:
     """Without --json there is a table, each finding, and the verdict in the last line."""
     assert main(["dev", "fuzz", "--inputs", "2000", "--seed", "1", "--planted", "any_version"]) == 1

@@ -194,7 +194,6 @@ Flow == /\ ~ Shut
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_permutation_of_a_successor_violates_no_action_property(tank, tmp_path):
     """With symmetry, two runs reach the same state under other names. No mutant here can lower a level."""
     (tank / "Tank.tla").write_text(
@@ -223,7 +222,6 @@ RisesProp == [][\A t \in Tanks : level'[t] >= level[t]]_level
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_the_search_continues_past_a_rule_to_a_guarantee(tank, tmp_path):
     """Each of these breaks the rule first. A mutant inside the text of a guarantee does not violate it."""
     (tank / "Tank.tla").write_text(
@@ -287,7 +285,6 @@ def test_a_module_that_does_not_parse_is_refused(tank):
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_only_a_violated_property_kills_and_tlc_agrees(tank, tmp_path):
     """A changed state count and an evaluation error are no kills. TLC, run on the mutated text, says the same."""
     code, report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path)
@@ -304,7 +301,6 @@ def test_only_a_violated_property_kills_and_tlc_agrees(tank, tmp_path):
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_run_resumes_and_repeats_what_is_stale(tank, tmp_path):
     """The planted results are false, so they show which mutants and models a run skips."""
     store, mutants = Store(tmp_path), {mutant.key: mutant for mutant in spec_mutants(tank)}
@@ -424,7 +420,6 @@ def test_a_target_has_mutants_in_async_code_and_in_loops():
 
 
 @needs_fork
-@pytest.mark.slow
 def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
     """Only the first of these breaks what the scenario expects; the last one changes its recorded variables."""
     store = Store(tmp_path)
@@ -454,7 +449,6 @@ def test_each_checked_property_has_a_kind():
     assert {kinds[name] for name in kinds if name.endswith(("TypeOK", "TidyInv", "AbleInv"))} == {Kind.RULE}
 
 
-@pytest.mark.slow
 def test_exactly_the_survivors_are_explained():
     """So is each weakened guard of the views, the multicasts and the node that only a rule kills.
 
@@ -470,7 +464,6 @@ def test_exactly_the_survivors_are_explained():
     assert [each.key for each in explained if not survey.store.explanation(each).endswith(".")] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [

@@ -17,10 +17,9 @@ from vsync_dev.live import faults, faults_member
 from vsync_dev.live.hosts import Hosts
 from vsync_dev.live.proxies import ProxiedLoop, Proxies
 
-pytestmark = [pytest.mark.slow, pytest.mark.sockets]
+pytestmark = pytest.mark.sockets
 
 
-@pytest.mark.early
 def test_every_kind_of_fault_hits_all_workloads(monkeypatch, capsys):
     """All nodes come back, and nothing is violated. How soon depends on the host, and is not tested.
 

@@ -17,7 +17,6 @@ from vsync_dev.recorded.recipes import RUNS, state_of, write, written
 OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
 
 
-@pytest.mark.slow
 def test_the_files_are_what_the_recipes_make() -> None:
     """Each recorded trace in the tree is, byte for byte, what its recipe gives."""
     states = {file: state_of(traces_directory(), recipe) for file, recipe in recipes().items()}
@@ -58,7 +57,6 @@ def test_the_command_compares_and_knows_its_traces(capsys: pytest.CaptureFixture
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_only_service_events_of_an_older_version_are_checked() -> None:
     """In traces that version 1 of the protocols recorded, TLC checks the service events, and no steps.
 

@@ -10,7 +10,7 @@ from vsync.errors import EngineError
 from vsync_dev.live import links
 from vsync_dev.live.links import Network, load_links
 
-pytestmark = [pytest.mark.slow, pytest.mark.sockets]
+pytestmark = pytest.mark.sockets
 
 PATIENT = {"failure_seconds": "10", "lease_seconds": "10"}
 

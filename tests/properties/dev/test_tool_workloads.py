@@ -28,14 +28,12 @@ def test_the_command_reports_counts_and_refuses_unknown_workloads(capsys) -> Non
     assert "unknown workload 'semaphore'" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [*SIMULATED, pytest.param("live6", marks=pytest.mark.sockets)])
 def test_a_short_campaign_passes(name: str) -> None:
     """No run fails."""
     assert main(["dev", "tools", name, "--runs", "2" if name in SIMULATED else "1"]) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_campaign_finds_each_planted_bug(name: str) -> None:
     """The failure says what is wrong."""
@@ -60,7 +58,6 @@ async def withdraws_a_request(node) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones() -> None:
     """Each action of TraceTools is taken, and each of four bugs takes a step that TLC rejects."""
     record = partial(run_workload, record_steps=True)

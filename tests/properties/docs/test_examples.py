@@ -25,7 +25,7 @@ def with_markers(example: Example) -> object:
     code = "".join(
         block.text for block in example.blocks if not block.directives.keys() & {"excerpt", "diagram", "not run"}
     )
-    markers = [pytest.mark.slow]
+    markers = []
     if re.search(r"vsync models|--spec\b", code):
         markers.append(pytest.mark.java)
     if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):

@@ -9,8 +9,6 @@ from collections import defaultdict
 from pkgutil import resolve_name
 from typing import get_args
 
-import pytest
-
 from support.pages import DOCS, page
 from support.paths import ROOT
 from vsync.learn.mistakes import right
@@ -85,7 +83,6 @@ def test_the_time_for_a_new_view_is_that_of_the_campaign() -> None:
     assert f"| A new view after a crash | {VIEW_SECONDS} seconds" in page("concepts/guarantees.md").text
 
 
-@pytest.mark.slow
 def test_troubleshooting_quotes_real_messages() -> None:
     """Each part of a message between its placeholders occurs in the source."""
     files = [
@@ -101,7 +98,6 @@ def test_troubleshooting_quotes_real_messages() -> None:
     assert not missing, missing
 
 
-@pytest.mark.slow
 def test_the_figures_are_those_of_runs_of_the_protocols() -> None:
     """If not, draw them again with `python -m vsync_dev.manual.figure`."""
     stored = {path.relative_to(DOCS.parent).as_posix() for path in (DOCS / "images" / "how").iterdir()}
@@ -111,7 +107,6 @@ def test_the_figures_are_those_of_runs_of_the_protocols() -> None:
     assert "Flush for view 2: update" in figure()
 
 
-@pytest.mark.slow
 def test_the_run_that_loses_a_sale_keeps_it_with_the_watermark() -> None:
     assert "restarts with 5 books" in (DOCS / "images" / "how" / "stale-restart.svg").read_text(encoding="utf-8")
     assert restart_figure.run_with(right, seconds=12)[-1]["label"] == "restarts with 4 books"

@@ -8,8 +8,6 @@ import sys
 from functools import cache
 from itertools import takewhile
 
-import pytest
-
 from support.pages import DOCS, Page, manual
 from support.paths import ROOT
 from vsync.cli.commands import COMMANDS, DEV
@@ -76,7 +74,6 @@ def inline_commands(page: Page) -> list[list[str]]:
     return [words for words in found if words != ["dev"] and words[0].islower() and not words[0].startswith("-")]
 
 
-@pytest.mark.slow
 def test_commands_are_valid() -> None:
     """A command in a code block can be typed as it is. One in the text exists, and so do its options."""
     for page in manual():

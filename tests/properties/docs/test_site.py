@@ -19,7 +19,6 @@ from vsync_dev.manual.__main__ import outdated_pages, write_pages
 from vsync_dev.manual.filling import PART, PARTS
 
 
-@pytest.mark.slow
 def test_the_generated_parts_are_up_to_date(monkeypatch: pytest.MonkeyPatch) -> None:
     """What a reader of the repository sees is what the source says."""
     monkeypatch.chdir(DOCS.parent)  # where an installed vsync looks for the tests
@@ -57,7 +56,6 @@ def test_a_part_without_an_end_is_refused(tmp_path: Path) -> None:
     assert page.read_text() == text
 
 
-@pytest.mark.slow
 def test_the_small_installation_prints_the_stored_parts_and_a_note_for_the_others() -> None:
     """It has no test tools and no solver."""
     program = """
@@ -80,7 +78,6 @@ print(json.dumps([filled_as_installed(text) for text in json.load(sys.stdin)]))
     assert "only a manual built from a checkout has it" in changed["dev-tools.md"]
 
 
-@pytest.mark.slow
 def test_the_command_of_the_notes_prints_a_page() -> None:
     """It refuses a path that is no page."""
     command = [sys.executable, "-m", "vsync_dev.manual"]
@@ -97,7 +94,6 @@ def test_each_page_is_in_the_navigation() -> None:
     assert set(re.findall(r"\S+\.md", navigation)) == pages
 
 
-@pytest.mark.slow
 def test_former_addresses_lead_to_headings() -> None:
     """If you rename a heading, change `redirect_maps` too."""
     configuration = (DOCS / "tooling/site.yml").read_text(encoding="utf-8")
@@ -106,7 +102,6 @@ def test_former_addresses_lead_to_headings() -> None:
     assert [(name, anchor) for name, anchor in targets if anchor not in Page(DOCS / name).anchors] == []
 
 
-@pytest.mark.slow
 def test_the_site_builds(tmp_path: Path) -> None:
     """It has all pages, lessons and the API, can be searched for the field's terms, and no page names
     another host.

@@ -24,7 +24,7 @@ from vsync.jobs import cluster
 from vsync.sim.campaign import Report, run_campaign
 from vsync.sim.world import World
 
-pytestmark = [pytest.mark.slow, pytest.mark.sockets]
+pytestmark = pytest.mark.sockets
 
 SEEDS = range(8)
 

@@ -61,7 +61,6 @@ def test_a_signal_takes_effect_where_it_is_delivered() -> None:
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
 
 
-@pytest.mark.slow
 def test_ctrl_c_ends_z3_at_once() -> None:
     """Left to itself, z3 would take the signal and answer "unknown"."""
     threading.Timer(0.2, press_ctrl_c).start()
@@ -71,7 +70,6 @@ def test_ctrl_c_ends_z3_at_once() -> None:
     assert time.monotonic() - started < 20
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("words", [["prove", "flush"], ["dev", "prove", "--planted", "flush"]])
 def test_a_stopped_proof_reports_its_progress(
     words: list[str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

@@ -16,7 +16,7 @@ from vsync.jobs import process_tree
 from vsync.modelcheck.tlc.engine_process import EngineRun, execute
 
 fcntl = pytest.importorskip("fcntl")
-pytestmark = [needs_proc, pytest.mark.slow]
+pytestmark = needs_proc
 
 # All processes share a file lock, which the last of them releases only after its memory. That takes a while.
 PROGRAM = """

@@ -28,7 +28,7 @@ def raise_an_error(seed: int) -> None:
     raise EngineError(f"no verdict on {seed}")
 
 
-@pytest.mark.parametrize("cores", [1, pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("cores", [1, 2])
 def test_each_seed_runs_once(cores: int) -> None:
     """Any number of workers gives the same report."""
     results: list[str] = []
@@ -53,14 +53,13 @@ def test_it_stops_when_it_is_asked_to() -> None:
     assert run_seeds(abs, range(100), on_result=lambda result: result == 4 and stop.set(), stop=stop).finished == 5
 
 
-@pytest.mark.parametrize("cores", [1, pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("cores", [1, 2])
 def test_an_exception_of_a_run_is_raised(cores: int) -> None:
     """It is not mistaken for a lost worker."""
     with pytest.raises(EngineError, match="no verdict on"):
         run_seeds(raise_an_error, range(3), cores=cores)
 
 
-@pytest.mark.slow
 def test_a_killed_worker_ends_the_runs() -> None:
     """The report has the runs that were finished before; if there are none, the error is raised."""
     report = run_seeds(die_at_thirty, range(1000), cores=2)

@@ -16,8 +16,6 @@ from support.lessons import ALL, SOLUTIONS, solution_of
 from support.student import serving, student_at
 from vsync.learn import export
 
-pytestmark = pytest.mark.slow
-
 
 def unpacked(files):
     """Yield the name and the content of each file, and of each file in an archive."""
@@ -55,7 +53,6 @@ def test_no_solution_is_exported():
 
 @pytest.mark.browser
 @pytest.mark.sockets
-@pytest.mark.early
 def test_from_disk_all_lessons_can_be_walked(vsync, tmp_path):
     assert vsync("learn", "--export", tmp_path) == 0
     with student_at((tmp_path / "index.html").as_uri()) as student:
@@ -74,7 +71,6 @@ def test_the_pinned_hashes_are_those_of_pyodide():
 @pytest.mark.browser
 @pytest.mark.pyodide
 @pytest.mark.sockets
-@pytest.mark.early
 def test_offline_a_lab_is_won_and_an_exercise_is_solved(vsync, tmp_path):
     """The server has only files. One that was changed after the export is refused."""
     assert vsync("learn", "--export", tmp_path, "--pyodide", os.environ["VSYNC_PYODIDE"]) == 0

@@ -10,8 +10,6 @@ from support.lessons import ALL
 from vsync.learn.pages import steps_of
 from vsync.testing.local import LocalCluster
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def folder(tmp_path):

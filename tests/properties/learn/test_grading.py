@@ -15,7 +15,6 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", EXERCISES)
 def test_an_exercise_refuses_its_task_and_takes_its_solution(name):
     wrong = graded(name, EXERCISES[name].task)
@@ -25,7 +24,6 @@ def test_an_exercise_refuses_its_task_and_takes_its_solution(name):
     assert graded(name, SOLUTIONS[name])["sentence"].endswith(" runs.")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "correct", "wrong", "message"), [
     ("clocks", "a != b and", "", "opposite"),
     ("fifo", " + 1", "", "never delivers"),
@@ -53,7 +51,6 @@ def test_code_that_raises_is_reported_with_its_line():
     assert (grade["verdict"], grade["sentence"].startswith("Line 2: NameError")) == ("not judged", True)
 
 
-@pytest.mark.slow
 def test_an_exercise_as_a_file(vsync, monkeypatch):
     """It is written, and then graded with the usual exit codes."""
     assert [vsync("learn", "exercise", "fifo") for _ in range(2)] == [0, 1]

@@ -21,7 +21,6 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("lesson", ALL, ids=lambda lesson: lesson.folder.name)
 def test_a_search_beats_the_mutant_and_not_the_right_protocol(lesson):
     assert [*faults_of(lesson)] == []
@@ -42,7 +41,6 @@ def with_messages_of(lesson, moves):
         yield from own or [move]
 
 
-@pytest.mark.slow
 def test_each_lab_needs_an_idea_of_its_own():
     """No solution wins a later lab, even with its messages, and none can be played as it is to win an earlier one."""
     for earlier, later in combinations(LABS, 2):
@@ -81,7 +79,6 @@ def test_the_lab_on_views_is_not_won_by_two_joins_and_letting_it_run():
         assert not wins(ALL[6], [one, "settle", other, "settle"])
 
 
-@pytest.mark.slow
 def test_free_play_breaks_nothing():
     for seed in range(200):
         assert not (run := random_run(Setting(), right, seed)).violations, run.made

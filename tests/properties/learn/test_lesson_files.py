@@ -13,7 +13,6 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("correct", "wrong"), [
     ("do: arrive A>B", "do: arrive B>A"), ("> minutes", "> minuets"), ("lab: Virtual", "lab: Real"),
     ("protocol: forwards_nothing", "protocol: none"), ("choices: B, C", "choices: A, B"), ("who lacks", "who wants"),
@@ -27,7 +26,6 @@ def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong):
     assert f"lesson.md: line {len(text[: text.index(correct) + 1].splitlines())}: " in vsync.err
 
 
-@pytest.mark.slow
 def test_a_teacher_copies_and_changes_the_lessons(vsync):
     """A changed copy is not overwritten."""
     assert vsync("learn", "--copy", "course") == 0

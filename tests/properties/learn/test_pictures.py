@@ -17,8 +17,6 @@ from vsync.learn.pictures import model_of, step_with
 from vsync.learn.run import Setting
 from vsync.learn.schedules import played
 
-pytestmark = pytest.mark.slow
-
 
 @cache
 def steps(number):

@@ -18,8 +18,6 @@ from vsync.learn.lesson import lessons_in
 from vsync.learn.pages import steps_of
 from vsync.learn.server import Server
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def released(tmp_path):

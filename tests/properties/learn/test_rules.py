@@ -65,7 +65,6 @@ def test_checks_that_an_earlier_release_has_recorded_are_drawn():
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["08-flush"])
 def test_tlc_still_finds_the_recorded_counterexample(name):
     rule, recorded = RULES[name]
@@ -76,7 +75,6 @@ def test_tlc_still_finds_the_recorded_counterexample(name):
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_the_server_explains_a_change_that_is_no_tla():
     rule, _ = RULES["04-causal"]

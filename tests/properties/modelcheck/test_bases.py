@@ -124,7 +124,6 @@ def test_a_model_cannot_have_both_a_base_and_a_file(tmp_path: Path) -> None:
         last_model(tmp_path, Mine='base = "Base"')
 
 
-@pytest.mark.slow
 def test_a_generated_file_is_removed_when_the_process_ends(tmp_path: Path) -> None:
     """And it is not written beside the list, which may be part of an installation."""
     last_model(tmp_path, Mine='base = "Base"')
@@ -148,7 +147,6 @@ def test_a_misspelt_constant_is_not_checked_as_its_base(tmp_path: Path) -> None:
     assert result.reasons == ("CONSTANTS sets Limits, but Counter has no such constant: did you mean Limit?",)
 
 
-@pytest.mark.slow
 def test_the_bundled_models_set_only_constants_that_exist() -> None:
     models, library = [model for model in load_models(spec_directory()) if model.new_constants], module_folders()
     assert models
@@ -156,7 +154,6 @@ def test_the_bundled_models_set_only_constants_that_exist() -> None:
         refuse_unknown_constants(model, library)
 
 
-@pytest.mark.slow
 def test_the_service_and_the_multicasts_can_be_copied_out(tmp_path: Path) -> None:
     """None of their models has a base in another folder, so `--spec-directory` takes such a copy."""
     for name in "service", "multicast":

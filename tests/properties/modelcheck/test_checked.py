@@ -34,7 +34,6 @@ def record_in(folder: Path, old: str = "", new: str = "") -> CheckedModels:
     return CheckedModels(folder, load_models(folder), ())
 
 
-@pytest.mark.slow
 def test_tlc_has_checked_each_model_as_it_is_now() -> None:
     """And the record has no model that is gone."""
     models = including_twins(load_models(spec_directory()))

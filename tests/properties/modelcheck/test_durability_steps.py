@@ -153,7 +153,6 @@ BUGS = [
 ]
 
 
-@pytest.mark.slow
 def test_tlc_accepts_simulated_members_and_rejects_broken_ones():
     """The correct runs take every action. Each planted bug is reported at the step that has it."""
     runs = [*map(steps_of, (one_falls_behind, the_list_changes, quorum_is_forced))]
@@ -173,7 +172,6 @@ def test_tlc_accepts_simulated_members_and_rejects_broken_ones():
     assert not any(result.unchecked for result in results)
 
 
-@pytest.mark.slow
 def test_tlc_accepts_the_steps_of_the_model_under_every_fault():
     """These runs reach the rules for lost watermarks, restores and forced recoveries, which few whole nodes do."""
     runs = [faulty_run(fault, seed, recording=True).lines for fault in FAULTS for seed in range(3)]

@@ -19,7 +19,6 @@ def used(module: Path) -> set[str]:
     return {name for found in OTHERS.findall(text) for name in re.findall(r"\w+", found)}
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not SETTINGS.is_file(), reason="the settings are part of a checkout, not of a source distribution")
 def test_the_extension_finds_the_modules_that_a_module_needs() -> None:
     """The extension starts TLC in the folder of the module, and looks for others in the folders of its setting."""

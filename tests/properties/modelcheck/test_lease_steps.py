@@ -89,7 +89,6 @@ def granting_after_a_vote(trace):
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_tlc_accepts_each_action_and_rejects_each_planted_bug():
     good = recorded(many_faults)
     assert len(good) == 3

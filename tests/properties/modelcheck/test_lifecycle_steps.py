@@ -91,7 +91,6 @@ def a_removal_is_interrupted(state: Scripted) -> None:
     state.fail_all(then=1)
 
 
-@pytest.mark.slow
 def test_tlc_accepts_simulated_nodes_and_rejects_broken_ones() -> None:
     """The correct runs take every action. Each planted bug is reported at the step that has it."""
     pledged = StoredState.pledged
@@ -115,7 +114,6 @@ def test_tlc_accepts_simulated_nodes_and_rejects_broken_ones() -> None:
     assert results[7].reason.endswith("other values in: promised")
 
 
-@pytest.mark.slow
 def test_tlc_accepts_a_first_start_by_a_majority_only_if_it_is_new(monkeypatch: pytest.MonkeyPatch) -> None:
     def steps(*, new: bool) -> list[dict[str, Any]]:
         monkeypatch.setattr(Scripted, "node_settings", {"steps": True, "new": new})
@@ -226,7 +224,6 @@ async def run_with_a_total_failure(folder: Path) -> None:
 
 
 @pytest.mark.sockets
-@pytest.mark.slow
 def test_tlc_accepts_real_processes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The files of all starts are checked as one run."""
     asyncio.run(run_with_a_total_failure(tmp_path))

@@ -263,7 +263,6 @@ def test_a_case_is_not_taken_from_another_protocol(tmp_path: Path, name: str, ex
     assert watching(tmp_path / "MCLive.tla", [name])[0].splitlines()[1] == f"EXTENDS {extended}"
 
 
-@pytest.mark.slow
 def test_each_model_that_holds_names_what_it_must_reach() -> None:
     """No model of the specification holds only because nothing happens in it."""
     assert [
@@ -310,7 +309,6 @@ def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
     assert list(reached_in(enough.tlc.printed)) == ["FarInv"], "once in a run: a line for each state would be slow"
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_the_runs_that_reach_a_case_are_counted(spec: Path) -> None:
     """Each run counts once. A case that is reported again and again at the start of a run does not count more often."""
@@ -494,7 +492,6 @@ TOLD = {
 """The models of CI whose stories are checked, too, each with the source of its argument."""
 
 
-@pytest.mark.slow
 def test_verify_has_models_of_every_protocol() -> None:
     """Of each module in `spec/` that has models, `verify` runs one that holds, and one with a planted bug."""
     protocols = {model.checks for model in load_models(spec_directory()) if not model.checks.startswith("PR")}

@@ -92,7 +92,6 @@ def holding() -> tuple[Model, ...]:
     return tuple(model for model in load_models(spec_directory()) if model.verdict == "holds")
 
 
-@pytest.mark.slow
 def test_each_guarantee_of_each_model_has_a_premise(holding: tuple[Model, ...]) -> None:
     """And `unreached` lists nothing else."""
     kinds = Properties(spec_directory())
@@ -106,13 +105,11 @@ def test_each_guarantee_of_each_model_has_a_premise(holding: tuple[Model, ...]) 
     assert [model.name for model in holding if set(model.unreached) != model.unclaimed.keys()] == []
 
 
-@pytest.mark.slow
 def test_each_model_has_reached_the_premises_that_it_claims(holding: tuple[Model, ...]) -> None:
     """The record is of its present text."""
     assert not unrecorded(holding), "run `vsync dev premises`"
 
 
-@pytest.mark.slow
 def test_the_manual_lists_what_no_model_of_a_module_reaches(holding: tuple[Model, ...]) -> None:
     """`unreached` cannot give up the last claim unnoticed."""
     needed = {(m.checks, name, each.name) for m in holding for each in m.premises for name in each.guarantees}

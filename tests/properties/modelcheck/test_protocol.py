@@ -78,7 +78,6 @@ GOOD, FORBIDDEN = named("good"), named("forbidden")
 
 
 @pytest.mark.java
-@pytest.mark.early
 def test_tlc_accepts_good_traces_and_rejects_others_at_their_line() -> None:
     """This is one test because TLC starts once for each module, and each worker would repeat a shared fixture."""
     chance = Random(7)

@@ -43,7 +43,6 @@ async def run_with_a_kill(folder: Path) -> None:
 
 @pytest.mark.java
 @pytest.mark.sockets
-@pytest.mark.slow
 def test_tlc_accepts_the_steps_of_real_processes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Every recorded step is checked and allowed, through the view change that removes the killed node."""
     asyncio.run(run_with_a_kill(tmp_path))

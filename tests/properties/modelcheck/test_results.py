@@ -39,7 +39,6 @@ def texts(folder: Path) -> dict[Path, str]:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_pinning_writes_the_results_and_no_other_file(vsync: CommandLine, spec: Path) -> None:
     """They are enforced from then on, also in a subfolder whose model has its base and its module further up."""
     (spec / "more").mkdir()
@@ -119,7 +118,6 @@ def test_results_that_cannot_be_read_are_refused(spec: Path, rest: str, message:
         load_models(spec)
 
 
-@pytest.mark.slow
 def test_a_verdict_of_apalache_goes_into_the_results(
     vsync: CommandLine, spec: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -139,7 +137,6 @@ def test_a_verdict_of_apalache_goes_into_the_results(
     assert load_symbolic_models(listed)[0].confirmed_by() == "0.62.1"
 
 
-@pytest.mark.slow
 def test_the_lists_of_the_specification_have_no_results() -> None:
     """A change of a module then touches only `results.toml`."""
     assert {model.pinned_in for model in load_models(spec_directory())} == {spec_directory() / "results.toml"}

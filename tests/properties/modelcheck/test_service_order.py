@@ -10,7 +10,6 @@ from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_the_step_that_closes_a_cycle_through_causes_is_refused(tmp_path: Path) -> None:
     """CBCASTs alone have no such order. Nor do the uniform ABCASTs of an excluded process, but its GBCASTs do."""
     config = tmp_path / "ServiceScripts.cfg"

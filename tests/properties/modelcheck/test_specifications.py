@@ -79,7 +79,6 @@ def test_a_protocol_has_a_specification_and_a_theorem_about_it(name: str) -> Non
     assert re.search(rf"^THEOREM\b.*\b{spec}\b.*=>", module.plain, re.DOTALL | re.MULTILINE)
 
 
-@pytest.mark.slow
 @pytest.mark.java
 @pytest.mark.parametrize("name", sorted(set(PROTOCOLS) - TIED_ELSEWHERE))
 def test_a_model_takes_only_steps_of_its_module(tmp_path: Path, name: str) -> None:
@@ -108,7 +107,6 @@ def test_the_service_and_the_multicasts_use_no_other_folder() -> None:
     assert {each.path for path in own for each in modules_used(path, module_folders()).values()} == own
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_plain_tlc_checks_a_copy_of_the_two_folders(tmp_path: Path) -> None:
     """With the shell function of the README, and nothing but the jar."""

@@ -44,7 +44,6 @@ Works == light # 3
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_actions_are_found_through_choices_instances_combinators_and_replacements(
     vsync: CommandLine, tmp_path: Path
 ) -> None:
@@ -58,7 +57,6 @@ def test_actions_are_found_through_choices_instances_combinators_and_replacement
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_the_steps_of_the_agreement_have_the_names_of_its_actions(vsync: CommandLine) -> None:
     """They lie below `Next`, `React` and `Coordinate`, and below the bookkeeping of the model."""
     assert vsync("models", "MCSiteViews_MinorityCommits", "--json") == 0
@@ -66,7 +64,6 @@ def test_the_steps_of_the_agreement_have_the_names_of_its_actions(vsync: Command
     assert {"Suspect", "Propose", "Commit"} <= names <= implemented_actions() | {"Crash"}
 
 
-@pytest.mark.slow
 def test_no_action_of_the_implementation_is_taken_for_a_choice() -> None:
     """Otherwise its steps would be named after one of its helpers."""
     assert implemented_actions()

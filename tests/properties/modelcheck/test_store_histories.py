@@ -56,7 +56,6 @@ def sequential(text, path=None):
     return list(history)
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_both_checkers_agree_on_random_histories():
     """Of all five data types, with calls that fail or never return, and with one wrong result."""
@@ -112,7 +111,6 @@ def run_counter(seed):
     return workload.operations("add", "read")
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_histories_of_simulated_nodes(caplog):
     """With their watches, they are behaviors of `Store` across total failures and lost disks, unless corrupted."""
@@ -153,7 +151,6 @@ FAULTS = {
 """Histories, each with the index of the first operation that is wrong."""
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_the_command_names_the_operation_that_store_cannot_explain(vsync, tmp_path):
     """The Python checker knows no watches, so it is no disagreement that it accepts their faults."""
@@ -166,7 +163,6 @@ def test_the_command_names_the_operation_that_store_cannot_explain(vsync, tmp_pa
         assert entry["verdict"] == ("holds" if wrong is None else "violated"), name
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_values_keep_their_types_and_a_search_may_give_up():
     """Then there is no verdict, and the history is not called wrong."""
@@ -214,7 +210,6 @@ def test_what_tlc_cannot_check_is_refused_before_it_starts(vsync, tmp_path, monk
     assert "leave out --spec" in said
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_the_verdict_on_watches_of_several_keys_is_for_each_key(vsync, tmp_path):
     """This watch goes back in time, which no single key shows. So the history is no behavior of Store."""
@@ -235,7 +230,6 @@ def test_watches_are_never_skipped(vsync, tmp_path):
     assert "add --spec" in unwrapped(vsync.out)
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_a_prefix_and_a_disagreement(vsync, tmp_path, monkeypatch):
     """A read that ends after the prefix may have seen a later write. A Python checker with a bug is reported."""

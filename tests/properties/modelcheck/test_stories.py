@@ -77,7 +77,6 @@ def words(vsync: CommandLine) -> str:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("formula", "sentences"),
     [
@@ -116,7 +115,6 @@ def test_a_model_of_ones_own_is_told_in_the_words_of_its_comments(
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_a_deadlock_is_concluded_and_the_variables_come_with_an_option(vsync: CommandLine, tmp_path: Path) -> None:
     """The story begins with the model's note."""
     (tmp_path / "Tanks.tla").write_text(TANKS)
@@ -132,7 +130,6 @@ def test_a_deadlock_is_concluded_and_the_variables_come_with_an_option(vsync: Co
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: CommandLine, tmp_path: Path) -> None:
     """Nobody can crash in the copy. The guarantees hold, which says little, and the pinned count is out of date."""
     copy = Path(shutil.copytree(spec_directory(), tmp_path / "copy", ignore=shutil.ignore_patterns("mutants")))
@@ -146,7 +143,6 @@ def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: C
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_neither_a_helpers_comment_nor_a_remark_tells_a_step(vsync: CommandLine, tmp_path: Path) -> None:
     """The action is found although the specification also has an assumption of the form `<>[][A]_vars`."""
     (tmp_path / "Tanks.tla").write_text(TANKS)
@@ -156,7 +152,6 @@ def test_neither_a_helpers_comment_nor_a_remark_tells_a_step(vsync: CommandLine,
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_the_answer_on_several_models_comes_first(vsync: CommandLine, tmp_path: Path) -> None:
     """The violation that nobody has planted is in the first line, and in the first row of the table."""
     (tmp_path / "Tanks.tla").write_text(TANKS)
@@ -188,7 +183,6 @@ def steps_of(actions: Actions, specification: str) -> dict[Definition, list[Defi
     return steps
 
 
-@pytest.mark.slow
 def test_each_action_in_the_story_of_a_planted_bug_has_a_sentence_that_names_who_acts() -> None:
     """The sentence is the first of its comment, or of that on the action of the same name that it wraps."""
     planted = [model for model in load_models(spec_directory()) if model.kind == "planted bug"]
@@ -256,7 +250,6 @@ def test_an_argument_introduces_the_parameters_that_it_quotes(tmp_path: Path) ->
     assert argument[1] == "However, after step 1, `level[t] <= 1` is false."
 
 
-@pytest.mark.slow
 def test_each_planted_bug_violates_a_formula_that_a_sentence_states() -> None:
     """The sentence is the comment on the formula, or on the only other one that it is made of."""
     planted = [model for model in load_models(spec_directory()) if model.kind == "planted bug"]

@@ -54,7 +54,6 @@ def counter(folder: Path, right: str = RIGHT, wrong: str = WRONG, fix: str = "")
     return load_models(folder)
 
 
-@pytest.mark.slow
 def test_each_planted_bug_of_the_specification_has_a_twin() -> None:
     """It is stored, or follows from a `fix` that changes the configuration and still checks a property."""
     models = load_models(spec_directory())

@@ -198,7 +198,6 @@ def test_a_timeout_cancels_the_work_and_closing_ends_it(socket: str) -> None:
         assert isinstance(call.exception(30), vsync.Excluded)
 
 
-@pytest.mark.slow
 def test_flask_under_gunicorn_keeps_a_counter_while_workers_and_daemons_are_killed(tmp_path: Path, socket: str) -> None:
     """The master has used the node before it forks. No acknowledged update is lost, and none counts twice."""
     for block in Page(ROOT / "docs/guides/blocking.md").blocks:

@@ -53,7 +53,6 @@ def python(program: str, *arguments: object, cwd: Path | None = None) -> subproc
     return subprocess.Popen(command, cwd=cwd, stdin=pipe, stdout=pipe, stderr=pipe, text=True)
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_the_lock_survives_a_copy_and_ends_with_its_process(tmp_path) -> None:
     """Neither the copy nor a forked child has it. It keeps out a node, a member of the service, and a restore."""
@@ -81,7 +80,6 @@ def test_the_lock_survives_a_copy_and_ends_with_its_process(tmp_path) -> None:
         asyncio.run(start())
 
 
-@pytest.mark.slow
 def test_this_release_and_older_ones_exclude_each_other(tmp_path) -> None:
     """Also after this process has been refused the file that it has open."""
     path = tmp_path / "data" / "s.log.sqlite"
@@ -130,7 +128,6 @@ def test_a_file_system_without_flock_has_the_locks_of_sqlite(tmp_path, monkeypat
         LogFile(tmp_path / "file")
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_descriptor_that_was_opened_during_a_fork_is_not_used(tmp_path, monkeypatch) -> None:
     """Logs are opened in a thread. The child has that descriptor without knowing it, and would keep its lock."""

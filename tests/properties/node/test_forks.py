@@ -10,7 +10,7 @@ import pytest
 
 from vsync.testing.local import free_addresses
 
-pytestmark = [pytest.mark.sockets, pytest.mark.slow]
+pytestmark = pytest.mark.sockets
 
 
 def output_of(program: str, folder: Path) -> str:

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import itertools
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -25,7 +24,6 @@ def test_any_bytes_are_a_frame_or_are_refused(noise: bytes, place: int) -> None:
         assert (frame is None) == (end == 0)
 
 
-@pytest.mark.slow
 @given(st.lists(st.lists(st.binary(max_size=9) | st.just(bytes(5000)), max_size=3), max_size=4), st.data())
 def test_frames_arrive_whole_however_their_bytes_are_split(contents: list[list[bytes]], data: st.DataObject) -> None:
     """Each is dispatched once and in order, even from a buffer that the next read overwrites."""

@@ -73,7 +73,6 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str], tmp_path: Path) 
 
 
 @pytest.mark.sockets
-@pytest.mark.slow
 def test_a_daemon_tells_systemd_what_it_waits_for_and_when_it_is_ready() -> None:
     """Its unit has started only when it has joined its cluster."""
     one, two = free_addresses(2)
@@ -99,7 +98,6 @@ def test_a_daemon_tells_systemd_what_it_waits_for_and_when_it_is_ready() -> None
 
 
 @pytest.mark.sockets
-@pytest.mark.slow
 @pytest.mark.parametrize("has_daemon", [False, True])
 def test_systemd_hears_of_readiness_once_the_services_run(has_daemon: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     """The manager's socket is full at that moment, so the first report is lost."""

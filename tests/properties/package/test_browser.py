@@ -21,7 +21,6 @@ def run_in_a_browser(*packages):
     return subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=False)
 
 
-@pytest.mark.slow
 def test_a_run_is_simulated_checked_and_drawn_as_in_a_browser():
     """All modules of these packages are imported and a picture is drawn, without threads or processes."""
     done = run_in_a_browser(*PACKAGES)
@@ -29,7 +28,6 @@ def test_a_run_is_simulated_checked_and_drawn_as_in_a_browser():
     assert ElementTree.fromstring(done.stdout).tag.endswith("svg")
 
 
-@pytest.mark.slow
 def test_checkers_and_pictures_need_only_attrs_and_msgspec():
     """A program that only checks and draws traces loads no other package."""
     program = "import sys, vsync.check.checker, vsync.check.explanations.explain\n"
@@ -42,7 +40,6 @@ def test_checkers_and_pictures_need_only_attrs_and_msgspec():
     assert eval(done.stdout) - of_python <= {"vsync", "attr", "attrs", "msgspec", "typing_extensions"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("package", "missing"),
     [("modelcheck.proofs", "z3"), ("cli.terminal", "rich"), ("modelcheck.tlc.engine_process", "subprocess")],

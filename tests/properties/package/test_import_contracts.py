@@ -11,8 +11,6 @@ import pytest
 
 from support.paths import ROOT
 
-pytestmark = pytest.mark.slow
-
 SETTINGS = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["importlinter"]
 PLANTED = [
     ("the layers of vsync", "vsync.traces.merge", "vsync.sim.world"),

@@ -15,8 +15,6 @@ from support.pages import Page
 from support.paths import ROOT
 from vsync.cli.parser import all_commands
 
-pytestmark = pytest.mark.slow
-
 RUN = """
 import json, sys
 from vsync.cli import main

@@ -11,7 +11,6 @@ import pytest
 from vsync import compat
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("old", sorted(compat.MODULES))
 def test_a_moved_module_is_the_same_by_either_name(old):
     """The old name gives the same module object, so its classes are the same too."""
@@ -19,7 +18,6 @@ def test_a_moved_module_is_the_same_by_either_name(old):
     assert importlib.import_module(old) is importlib.import_module(new)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("module", sorted(compat.NAMES))
 def test_a_module_has_the_old_names_of_its_members(module):
     """The import hook adds them, without a call in the module."""
@@ -37,7 +35,6 @@ def test_no_table_hides_the_old_names_of_another():
             assert names.items() <= compat.NAMES[compat.full_name(module)].items(), module
 
 
-@pytest.mark.slow
 def test_a_module_of_a_moved_package_is_loaded_once():
     """It is not loaded a second time under its old name."""
     assert importlib.import_module("vsync.mutants.groups") is importlib.import_module("vsync.dev.mutants.groups")
@@ -50,7 +47,6 @@ def test_a_module_that_has_not_moved_has_no_new_name():
         importlib.import_module("vsync.nowhere")
 
 
-@pytest.mark.slow
 def test_a_command_runs_by_its_old_module():
     """`python -m vsync.runtime.fuzz` still works."""
     command = [sys.executable, "-m", "vsync.runtime.fuzz", "--inputs", "2000", "--json"]
@@ -59,7 +55,6 @@ def test_a_command_runs_by_its_old_module():
     assert json.loads(done.stdout)["command"] == "fuzz"
 
 
-@pytest.mark.slow
 def test_python_m_runs_a_module_by_its_old_name():
     """The moved module runs as the main program, with its arguments and its exit code."""
     old, new = (
@@ -71,7 +66,6 @@ def test_python_m_runs_a_module_by_its_old_name():
     assert old.stderr.splitlines()[-1] == new.stderr.splitlines()[-1]
 
 
-@pytest.mark.slow
 def test_each_module_of_the_last_release_can_be_imported():
     """A module that has moved is found under its old path, in a process that knew no other name for it before."""
     listed = Path(__file__).with_name("modules_8f337303.txt")

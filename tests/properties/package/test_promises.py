@@ -32,7 +32,6 @@ The keys of `verify` and `prove` are checked in the tests that run those command
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("module", RELEASED["imports"])
 def test_each_released_import_works(module: str) -> None:
     """A module that has moved keeps its old name, and all its released members."""
@@ -40,7 +39,6 @@ def test_each_released_import_works(module: str) -> None:
     exec(f"from {module} import {', '.join(names)}" if names else f"import {module}", {})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", RELEASED["options"])
 def test_each_released_option_exists(command: str, vsync: CommandLine) -> None:
     """The command is found by its old name, and its help lists the options."""
@@ -49,7 +47,6 @@ def test_each_released_option_exists(command: str, vsync: CommandLine) -> None:
     assert [option for option in RELEASED["options"][command] if option not in offered] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [pytest.param(c, marks=[pytest.mark.java] * (c in NEED_JAVA)) for c in COMMANDS])
 def test_each_released_json_key_is_written(
     command: str, tmp_path: Path, vsync: CommandLine, monkeypatch: pytest.MonkeyPatch

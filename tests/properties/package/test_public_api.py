@@ -25,8 +25,6 @@ UPDATE = "python tests/properties/package/test_public_api.py"
 PROTOCOL_METHODS = {"__init__", "__call__", "__aenter__", "__aiter__", "__anext__", "__enter__", "__iter__", "__len__"}
 FUNCTIONS = ast.FunctionDef | ast.AsyncFunctionDef
 
-pytestmark = pytest.mark.slow
-
 
 class Definition(NamedTuple):
     """Where a name is defined: its statements (several for overloads), and whether a docstring goes with them."""

@@ -1,81 +1,175 @@
-"""Plain `pytest` and `pytest --rest` divide the suite between them, and a choice of one's own is never cut down."""
+"""Each test is in one tier, each tier of the gate keeps its budget, and one setting gives the length of searches."""
 
+import json
 import os
 import re
 import subprocess
 import sys
-from pathlib import Path
+from collections import Counter
 
 import pytest
 
 from support.paths import ROOT
-from support.selection import SAMPLE, SWEEPS
+from support.selection import COLLECTED
 
+BUDGET_SECONDS = {"main": 360, "rest": 1500}
+"""Processor time. On two cores that is three minutes for `pytest`, and leaves `.ci/run` time to install and to wait."""
+
+CASE_SECONDS_MAX = 60
+PLUGINS = ("xdist.plugin", "support.effort", "support.durations", "support.selection", "support.time_limit")
 SETTINGS = """
 [pytest]
 testpaths = tests
 markers =
-    slow
+    main
+    long
     java
 """
-TESTS = """
+TIERS = """
 import pytest
+from support.effort import sample
 def test_quick(): pass
-@pytest.mark.slow
 def test_slow(): pass
+def test_new(): pass
+@pytest.mark.main
+def test_chosen(): pass
 @pytest.mark.java
 def test_java(): pass
+@pytest.mark.parametrize("case", sample("ab", "a"))
+def test_sweep(case): pass
 """
-FILES = {
-    "runtime": "tests/models/node/test_runtime.py",
-    "other": "tests/properties/cli/test_other.py",
-    "scaling": "tests/models/tools/test_scaling.py",  # one of the sweeps
-    "demo": "tests/properties/node/test_demo.py",  # this one is in the sample
-}
-ALL = {f"{file} {test}" for file in FILES for test in ("quick", "slow", "java")}
-REST = {"runtime java", "scaling slow", "scaling java", "other slow", "other java"}
+STORED = {"quick": 0.1, "slow": 0.4, "chosen": 9, "java": 0.1, "sweep": 0.1}
+MAIN, REST, LONG = {"quick", "new", "chosen", "sweep[a]"}, {"slow", "java"}, {"sweep[b]"}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("arguments", "expected", "left_out"),
-    [
-        ("", ALL - REST, 5),
-        ("-n 1", ALL - REST, 5),
-        ("--rest", REST, None),
-        ("--all", ALL, None),
-        ("tests", ALL, None),
-        ("-m java", {"runtime java", "other java", "scaling java", "demo java"}, None),
-        ("-k other", {"other quick", "other slow", "other java"}, None),
-    ],
-)
-def test_what_runs_and_what_is_said_of_the_rest(arguments, expected, left_out, tmp_path: Path, monkeypatch) -> None:
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """A function that runs pytest with our plugins on one file of tests, and returns its output."""
     (tmp_path / "pytest.ini").write_text(SETTINGS)
-    for name in FILES.values():
-        (tmp_path / name).parent.mkdir(parents=True)
-        (tmp_path / name).write_text(TESTS)
+    (tmp_path / "tests").mkdir()
+    stored = {f"tests/test_it.py::test_{name}": seconds for name, seconds in STORED.items()}
+    (tmp_path / "tests/durations.json").write_text(json.dumps(stored))
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
-    command = [sys.executable, "-m", "pytest", "-p", "xdist.plugin", "-p", "support.selection", "-rp"]
-    done = subprocess.run([*command, *arguments.split()], cwd=tmp_path, capture_output=True, text=True, check=True)
-    assert {" ".join(each) for each in re.findall(r"PASSED .*/test_(\w+)\.py::test_(\w+)", done.stdout)} == expected
-    said = re.search(r"(\d+) slower tests were left out. Run them with: pytest --rest", done.stdout)
+
+    def run(tests, arguments):
+        (tmp_path / "tests/test_it.py").write_text(tests)
+        plugins = [f"-p{name}" for name in (*PLUGINS, "_hypothesis_pytestplugin")]
+        command = [sys.executable, "-m", "pytest", *plugins, "-rA", *arguments.split()]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
+
+    return run
+
+
+@pytest.fixture
+def suite(pytestconfig):
+    if COLLECTED not in pytestconfig.stash:
+        pytest.skip("needs the whole suite: run pytest without a path, -k or -m")
+    return pytestconfig.stash[COLLECTED]
+
+
+@pytest.mark.main
+@pytest.mark.parametrize("tier", BUDGET_SECONDS)
+def test_a_tier_of_the_gate_keeps_its_budget(tier, suite):
+    """Whoever adds a minute must move one. This sums stored durations, and times nothing."""
+    seconds = Counter()
+    for name, its_tier, stored in suite:
+        if its_tier == tier:
+            seconds[name] += stored or 0
+    longest = "".join(f"\n{each:4.0f} s  {name}" for name, each in seconds.most_common(20))
+    assert seconds.total() <= BUDGET_SECONDS[tier], f"Shorten a search, or mark a sweep as long. The longest:{longest}"
+
+
+@pytest.mark.main
+def test_no_test_of_the_gate_holds_a_worker_for_long(suite):
+    assert not {name for name, tier, stored in suite if tier != "long" and (stored or 0) > CASE_SECONDS_MAX}
+
+
+@pytest.mark.main
+def test_the_gate_has_a_duration_for_each_test(suite, pytestconfig):
+    """A test without one would cost nothing in the budgets."""
+    if not pytestconfig.option.store_durations:
+        missing = sorted({name for name, tier, stored in suite if tier != "long" and stored is None})
+        assert not missing, "Measure the new tests: run their files with pytest --store-durations"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected", "left_out"),
+    [
+        ("", MAIN, 3),
+        ("-n 1", MAIN, 3),
+        ("--rest", REST, None),
+        ("--long", LONG, None),
+        ("--all", MAIN | REST | LONG, None),
+        ("tests", MAIN | REST | LONG, None),
+        ("-m java", {"java"}, None),
+        ("-k sweep", {"sweep[a]", "sweep[b]"}, None),
+    ],
+)
+def test_what_runs_and_what_is_said_of_the_rest(arguments, expected, left_out, run):
+    output = run(TIERS, arguments)
+    assert set(re.findall(r"PASSED .*::test_(\S+)", output)) == expected
+    said = re.search(r"(\d+) slower tests were left out", output)
     assert (said and int(said[1])) == left_out
 
 
-@pytest.mark.parametrize("entry", SAMPLE + SWEEPS)
-def test_the_lists_name_tests_that_exist(entry: str) -> None:
-    """A renamed test would otherwise change sides unnoticed."""
-    file, function, parameter = re.fullmatch(r"([^:]+)(?:::(\w+)(?:\[(.*\.md)?.*)?)?", entry).groups()
-    assert (ROOT / file).exists()
-    assert not function or f"def {function}" in (ROOT / file).read_text(encoding="utf-8")
-    assert not parameter or (ROOT / parameter).is_file()
+def test_a_duration_includes_children_that_still_run(run, tmp_path):
+    """TLC's shared JVM is such a child. A test that fails, or that is gone, has no record afterwards."""
+    tests = """
+import subprocess, sys
+BUSY = "import time\\nwhile time.process_time() < 0.5: pass\\nprint(flush=True); input()"
+children = []
+def test_parent():
+    children.append(subprocess.Popen([sys.executable, "-c", BUSY], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+    children[0].stdout.readline()
+def test_failing(): assert False
+"""
+    run(tests, "--store-durations -n 1")
+    stored = json.loads((tmp_path / "tests/durations.json").read_text())
+    assert list(stored) == ["tests/test_it.py::test_parent"]
+    assert stored["tests/test_it.py::test_parent"] >= 0.45
 
 
-@pytest.mark.slow
+def test_an_effort_makes_searches_longer_and_fresh_and_its_seed_repeats_them(run):
+    tests = """
+from hypothesis import given, strategies
+from support.effort import seeds
+def test_search():
+    drawn = []
+    given(strategies.integers())(lambda number: drawn.append(number))()
+    print("searched", seeds(2, 10)[0], len(seeds(2, 10)), len(drawn), sum(drawn))
+"""
+
+    def search(arguments):
+        output = run(tests, arguments)
+        return re.search(r"(?m)^searched (.*)", output)[1].split(), re.search(r"To repeat these searches: (.*)", output)
+
+    (brief, advice), (fresh, repetition) = search(""), search("--effort 2 -n 1")
+    assert brief[:3] == ["0", "2", "60"]
+    assert not advice
+    assert fresh[0] != "0"
+    assert fresh[1:3] == ["20", "300"]
+    assert search(repetition[1])[0] == fresh
+    assert search("--effort 2 --seed 0")[0][3] != fresh[3]
+
+
+def test_a_test_that_holds_its_worker_fails_and_the_others_run(run):
+    tests = """
+import time
+def test_endless():
+    for _ in range(600):
+        try: time.sleep(0.1)
+        except BaseException: pass
+def test_next(): pass
+"""
+    output = run(tests, "-n 1 -o test_seconds_max=2")
+    assert "FAILED tests/test_it.py::test_endless" in output
+    assert "PASSED tests/test_it.py::test_next" in output
+
+
 @pytest.mark.parametrize(("in_ci", "outcome"), [("", "1 skipped"), ("1", "1 error")])
-def test_without_go_a_test_is_skipped_but_fails_in_ci(in_ci: str, outcome: str, tmp_path: Path) -> None:
+def test_without_go_a_test_is_skipped_but_fails_in_ci(in_ci, outcome, tmp_path):
     """CI must not pass because a program is missing."""
     test = "tests/models/conform/test_designs.py::test_etcd_passes"
     command = [sys.executable, "-m", "pytest", "-n0", "-q", "-p", "no:cacheprovider", test]

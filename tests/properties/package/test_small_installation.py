@@ -83,7 +83,6 @@ def test_it_has_all_files_except_generated_traces() -> None:
     assert shipped(SMALL) == expected
 
 
-@pytest.mark.slow
 @pytest.mark.sockets
 def test_it_runs_the_demos(small) -> None:
     """Real nodes with TLS run, and so do the tools in the simulator."""
@@ -92,7 +91,6 @@ def test_it_runs_the_demos(small) -> None:
     assert "The three lists are the same." in cars[1]
 
 
-@pytest.mark.slow
 def test_it_checks_and_explains_traces(small) -> None:
     """Verdicts do not depend on z3, and an ordering cycle is explained without it."""
     traces = traces_directory()
@@ -111,7 +109,6 @@ def test_it_checks_and_explains_traces(small) -> None:
         assert "However" in output
 
 
-@pytest.mark.slow
 def test_what_needs_java_or_z3_says_what_to_install(small) -> None:
     """Such a command exits with 2 and no traceback. Its help works."""
     trace = traces_directory() / "good" / "service" / "virtual_synchrony.jsonl"

@@ -55,7 +55,6 @@ print(vsync.Nod)  # error
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
     """Each line marked as an error is reported. No other line is, and none of the README's application."""
@@ -79,7 +78,6 @@ def test_keyword_settings_are_the_fields_of_settings() -> None:
     assert vsync.SettingsArguments.__optional_keys__ == {*vsync.Settings.__struct_fields__, "config"}
 
 
-@pytest.mark.slow
 def test_dir_lists_the_names_that_are_imported_lazily() -> None:
     """Completion in a shell finds them before their first use."""
     program = "import vsync; assert {*vsync.__all__, '__version__'} <= set(dir(vsync))"

@@ -59,7 +59,6 @@ def test_a_scenario_holds_and_matches_its_golden_trace(name: str) -> None:
     assert golden_difference(golden_path(SCENARIOS[name]), result.lines) == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_trace_replays_without_its_scenario(name: str, tmp_path: Path) -> None:
     """The moves in the trace of a scenario give the same run again."""
@@ -73,8 +72,6 @@ def test_each_golden_trace_has_its_scenario() -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
-@pytest.mark.early
 def test_tlc_accepts_all_scenarios_and_they_exercise_the_whole_specification(tmp_path: Path) -> None:
     """TLC accepts each step of each scenario, in one run for each module.
 
@@ -586,7 +583,6 @@ MUTANTS: dict[str, tuple[str, Patch]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_a_scenario_fails_when_its_protocol_is_wrong(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """A planted bug makes the scenario about it fail: an expectation is not met, or what it waits for never comes."""

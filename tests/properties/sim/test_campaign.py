@@ -44,7 +44,6 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert {each.site_crashes for each in drawn} == {0, 1, 2, 3}
 
 
-@pytest.mark.slow
 def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_path: Path) -> None:
     """One worker and two give the same report and the same samples."""
     reports = []
@@ -64,7 +63,6 @@ def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_pat
     assert not keep.exists(), "nothing failed"
 
 
-@pytest.mark.slow
 def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
     """Recording protocol events changes neither the service events of a run nor its end."""
     for seed in range(8):
@@ -99,7 +97,6 @@ def _forgetful(deliver: Callable[..., Any]) -> Callable[..., Any]:
     return for_process
 
 
-@pytest.mark.slow
 def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The report names the broken guarantee with lines, and the kept trace breaks it, too."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
@@ -115,7 +112,6 @@ def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.M
     assert report.as_json()["failures"][0]["guarantees"]
 
 
-@pytest.mark.slow
 def test_failures_fit_a_screen(vsync: CommandLine, keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Many failures are grouped, and the answer names a command that shows the shortest failing run."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
@@ -144,7 +140,6 @@ def test_the_report_claims_only_what_was_done(vsync: CommandLine, keep: Path) ->
     assert "twice" not in vsync.out
 
 
-@pytest.mark.slow
 def test_a_broken_assertion_fails_the_run_and_says_where(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An exception in a protocol fails the run, and the campaign continues."""
 
@@ -166,7 +161,6 @@ def test_a_broken_assertion_fails_the_run_and_says_where(keep: Path, monkeypatch
         assert last.error == run.error, "the replay ends as the run did"
 
 
-@pytest.mark.slow
 def test_a_run_that_does_not_settle_fails(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A run fails if the system neither settles nor has lost its majority."""
     monkeypatch.setattr(Simulation, "_detect", lambda self, calm: None)
@@ -190,7 +184,6 @@ def test_a_full_disk_is_not_a_failing_run(keep: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.slow
 def test_samples_are_accepted_by_the_specification(keep: Path, tmp_path: Path) -> None:
     """TLC accepts the service and protocol events of sampled runs, and says how many it has checked."""
     report = run_campaign(SMALL, cores=1, keep=keep, sample=SMALL, samples=tmp_path)
@@ -203,7 +196,6 @@ def test_samples_are_accepted_by_the_specification(keep: Path, tmp_path: Path) -
         assert not result.disagreement(run.check_result)
 
 
-@pytest.mark.slow
 def test_steps_of_links_are_recorded_when_asked_for(keep: Path, tmp_path: Path) -> None:
     """Traces have the steps of links only with `--all-steps`."""
     seed = next(seed for seed in range(1000) if configuration_for(seed).links and not configuration_for(seed).detector)
@@ -212,7 +204,6 @@ def test_steps_of_links_are_recorded_when_asked_for(keep: Path, tmp_path: Path) 
         assert ("action Link!Transmit" in run.counts) is asked
 
 
-@pytest.mark.slow
 def test_sums_are_the_sums_of_the_runs() -> None:
     """The counts of a report are the sums over its runs."""
     runs = [checked_run(configuration_for(seed), seed) for seed in SEEDS]
@@ -225,7 +216,6 @@ def test_sums_are_the_sums_of_the_runs() -> None:
     assert sums["cases"]["VirtualSynchrony"] > 0
 
 
-@pytest.mark.slow
 def test_an_aborted_campaign_reports_its_finished_runs(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -242,7 +232,6 @@ def test_an_aborted_campaign_reports_its_finished_runs(
     assert shown_text["problems"][0].startswith("one was killed from outside: 2 of 5 runs were made")
 
 
-@pytest.mark.slow
 def test_a_campaign_that_is_cut_short_reports_only_its_runs(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -30,7 +30,6 @@ IDLE = Configuration(
 )  # fmt: skip
 
 
-@pytest.mark.slow
 def test_each_fault_happens_and_no_guarantee_is_violated() -> None:
     """Runs with many faults have all kinds of them, and still keep the guarantees and settle."""
     happened: Counter[str] = Counter()
@@ -43,7 +42,6 @@ def test_each_fault_happens_and_no_guarantee_is_violated() -> None:
     assert all(happened[name] for name in FAULTS), happened
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("links", [False, True])
 def test_a_run_with_all_faults_is_replayed(links: bool, tmp_path: Path) -> None:
     """A run with all faults can be replayed, and its header has every option."""
@@ -71,7 +69,6 @@ def test_a_paused_site_does_nothing() -> None:
     assert world.make(joins), "it acts again"
 
 
-@pytest.mark.slow
 def test_a_long_pause_leads_to_exclusion_and_a_short_one_does_not() -> None:
     """A site that pauses for long is excluded, because it looks like a crashed one. Runs of both kinds occur."""
     paused = attrs.evolve(IDLE, pauses=1, detector=False)

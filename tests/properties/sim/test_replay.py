@@ -51,7 +51,6 @@ def first(lines: Lines, key: str, value: str) -> int:
 # -- Traces of this version -----------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_simulated_runs_are_replayed_line_for_line(tmp_path: Path) -> None:
     """The moves of a run give the same trace again."""
     for seed in range(15):

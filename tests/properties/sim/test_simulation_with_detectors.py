@@ -22,7 +22,6 @@ QUIET = Configuration(
 )
 
 
-@pytest.mark.slow
 def test_runs_settle_and_keep_all_guarantees() -> None:
     """Crashed sites are detected, running ones are trusted at the end, and no guarantee is violated."""
     settled = 0
@@ -38,7 +37,6 @@ def test_runs_settle_and_keep_all_guarantees() -> None:
     assert settled > 12
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [3, 11])
 def test_runs_are_replayed(seed: int, tmp_path: Path) -> None:
     """The moves with their times give the same run again."""
@@ -50,7 +48,6 @@ def test_runs_are_replayed(seed: int, tmp_path: Path) -> None:
     assert sum(1 + len(step.lines) for step in steps) == run.lines - 1
 
 
-@pytest.mark.slow
 def test_nobody_is_suspected_without_faults() -> None:
     """Without faults, and with latencies up to 20 ms, no site is suspected."""
     for seed in range(5):
@@ -59,7 +56,6 @@ def test_nobody_is_suspected_without_faults() -> None:
         assert run.settled
 
 
-@pytest.mark.slow
 def test_a_site_that_crashes_is_suspected_by_its_detector_alone(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the timeouts of the detector, a crash is never noticed, and the run does not settle."""
     crash = attrs.evolve(QUIET, site_crashes=1, sites=5)

@@ -320,7 +320,6 @@ CALLS = {
 THOROUGH = settings(max_examples=300, deadline=None)
 
 
-@pytest.mark.slow
 @THOROUGH
 @given(st.sampled_from(list(CALLS)).flatmap(lambda model: st.tuples(st.just(model), random_histories(CALLS[model]))))
 def test_linearizability_agrees_with_brute_force(case):
@@ -351,7 +350,6 @@ def test_linearizability_agrees_with_brute_force(case):
         assert all(has_order([one for one in smallest if one is not each]) for each in smallest)
 
 
-@pytest.mark.slow
 @THOROUGH
 @given(st.randoms(use_true_random=True), st.booleans())
 def test_serializability_agrees_with_brute_force(random, strict):
@@ -383,7 +381,6 @@ def test_serializability_agrees_with_brute_force(random, strict):
     assert check_serializable(history, strict=strict).status == ("holds" if expected else "violated")
 
 
-@pytest.mark.slow
 @THOROUGH
 @given(random_histories(call("read", None, st.lists(SMALL, unique=True)), 4), st.lists(st.booleans(), min_size=3))
 def test_durability_agrees_with_its_definition(history, acknowledged):
@@ -399,7 +396,6 @@ def test_durability_agrees_with_its_definition(history, acknowledged):
     assert (check_durable(done).status == "violated") == lost
 
 
-@pytest.mark.slow
 @THOROUGH
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.sampled_from(["acquire", "use"])), max_size=12), st.integers(1, 2))
 def test_mutual_exclusion_agrees_with_its_definition(steps, permits):
@@ -414,7 +410,6 @@ def test_mutual_exclusion_agrees_with_its_definition(steps, permits):
     assert bool(check_mutual_exclusion(history, permits=permits)) == (most <= permits)
 
 
-@pytest.mark.slow
 @THOROUGH
 @given(st.randoms(use_true_random=True), st.booleans())
 def test_order_agrees_with_its_definition(random, total):
@@ -532,7 +527,6 @@ def test_a_block_records_the_outcome_in_the_time_of_the_loop():
         read.fail()
 
 
-@pytest.mark.slow
 def test_processes_share_a_file(tmp_path):
     """The file keeps the real-time order of all processes, also after one was killed in the middle of a record."""
     path = tmp_path / "history.jsonl"

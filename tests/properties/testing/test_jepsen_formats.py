@@ -100,7 +100,6 @@ def test_bad_json_is_named(tmp_path, text, problem):
     assert problem in check_jepsen(path).reason
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", [form for form in FORMS if form != "json"])
 def test_a_history_that_is_cut_off_is_never_violated(tmp_path, form):
     """The first digits of a value are not taken for the value. A violation before the cut still counts."""
@@ -125,7 +124,6 @@ def test_compressed_data_may_be_cut_off_between_two_entries(tmp_path):
     assert check_jepsen(path, allow="cut-off")
 
 
-@pytest.mark.slow
 def test_damaged_files_get_a_verdict_or_a_message(tmp_path):
     """Seeded fuzzing: nothing raises, whatever is inserted, removed or swapped."""
     chance, path, statuses = Random(0), tmp_path / "history", set()

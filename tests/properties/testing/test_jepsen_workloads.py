@@ -135,7 +135,6 @@ def sums(certain, optional):
     return {sum(each.argument for each in certain) + sum(choice) for choice in choices}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["counter", "pn-counter"])
 def test_counters_agree_with_their_definitions(name):
     """The definitions try every subset of the additions that may have happened."""
@@ -157,7 +156,6 @@ def test_counters_agree_with_their_definitions(name):
     assert 100 < sum(verdicts) < 500
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["set-full", "set-full-linearizable"])
 def test_sets_agree_with_their_definitions(name):
     """The definitions compare every read with every operation that ended before it."""

@@ -48,7 +48,6 @@ def compare(porcupine, cases, folder):
     return counts
 
 
-@pytest.mark.slow
 def test_generated_histories(porcupine, tmp_path):
     """Each good history holds for both checkers; on the corrupted ones they agree, and most of those are violations."""
     chance, names = Random(0), list(MODELS)
@@ -78,7 +77,6 @@ def run(name, seed):
     return workload.operations(*workload.PROGRESS)
 
 
-@pytest.mark.slow
 def test_histories_of_the_workloads(porcupine, tmp_path, caplog):
     """Both agree on what clients of simulated nodes record under faults, and on corrupted copies of that."""
     caplog.set_level(logging.CRITICAL, "vsync")

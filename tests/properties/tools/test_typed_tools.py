@@ -130,7 +130,6 @@ async def values(node: vsync.Node, service: tools.Service) -> None:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
     """Each line that is marked as an error is reported, and no other."""

@@ -61,7 +61,6 @@ def by_a_plain_loop(folder: Path) -> dict[str, bool]:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["steady", "killed", "join", "partition"])
 @pytest.mark.parametrize("system", ["corosync", "jgroups"])
 def test_real_recordings_are_checked_as_by_a_plain_loop(vsync, system: str, fault: str) -> None:

@@ -24,7 +24,6 @@ ODD = st.sampled_from(
 KEYS = st.sampled_from(["event", "process", "group", "message", "sender", "to", "primitive", "action", "move", "label"])
 
 
-@pytest.mark.slow
 @given(
     st.lists(
         st.tuples(st.sampled_from(["multicast", "deliver", "safe", "mark"]), st.dictionaries(KEYS, ODD, max_size=2)),
@@ -86,7 +85,6 @@ def test_the_compact_trace_reads_the_bytes_of_a_line_as_the_reader_does(odd: str
     assert said[0] == said[1]
 
 
-@pytest.mark.slow
 @given(st.lists(st.tuples(st.integers(0, 11), st.text("a1 \0", min_size=1, max_size=3))))
 def test_packed_numbers_behave_like_a_dict(keys: list[tuple[int, str]]) -> None:
     """Names may look like the marks and the numbers between them."""
@@ -96,7 +94,6 @@ def test_packed_numbers_behave_like_a_dict(keys: list[tuple[int, str]]) -> None:
             assert shelf.setdefault(*key, number) == plain.setdefault(key, number)
 
 
-@pytest.mark.slow
 def test_logs_that_follow_each_other_find_their_messages_by_pages(tmp_path: Path) -> None:
     """The numbers are those that a dict of all names gives, and few are looked for on the packed table twice."""
     names = [(f"g{n % 2}", p, f"{p}{chr(0) * (n == 7)}{n // 2}") for n in range(3000) for p in "abc"]

@@ -84,7 +84,6 @@ def test_every_kind_of_event_is_read_as_it_was_written(tmp_path: Path) -> None:
     assert lines == [each.line for each in EVENTS]
 
 
-@pytest.mark.slow
 @given(st.one_of(noise(), disordered()))
 @settings(max_examples=100, deadline=None)
 def test_random_events_are_read_as_they_were_written(events: list[ServiceEvent]) -> None:
@@ -101,7 +100,6 @@ def validate_line(line: str) -> None:
     SCHEMA.validate(json.loads(line))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", TRACES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_every_trace_in_the_tree_follows_the_schema(path: Path) -> None:
     """Each line of each trace of this project follows the published schema."""
@@ -189,7 +187,6 @@ def test_a_bad_trace_is_refused_with_the_line_and_a_remedy(text: str | bytes, wo
     assert str(refused.value).count(": ") >= 2
 
 
-@pytest.mark.slow
 def test_an_absurdly_long_line_is_refused() -> None:
     """A line that is too long is refused before it fills the memory."""
     with pytest.raises(InputError, match="line 2: the line is longer than"):

@@ -40,7 +40,6 @@ def joined(files: Sequence[Path], target: Path) -> Path:
     return target
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted((traces_directory() / "bad").rglob("*.jsonl")), ids=lambda path: path.stem)
 def test_the_logs_of_the_nodes_get_the_verdict_of_the_whole_trace(tmp_path: Path, path: Path) -> None:
     """In whichever order the files are named, they break the same guarantees as the trace that they come from."""

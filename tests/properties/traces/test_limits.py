@@ -43,7 +43,6 @@ def blank_lines() -> bytes:
     return gzip.compress(b"\n" * (4 * MIB)) * 256
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("reader", READERS)
 def test_a_file_that_expands_past_the_limit_is_refused_before_it_is_parsed(reader, blank_lines, tmp_path):
     """It takes little memory."""
@@ -58,7 +57,6 @@ def test_a_file_that_expands_past_the_limit_is_refused_before_it_is_parsed(reade
         tracemalloc.stop()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("reader", READERS)
 def test_an_endless_line_is_refused(reader, tmp_path):
     """In a journal, it is the size of a frame."""
@@ -81,7 +79,6 @@ def test_the_limit_holds_for_a_pipe(pack, monkeypatch):
         as_utf8(Pipe(pack(bytes(MIB))), "a pipe").read()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "utf-32"])
 @pytest.mark.parametrize("pack", [bytes, gzip.compress, bz2.compress, lzma.compress])
 def test_random_text_is_decoded_across_blocks(pack, encoding):

@@ -59,7 +59,6 @@ def test_each_form_gives_the_events_of_the_plain_log(form):
     assert imported((FORMS | APPLICATION_FORMS)[form](PRINTED)) == plain
 
 
-@pytest.mark.slow
 def test_random_runs_are_read_alike_in_all_forms():
     """Their names are odd, and other lines stand between the notes."""
     for seed in range(4):
@@ -77,7 +76,6 @@ def test_random_runs_are_read_alike_in_all_forms():
             assert imported(form(printed)) == plain, (seed, name)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_a_log_that_is_cut_or_damaged_anywhere_is_read_or_refused(form):
     """A cut invents no event: those that are read are the beginning of the true ones."""

@@ -1,6 +1,5 @@
 """Merging the logs of processes into one causal order."""
 
-import pytest
 from hypothesis import given, settings
 
 from support.random_histories import ANY, ANY_ORDER, by_process
@@ -8,7 +7,6 @@ from vsync.traces.format import Delivered, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.merge import merge
 
 
-@pytest.mark.slow
 @given(ANY_ORDER)
 @settings(max_examples=200, deadline=None)
 def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[ServiceEvent]) -> None:
@@ -20,7 +18,6 @@ def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[Serv
         assert lines == sorted(lines)
 
 
-@pytest.mark.slow
 @given(ANY)
 @settings(max_examples=200, deadline=None)
 def test_a_delivery_precedes_its_multicast_only_if_it_must(events: list[ServiceEvent]) -> None:
@@ -40,7 +37,6 @@ def _causal(events: list[ServiceEvent]) -> bool:
     return True
 
 
-@pytest.mark.slow
 @given(ANY)
 @settings(max_examples=200, deadline=None)
 def test_a_trace_in_causal_order_is_merged_as_a_stream(events: list[ServiceEvent]) -> None:

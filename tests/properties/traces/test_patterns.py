@@ -70,7 +70,6 @@ def printed(event) -> str:
     return "panic"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("seed", "form"), [*enumerate(FORMS)])
 def test_a_random_run_that_is_printed_is_read_back(seed, form):
     """That holds in each form of logs."""
@@ -231,7 +230,6 @@ def test_a_pattern_that_backtracks_is_stopped(monkeypatch):
         imported(HEAD + RULES + rule("crash", "(a+)+$"), {"a.log": f"sent 1\n{'a' * 80}!\n"})
 
 
-@pytest.mark.slow
 def test_a_damaged_pattern_file_works_or_is_refused():
     """Nothing but an InputError is raised."""
     rng, text = random.Random(0), HEAD + "first_view = 1\nmust_match = 'got'\nwithout = ['FIFO']\n" + START + RULES

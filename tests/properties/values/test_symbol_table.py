@@ -56,7 +56,6 @@ def test_a_table_never_changes() -> None:
     assert more.look_up("price", float) == 1.5
 
 
-@pytest.mark.slow
 @given(tables, names, st.integers(0, 9))
 def test_removing_a_field_undoes_adding_it(table: SymbolTable, name: str, value: int) -> None:
     """Adding a field and removing it again gives an equal table."""
@@ -65,7 +64,6 @@ def test_removing_a_field_undoes_adding_it(table: SymbolTable, name: str, value:
     assert table.with_field(name, value).without(name) == table
 
 
-@pytest.mark.slow
 @given(st.dictionaries(names, st.integers(0, 9), max_size=6), st.randoms(use_true_random=False))
 def test_the_order_of_insertion_does_not_matter(values: dict[str, int], chance: Any) -> None:
     """Tables with equal fields are equal, in whatever order they were built."""
@@ -157,7 +155,6 @@ def test_the_nesting_of_tables_is_limited() -> None:
 # -- System fields ----------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @given(tables)
 def test_the_site_replaces_all_system_fields(table: SymbolTable) -> None:
     """The site replaces all system fields of a message, and keeps the application's fields."""
@@ -200,7 +197,6 @@ def test_a_string_is_sent_as_a_table() -> None:
     assert as_message(ORDER) == ORDER
 
 
-@pytest.mark.slow
 @given(tables)
 def test_a_table_round_trips_through_json(table: SymbolTable) -> None:
     """A table that is written into a trace is read with the same values and types."""

@@ -92,7 +92,6 @@ def refused(data: bytes) -> bool:
 # -- Round trips --------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("python", CLASSES, ids=lambda python: python.__name__)
 @given(sampler=samplers)
 @settings(max_examples=30)
@@ -106,7 +105,6 @@ def test_each_class_round_trips(python, sampler):
     assert encode(again) == data
 
 
-@pytest.mark.slow
 @given(tables, tables)
 def test_tables_are_equal_exactly_if_their_bytes_are(a, b):
     """1, 1.0 and True are three values; the order in which fields were put in does not show."""
@@ -145,7 +143,6 @@ def test_the_sender_field_comes_from_the_identifier():
 # -- Invalid input ------------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @given(packets, packets, st.integers(0, 2**32), st.sampled_from([way for way in MUTATIONS if way is not repeated]))
 def test_mutated_input_is_rejected_or_canonical(packet, other, seed, way):
     """Changed bytes are refused, or are the only encoding of a packet that keeps all rules."""
@@ -155,7 +152,6 @@ def test_mutated_input_is_rejected_or_canonical(packet, other, seed, way):
         assert broken_rule(decode(changed)) is None
 
 
-@pytest.mark.slow
 @given(packets)
 @settings(max_examples=50)
 def test_truncated_or_extended_input_is_rejected(packet):
@@ -308,7 +304,6 @@ def test_the_nesting_of_tables_is_limited():
     assert refused(nested(100_000))
 
 
-@pytest.mark.slow
 def test_an_encoding_has_a_largest_size():
     """16 MiB fit, on both sides; a byte more does not."""
     room = BYTES_MAX - len(encode(multicast(SymbolTable.of({"x": bytes(BYTES_MAX - 1000)})))) + BYTES_MAX - 1000
@@ -371,7 +366,6 @@ def test_the_encoding_does_not_change_within_a_version(packet, expected):
     assert encode(packet) == bytes.fromhex(expected), advice
 
 
-@pytest.mark.slow
 @given(tables)
 def test_the_weight_of_a_table_bounds_its_encoding(table):
     """Limits count the weight of a table, which is known before it is encoded."""

@@ -70,7 +70,6 @@ def test_a_packet_round_trips(packet: LinkPacket) -> None:
     assert data.endswith(part)
 
 
-@pytest.mark.slow
 @given(packet=packets(), at=st.integers(0, DATAGRAM_BYTES_MAX), bits=st.integers(1, 255))
 def test_a_byte_that_is_changed_is_noticed(packet: LinkPacket, at: int, bits: int) -> None:
     """A datagram with one changed byte is refused."""
@@ -80,7 +79,6 @@ def test_a_byte_that_is_changed_is_noticed(packet: LinkPacket, at: int, bits: in
         decode(bytes(data))
 
 
-@pytest.mark.slow
 @given(packet=packets(), length=st.integers(0, DATAGRAM_BYTES_MAX), more=st.binary(min_size=1, max_size=8))
 def test_a_length_that_is_changed_is_noticed(packet: LinkPacket, length: int, more: bytes) -> None:
     """A datagram that is cut, or has further bytes at its end, is refused."""
@@ -90,7 +88,6 @@ def test_a_length_that_is_changed_is_noticed(packet: LinkPacket, length: int, mo
             decode(wrong)
 
 
-@pytest.mark.slow
 @given(data=st.binary(max_size=100))
 def test_only_canonical_datagrams_are_accepted(data: bytes) -> None:
     """Any bytes are refused, or are the encoding of the decoded packet."""

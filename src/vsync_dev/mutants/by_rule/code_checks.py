@@ -91,7 +91,8 @@ def with_checks(effort: int, work: Callable[[Sequence[Check]], None], protocols:
     if not all((tests / each).exists() for each in ("conftest.py", *TESTS)):
         raise EngineError("mutants of the code need the tests: run this command in a checkout of vsync")
     plugin = _Plugin(effort, work)
-    options = ("-o", "addopts=", "-p", "no:cacheprovider", "-p", "no:xdist", "-s", "-qq", "--tb=no", "--assert=plain")
+    plugins = ("-p", "support.effort", "-p", "no:cacheprovider", "-p", "no:xdist")
+    options = ("-o", "addopts=", *plugins, "-s", "-qq", "--tb=no", "--assert=plain")
     with contextlib.redirect_stdout(io.StringIO()) as output:
         pytest.main([*options, *(str(tests / each) for each in paths)], plugins=[plugin])
     if plugin.raised:

@@ -25,7 +25,6 @@ def test_cars(simulated_group):
 """
 
 
-@pytest.mark.slow
 def test_the_fixture_keeps_the_trace_of_a_group_that_fails_to_start(tmp_path: Path) -> None:
     """The test never gets such a group, but the fixture has it. The plugin is named on the command line."""
     (tmp_path / "test_cars.py").write_text(TEST.format(cars="Cars") + "\nCars.state = lambda self: 1 / 0\n")
@@ -36,7 +35,6 @@ def test_the_fixture_keeps_the_trace_of_a_group_that_fails_to_start(tmp_path: Pa
     assert "ZeroDivisionError" in check_file(tmp_path / "kept" / "test_cars0" / "group-1.jsonl").notes[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cars", "failed"), [("Cars", 0), ("HastyCars", 1)])
 def test_the_fixture_makes_groups_and_keeps_the_traces_of_those_that_fail(
     cars: str, failed: int, tmp_path: Path

@@ -43,7 +43,6 @@ def run(application, seed: int) -> None:
     group.settle()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("application", CORRECT)
 def test_a_correct_application_never_fails(application) -> None:
     """Each run has its own mix of steps."""
@@ -212,7 +211,6 @@ def test_a_dict_and_bytes_are_payloads() -> None:
         SimulatedGroup(Counter).call("1.1.1", "add")
 
 
-@pytest.mark.slow
 def test_members_that_answer_each_other_forever_are_reported() -> None:
     class Echo(Counter):
         def delivered(self, sender, message):

@@ -76,13 +76,11 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 def test_the_cars_are_right() -> None:
     """Whatever happens, all members have the same prices, and each row of a query is answered once."""
     run_state_machine_as_test(CarsMachine, settings=QUICK)
 
 
-@pytest.mark.slow
 def test_updates_by_cbcast_are_found_out(tmp_path: Path) -> None:
     """Concurrent CBCAST updates make the replicas differ. The trace shows no other violation.
 
@@ -116,14 +114,12 @@ def test_a_failure_while_the_group_is_created_leaves_a_trace(tmp_path: Path) -> 
         assert any(getattr(event, "kind", "") == "install" for event in reader)
 
 
-@pytest.mark.slow
 def test_shares_by_an_old_view_are_found_out() -> None:
     """A row is answered twice or by nobody after members have come or gone."""
     with pytest.raises(AssertionError, match="are answered"):
         run_state_machine_as_test(AloofCarsMachine, settings=SEARCH)
 
 
-@pytest.mark.slow
 def test_a_bug_below_the_application_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """With a bug in the flush protocol, the search fails: a guarantee is violated, or replicas diverge."""
     monkeypatch.setattr(FlushMachine, "may_install", lambda self: self.known > self.current)
@@ -132,7 +128,6 @@ def test_a_bug_below_the_application_is_found(monkeypatch: pytest.MonkeyPatch) -
     assert found.value.__notes__
 
 
-@pytest.mark.slow
 @settings(QUICK, max_examples=15)
 @given(steps=faults.scenarios(calls(Cars), most=15))
 def test_whole_scenarios_can_be_drawn(steps: list[faults.Step]) -> None:
@@ -149,7 +144,6 @@ class CounterMachine(ApplicationMachine):
     calls = st.builds(Call, st.sampled_from(["double", "add"]))
 
 
-@pytest.mark.slow
 def test_a_failure_is_small_and_is_drawn_with_both_states(tmp_path, capsys) -> None:
     """The steps name the processes."""
     with pytest.raises(ReplicasDiffer, match=r"delivers '\w+' of \d.1.1 -> b'\d' +\| delivers") as caught:
@@ -162,7 +156,6 @@ def test_a_failure_is_small_and_is_drawn_with_both_states(tmp_path, capsys) -> N
     assert caught.value.table[2][1].replace(">", "&gt;") in (tmp_path / "page.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_a_run_that_is_discarded_leaves_no_trace_and_own_invariants_count(tmp_path) -> None:
     """Both are Hypothesis's own means."""
 

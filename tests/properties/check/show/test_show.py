@@ -60,7 +60,6 @@ def places(history) -> dict[int, tuple[float, float]]:
     return found
 
 
-@pytest.mark.slow
 @settings(max_examples=30)
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered().map(by_process)))
 def test_time_runs_to_the_right_and_nothing_overlaps(events: list[ServiceEvent]) -> None:
@@ -77,7 +76,6 @@ def test_time_runs_to_the_right_and_nothing_overlaps(events: list[ServiceEvent])
     assert overlapping(history) == []
 
 
-@pytest.mark.slow
 @settings(max_examples=40)
 @given(st.one_of(bent(legal_of_groups()), disordered().map(by_process)))
 def test_a_delivery_is_later_than_its_multicast(events: list[ServiceEvent]) -> None:
@@ -143,7 +141,6 @@ def long_trace(path: Path, *, crashes: bool = False, repeats: bool = False) -> P
     return path
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "caption"),
     [({}, "install view 1"), ({"crashes": True}, "r crashes"), ({"crashes": True, "repeats": True}, "q delivers m100")],
@@ -282,7 +279,6 @@ def test_a_recorded_flush_is_drawn_until_the_next_view() -> None:
     assert len(having(history_in(playback), "flush")) == 1
 
 
-@pytest.mark.slow
 def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
     """Each arrival in the trace is an arrow; the page says what a trace without moves lacks."""
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
@@ -300,7 +296,6 @@ def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
     assert "has no moves" in vsync.err
 
 
-@pytest.mark.slow
 def test_the_packets_on_links_are_drawn(vsync, tmp_path: Path) -> None:
     """Whatever happens to datagrams, each `Flush` and `Ready` that a site has taken is an arrow to it, in order."""
     options = ["--seed", "3", "--sites", "3", "--processes", "3", "--links", "--loss", "10"]
@@ -316,7 +311,6 @@ def test_the_packets_on_links_are_drawn(vsync, tmp_path: Path) -> None:
         assert [(each.source, each.to) for each in arrived if each.label.startswith(kind)] == taken != []
 
 
-@pytest.mark.slow
 def test_a_replay_writes_the_page_with_packets_if_it_can(vsync, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0

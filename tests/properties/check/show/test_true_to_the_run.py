@@ -27,7 +27,6 @@ def steps_that_say(playback, process: str, word: str) -> list[int]:
     return [step for step in range(playback["count"]) if word in cards_at(playback, step).get(process, "")]
 
 
-@pytest.mark.slow
 def test_a_scenario_is_shown_in_its_order(vsync, tmp_path: Path) -> None:
     """The sender crashes, the survivors flush, and only then does the second of them get the message."""
     vsync("scenario", "handover", "-o", trace := tmp_path / "run.jsonl")
@@ -57,7 +56,6 @@ def test_a_flush_is_shown_from_its_beginning_to_its_end(vsync, tmp_path: Path, s
     assert [captions[step] for step in steps_that_say(playback, "1.1.1", "flushing")] == ["1.1.1 begins to flush."]
 
 
-@pytest.mark.slow
 def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, tmp_path: Path) -> None:
     options = ["--seed", "3", "--groups", "1", "--clients", "0", "--multicasts", "6"]
     vsync("simulate", *options, "-o", trace := tmp_path / "run.jsonl")
@@ -68,7 +66,6 @@ def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, 
     assert "1.1 crashes" in captions[playback["opens_at"]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("daemons", [False, True])
 def test_the_shutdown_of_a_simulation_is_no_crash(vsync, tmp_path: Path, monkeypatch, daemons: bool) -> None:
     """Node 3 crashes in the run. The other two are only killed after it has failed."""

@@ -17,7 +17,6 @@ from vsync.conform import search
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.stages import Search
 
-pytestmark = pytest.mark.slow
 ALL = bool(os.environ.get("VSYNC_ALL_MISTAKES"))
 SEED = os.environ.get("VSYNC_GRADING_SEED", "0")
 

@@ -53,7 +53,6 @@ def write_zip(path, files):
             archive.writestr(name, text)
 
 
-@pytest.mark.slow
 def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
     write_zip("class/Zoë, 李.zip", {"work/node.py": BEST_EFFORT, "__MACOSX/work/._node.py": ""})
     write("class/=1+1.py", "while True: print('x' * 1000)")
@@ -85,7 +84,6 @@ def test_a_class_is_graded_whatever_its_programs_do(vsync, tmp_path):
 
 
 @needs_proc
-@pytest.mark.slow
 def test_a_build_that_hangs_is_ended_with_its_children(vsync, tmp_path):
     write("run.sh")
     write("build.sh", f"sleep 60 & echo $! > {tmp_path}/pid; wait")
@@ -95,7 +93,6 @@ def test_a_build_that_hangs_is_ended_with_its_children(vsync, tmp_path):
 
 
 @needs_proc
-@pytest.mark.slow
 def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
     """The job keeps the output of the build open, and has a process group of its own."""
     write("node.py", BEST_EFFORT)
@@ -105,7 +102,6 @@ def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
     assert not is_running(int(Path("pid").read_text()))
 
 
-@pytest.mark.slow
 def test_the_output_of_a_build_survives_a_redirection_to_dev_stderr(vsync):
     write("run.sh")
     write("build.sh", "echo missing semicolon; echo giving up > /dev/stderr; exit 1")
@@ -114,7 +110,6 @@ def test_the_output_of_a_build_survives_a_redirection_to_dev_stderr(vsync):
     assert "giving up" in vsync.out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("script", ["exec yes", "yes || exit"])
 def test_a_build_that_floods_its_output_is_told_the_limit(vsync, script):
     write("run.sh")
@@ -123,14 +118,12 @@ def test_a_build_that_floods_its_output_is_told_the_limit(vsync, script):
     assert "the build writes more than 256 MiB" in vsync.out
 
 
-@pytest.mark.slow
 def test_a_store_that_takes_too_much_memory_fails(vsync):
     write("store.py", "import time\ndata = b'x' * (300 << 20)\ntime.sleep(60)")
     assert vsync("grade", "store", "--memory-limit", "250") == 1
     assert "but the limit is 250 MiB" in vsync.out
 
 
-@pytest.mark.slow
 def test_a_node_may_use_the_memory_that_the_teacher_allows(vsync):
     """That is more than the default limit of `vsync conform`."""
     write("node.py", "import sys, time\nsys.stdin.readline()\ndata = b'x' * (1100 << 20)\ntime.sleep(0.6)\nsys.exit(7)")
@@ -154,7 +147,6 @@ def test_submissions_are_found_in_all_their_forms(tmp_path, monkeypatch):
     assert not Path("copies/node.py").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems refuse such names")
 def test_names_that_are_not_utf8_are_graded(vsync):
     """That holds for a student, for a file, and for the folder of the reports. No two students get one name."""
@@ -179,7 +171,6 @@ def test_names_in_a_zip_file_are_read_as_utf8_if_they_can_be(encoding, tmp_path)
 STARTER = files_for(ASSIGNMENTS["causal"], "python")["node.py"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("is_inside", "name"), [(True, "node.py"), (False, "node.py"), (True, "mine.py")])
 def test_the_command_in_a_report_repeats_the_run(is_inside, name, vsync, tmp_path, monkeypatch):
     """It works in the folder of the submission. A report that was made elsewhere says what to copy there."""
@@ -287,7 +278,6 @@ def test_programs_that_are_only_named_as_canvas_would_are_graded_apart(names, ar
     assert [*submissions_in(tmp_path)] == (["ada_12"] if are_one else [*names])
 
 
-@pytest.mark.slow
 def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch):
     monkeypatch.setattr(shutil, "which", lambda command: None)
     write_zip("class.zip", {"ada.py": "raise SystemExit(7)", "zoe.go": "package main"})
@@ -297,7 +287,6 @@ def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch)
     assert ("exited with code 7" in ada, "needs Go" in zoe) == (True, True)
 
 
-@pytest.mark.slow
 def test_a_student_is_not_advised_to_use_an_option_that_grading_lacks(vsync):
     write("node.py", BEST_EFFORT.replace('say("c1", type="done")', ""))
     assert vsync("grade", "causal", "--stage", "1") == 1

@@ -15,7 +15,6 @@ from vsync.cli import main
 from vsync.locate import examples_directory
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("question", "answers"), [
     ("*price >9000", "no, sometimes, sometimes, sometimes, yes"),
     ("*color =red", "sometimes, no, no, no, no"),
@@ -28,7 +27,6 @@ def test_twenty_questions_answers_as_in_the_paper(question: str, answers: str, c
     assert json.loads(capsys.readouterr().out)["answers"] == answers.split(", ")
 
 
-@pytest.mark.slow
 def test_the_game_ends_after_twenty_questions(capsys, monkeypatch) -> None:
     """A wrong question does not count."""
     monkeypatch.setattr("sys.stdin", io.StringIO("colour =red\n" + "price >1\n" * 21))

@@ -17,8 +17,6 @@ MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.plan
 WHOLE = [PROOFS["site_views"], MULTICASTS, PROOFS["durability"]]
 
 
-@pytest.mark.slow
-@pytest.mark.early
 def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFixture[str]) -> None:
     """Each assumption is checked, a run takes every action, and cvc5 confirms each answer that needed z3."""
     assert main(["dev", "prove", "--json"]) == 0
@@ -35,7 +33,6 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
         assert [(a["action"], a["about"], a["cvc5"]) for a in solved if a["cvc5"] != "confirmed"] == [], proof["proof"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "bug"), MISTAKES)
 def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:
     """By a small state; if the mistake is in an action, by a step of that action."""
@@ -65,7 +62,6 @@ def test_the_released_names_are_links() -> None:
     assert {"flush", "site_views", "causal_order", "total_order"} <= PROOFS.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("proof", WHOLE, ids=lambda proof: proof.name)
 def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
     """What TLC compares with the specification is what z3 is asked about; `vsync dev prove --write` makes it so."""

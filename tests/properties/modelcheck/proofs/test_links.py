@@ -25,7 +25,6 @@ from vsync.modelcheck.proofs.language import (
 )
 from vsync.modelcheck.proofs.proofs import PROOFS
 
-pytestmark = pytest.mark.slow
 JOB = Sort("Job", "j")
 ABOUT = {"title": "a toy", "module": "Toy", "proves": "little", "abstracts": "all", "planted": {}}
 

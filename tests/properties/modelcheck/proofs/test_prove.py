@@ -91,7 +91,6 @@ def test_an_action_that_can_never_be_taken_is_no_proof() -> None:
     assert report.verdict is ProofVerdict.REFUTED
 
 
-@pytest.mark.slow
 def test_a_lemma_has_to_follow_from_the_invariants() -> None:
     """And so has what is said to follow from the guards of an action: else it could be used to prove anything."""
     wrong = Invariant("AllMarked", "all is marked", lambda s: forall(THING)(lambda t: s.marked(t)))
@@ -135,7 +134,6 @@ def test_the_command_says_what_is_proved_and_what_is_left_out(capsys: pytest.Cap
         assert omission in " ".join(said.split())
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("toy")
 def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 0, and a verdict for each question."""
@@ -162,7 +160,6 @@ def toy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
     return monkeypatch
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("toy")
 def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None:
     """The verdicts come first, then what is wrong and in which state; counts only with `--all`."""
@@ -178,7 +175,6 @@ def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None
     assert "Invariants" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, which questions, as many as fit a screen, and what to type next."""
     toy.setattr("vsync.modelcheck.proofs.effort.check", lambda solver: z3.unknown)
@@ -198,7 +194,6 @@ def test_the_clock_bounds_a_question_only_if_asked_to() -> None:
     assert all(answer.timed_out for answer in report.answers if answer.verdict is ProofVerdict.UNKNOWN)
 
 
-@pytest.mark.slow
 def test_z3_takes_as_many_steps_each_time() -> None:
     """So it reaches its bound on every host, or on none."""
     counts = [[answer.steps for answer in check_proof(TOY).answers] for _ in range(2)]

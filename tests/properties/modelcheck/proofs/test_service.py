@@ -23,7 +23,6 @@ def test_the_guarantees_are_those_of_the_service_except_for_gbcast() -> None:
     assert set(re.findall(r"\w+", clauses)) == {*NAMES, "GbcastOrder"}
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_each_guarantee_has_the_value_of_its_original(tmp_path: Path) -> None:
     """In random runs of the service's actions alone, in which each guarantee is false at times."""
@@ -43,7 +42,6 @@ def test_each_guarantee_has_the_value_of_its_original(tmp_path: Path) -> None:
     assert {line.strip('"') for line in result.printed} == NAMES
 
 
-@pytest.mark.slow
 def test_each_step_that_the_service_sees_has_the_condition_of_one_of_its_actions() -> None:
     """All other actions leave the installed views, the multicasts and the deliveries as they are."""
     steps = {each.operator: each.step(SYSTEM.state(), *each.arguments().values()) for each in SYSTEM.actions}
@@ -51,7 +49,6 @@ def test_each_step_that_the_service_sees_has_the_condition_of_one_of_its_actions
     assert {name for name, step in steps.items() if visible & {c.relation for c in step.changes}} == FACTS.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "relation", "condition"),
     [("Advance", "before", "Install"), ("Begin", "past", "Multicast"), ("DeliverAtOnce", "at", "Deliver")],

@@ -29,7 +29,6 @@ def test_a_theorem_about_multicasts_states_the_clause_of_the_service_with_its_na
         assert link != "service" or re.search(rf"^{formula} +== .* : Mapping!On\(x\)!{name}$", TEXT, re.MULTILINE)
 
 
-@pytest.mark.slow
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("inner", "bounds", "model", "within", "bug"),
@@ -71,7 +70,6 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
     assert not bug or result.violated == "MappedCausalOrder"
 
 
-@pytest.mark.slow
 @pytest.mark.java
 def test_the_formulas_of_durability_hold_in_the_runs_of_the_tie(tmp_path: Path) -> None:
     """Those runs satisfy the assumptions, so they show that these can be met."""

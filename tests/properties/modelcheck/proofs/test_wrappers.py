@@ -12,7 +12,6 @@ from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 from vsync.modelcheck.proofs.wrappers import proof_models
 
-pytestmark = pytest.mark.slow
 FLUSH = PROOFS["flush"]
 
 

@@ -62,8 +62,6 @@ def seed_that_violates(configuration: NodeConfiguration, guarantees: Collection[
 # -- Runs ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
-@pytest.mark.early
 def test_a_short_campaign_holds(tmp_path: Path) -> None:
     """No run violates anything, those made twice are the same, and the report counts faults and checks."""
     seeds = range(30)
@@ -75,7 +73,6 @@ def test_a_short_campaign_holds(tmp_path: Path) -> None:
     assert sum(times > 0 for times in report.faults.values()) > 15
 
 
-@pytest.mark.slow
 def test_a_failure_on_another_host_leaves_the_files_of_a_local_one(tmp_path: Path) -> None:
     """They are its trace and its timeline."""
     make_run = partial(campaign_run, mutant="counts_in_two_steps", workload="counter")
@@ -88,7 +85,6 @@ def test_a_failure_on_another_host_leaves_the_files_of_a_local_one(tmp_path: Pat
     assert there == here
 
 
-@pytest.mark.slow
 def test_a_calm_run_exercises_the_checks_that_need_no_fault() -> None:
     """It settles, and has a verdict on each liveness guarantee."""
     need_faults = {"TimelyExclusion", "NoWrongExclusion", "FaultIsolation", "StateSurvival", "NoSplitBrain"}
@@ -111,7 +107,6 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *DISK_FAULTS, *NODE_CHANGES}
 
 
-@pytest.mark.slow
 @settings(max_examples=8, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(
     sites=st.sampled_from((3, 3, 4)),
@@ -125,7 +120,6 @@ def test_nodes_recover_from_overlapping_faults(sites, apart_ms, faults, seed) ->
     assert (run.failure, run.settled) == ("", True)
 
 
-@pytest.mark.slow
 def test_a_renewal_holds(tmp_path: Path) -> None:
     """Its steps all happen, and its pauses are checked."""
     run = campaign_run(
@@ -137,7 +131,6 @@ def test_a_renewal_holds(tmp_path: Path) -> None:
     assert next(each.cases for each in run.progress if each.guarantee == "pauses") > 10
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", WITH_FAULTS)
 def test_the_list_of_nodes_changes_during_faults(change: str) -> None:
     """The logged service loses nothing, and no operator has to restart the cluster."""
@@ -146,7 +139,6 @@ def test_the_list_of_nodes_changes_during_faults(change: str) -> None:
     assert (run.failure, run.settled) == ("", True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [3, 5])
 def test_nodes_may_start_minutes_apart(nodes: int) -> None:
     """With ``new``, work begins when more than half of them run; the others join when they start."""
@@ -187,7 +179,6 @@ def test_learners_do_not_count_towards_a_majority() -> None:
     assert not premises.is_healthy(4)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("workload", "fault", "seed"), [("recovery", "renewal", 83), ("counter", "", 717), ("counter", "", 1300)]
 )
@@ -196,7 +187,6 @@ def test_a_learner_is_not_expected_to_vote(workload: str, fault: str, seed: int)
     assert run_nodes(node_configuration_for(seed, workload, fault), seed).run.failure == ""
 
 
-@pytest.mark.slow
 def test_the_operator_does_not_force_a_service_that_is_starting() -> None:
     """The first member to arrive may have lost its log."""
 
@@ -225,7 +215,6 @@ def test_the_operator_does_not_force_a_service_that_is_starting() -> None:
     assert forced == [False]
 
 
-@pytest.mark.slow
 def test_the_operator_restarts_a_cluster_that_has_lost_its_votes() -> None:
     """Two of three nodes restart. Without data directories the run is blocked; with them it settles."""
     runs = [run_nodes(NodeConfiguration(faults=(("majority_restart",),), directories=has), 1).run for has in (0, 1)]
@@ -302,7 +291,6 @@ def _excludes_a_working_node(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Driver, "datagrams_received", deaf)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "broken"),
     [
@@ -322,7 +310,6 @@ def test_a_planted_bug_violates_its_guarantee(plant, broken: str, monkeypatch: p
     seed_that_violates(CALM, [broken])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("scenario", "sites", "bug", "broken"), [
     ("upgrade", 4, (Site, "overheard", lambda *_: []), "MembershipPrecision"),
     ("lasting_cut", 3, (FailureDetectorMachine, "to_blame", lambda *_: ()), "TimelyExclusion"),
@@ -369,7 +356,6 @@ WHERE_MUTANTS_SHOW = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(MUTANTS.keys() - {"tasks_hash_by_address"}))
 def test_a_mutant_is_found_by_its_check(name: str) -> None:
     """With the workload and the fault that it needs, a few runs find it. The same run holds without it."""
@@ -392,7 +378,6 @@ def test_a_timeline_does_not_depend_on_the_temporary_folder(monkeypatch: pytest.
     assert one == other
 
 
-@pytest.mark.slow
 def test_runs_that_differ_with_one_seed_are_found(tmp_path: Path) -> None:
     """If tasks hash by their address, a cancelled task group leaves its groups in another order each time."""
     options = {"sample": None, "twice": True, "all_steps": False, "keep": tmp_path, "mutant": "tasks_hash_by_address"}
@@ -402,7 +387,6 @@ def test_runs_that_differ_with_one_seed_are_found(tmp_path: Path) -> None:
 # -- Commands and traces ------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", released_traces(), ids=lambda path: path.name)
 def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -> None:
     """Release a663a14 recorded them with ``--nodes``. Some are runs that once violated a liveness guarantee."""
@@ -415,7 +399,6 @@ def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -
     assert kinds["CallWrongly"] or "wrong_calls" not in path.name
 
 
-@pytest.mark.slow
 def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys, monkeypatch) -> None:
     """The replay makes the run again from the header, and names the first line that differs."""
     path = tmp_path / "run.jsonl"
@@ -432,7 +415,6 @@ def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys, 
     assert json.loads(capsys.readouterr().out)["result"] == "departed"
 
 
-@pytest.mark.slow
 def test_a_replay_on_nodes_that_departs_reports_its_own_failure(tmp_path: Path, capsys, monkeypatch) -> None:
     """Another version's trace leads to another run, which is checked all the same."""
     path = tmp_path / "run.jsonl"
@@ -448,7 +430,6 @@ def test_a_replay_on_nodes_that_departs_reports_its_own_failure(tmp_path: Path, 
     assert "mutual exclusion" in answer["failure"]["sentence"]
 
 
-@pytest.mark.slow
 def test_a_campaign_stops_at_a_planted_bug_and_says_how_to_repeat_it(tmp_path: Path, capsys) -> None:
     """The command that it names fails in the same way; the timeline is kept beside the trace."""
     words = ["--nodes", "--mutant", "each_service_has_its_own_order", "--cores", "1", "--keep", str(tmp_path)]

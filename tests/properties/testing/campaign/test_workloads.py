@@ -37,7 +37,6 @@ def _quiet(caplog):
     caplog.set_level(logging.CRITICAL, "vsync")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", WORKLOADS)
 @pytest.mark.parametrize("daemons", [False, True], ids=["embedded", "daemons"])
 def test_a_workload_passes_its_checks(name, daemons):
@@ -48,7 +47,6 @@ def test_a_workload_passes_its_checks(name, daemons):
     assert sum(workload.counts().get(action, 0) for action in workload.PROGRESS) > 5
 
 
-@pytest.mark.slow
 def test_a_seed_gives_one_history():
     """A workload draws from its own seed only."""
     assert [*map(str, run("register", 1).history)] == [*map(str, run("register", 1).history)]
