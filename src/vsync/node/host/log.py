@@ -5,6 +5,9 @@ data in the record's attributes ``event`` and ``fields``.
 
 A node logs each event at most ``LINES_MAX`` times in ``PERIOD_SECONDS``. The next such line says how many were
 ``suppressed``.
+
+The event ``behavior has changed`` tells a program once that it gets something else than an earlier release gave it. It
+is a line of the log, and no Python warning, because a filter could turn that into an exception in a working program.
 """
 
 from __future__ import annotations
@@ -36,6 +39,8 @@ class _Period:
 
 _PERIODS: Final[WeakKeyDictionary[asyncio.AbstractEventLoop, dict[tuple[str, str], _Period]]] = WeakKeyDictionary()
 """By node and event. Each loop has a clock of its own, which may be virtual."""
+_CHANGES_TOLD: Final[WeakKeyDictionary[asyncio.AbstractEventLoop, set[tuple[str, str]]]] = WeakKeyDictionary()
+"""By node and change."""
 
 
 class Log:
@@ -51,6 +56,17 @@ class Log:
         fields = as_json({"node": self.node, **given, **({"suppressed": suppressed} if suppressed else {})})
         text = " ".join(f"{key}={json.dumps(value, separators=(',', ':'))}" for key, value in fields.items())
         _LOGGER.log(level, "%s %s", event, text, extra={"event": event, "fields": fields})
+
+    def warn_of_change(self, change: str, remedy: str, **given: object) -> None:
+        """Warn that this release does something else than an earlier one, unless the node has been told so already.
+
+        ``change`` is a fixed sentence that says what happens, and since when. ``remedy`` says how to get either
+        behavior. Call it in the event loop, and only where the difference shows.
+        """
+        told = _CHANGES_TOLD.setdefault(asyncio.get_running_loop(), set())
+        if (self.node, change) not in told:
+            told.add((self.node, change))
+            self.warning("behavior has changed", change=change, remedy=remedy, **given)
 
     def _count(self, event: str) -> int | None:
         """Return None if this line is suppressed, and otherwise how many were since the last one."""
