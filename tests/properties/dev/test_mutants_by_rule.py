@@ -12,7 +12,9 @@ from support.command_line import CommandLine, as_process
 from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
+from vsync_dev.checkout import checkout_tests
 from vsync_dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
+from vsync_dev.mutants.by_rule.code_targets import TARGETS
 from vsync_dev.mutants.by_rule.properties import Kind, Properties
 from vsync_dev.mutants.by_rule.results import Finding, Outcome, Result, Store
 from vsync_dev.mutants.by_rule.run import run_spec
@@ -20,6 +22,13 @@ from vsync_dev.mutants.by_rule.spec_rules import spec_mutants
 from vsync_dev.mutants.by_rule.survey import KILLERS, NOT_RUN, OPEN, REASONED, Survey
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="mutants of the code run in forks")
+for_a_release = [
+    pytest.mark.long,
+    pytest.mark.skipif(
+        "## Unreleased" in (checkout_tests().parent / "docs" / "changelog.md").read_text(encoding="utf-8").splitlines(),
+        reason="the records of the code are renewed for a release, and the changelog has unreleased changes",
+    ),
+]
 
 TANK = r"""---- MODULE Tank ----
 EXTENDS Naturals
@@ -410,13 +419,23 @@ def test_each_guard_comparison_and_update_has_a_mutant_and_a_probe(tmp_path):
     }
 
 
-def test_a_target_has_mutants_in_async_code_and_in_loops():
-    """Those of a session include the one that renews it at only one of its services, which a guarantee kills."""
-    survey = Survey(spec_directory(), Store())
-    mutants = {each.key: each for each in survey.mutants("code", ["Ownership"])}
-    assert "_running: drop await keeper.close()" in mutants
-    assert survey.column(mutants["_renew: one list(self._holdings)"]) == Kind.GUARANTEE
-    assert survey.column(mutants["abort: drop self.is_closed = True"]) == "other test"
+def test_a_target_has_mutants_in_async_code_and_in_loops(tmp_path):
+    path = tmp_path / TARGETS["ReadGate"].files[0]
+    path.parent.mkdir(parents=True)
+    path.write_text("async def close(keepers):\n    for keeper in keepers:\n        await keeper.close()\n")
+    assert [(each.protocol, each.key) for each in code_mutants(tmp_path / "protocols")] == [
+        ("ReadGate", "close: one keepers"),
+        ("ReadGate", "close: drop await keeper.close()"),
+    ]
+
+
+@needs_fork
+def test_a_search_stores_the_kills_of_a_test_under_its_guarantee(tmp_path):
+    """It begins without records, and the mutants that it has not killed are still due."""
+    test = "test_read_gate.py::test_an_answer_waits_for_a_barrier_that_begins_after_it"
+    code, report = by_rule("--code", "ReadGate", "--only", test, "--results", tmp_path)
+    found = {(each["status"], each["check"], each["by"], each["kind"]) for each in report["code"]}
+    assert (code, found) == (1, {("other test", test, "NothingUndoneInv", "guarantee"), (NOT_RUN, None, None, None)})
 
 
 @needs_fork
@@ -449,17 +468,19 @@ def test_each_checked_property_has_a_kind():
     assert {kinds[name] for name in kinds if name.endswith(("TypeOK", "TidyInv", "AbleInv"))} == {Kind.RULE}
 
 
-def test_exactly_the_survivors_are_explained():
+@pytest.mark.parametrize("side", ["spec", pytest.param("code", marks=for_a_release)])
+def test_exactly_the_survivors_are_explained(side):
     """So is each weakened guard of the views, the multicasts and the node that only a rule kills.
 
     Every mutant has a current result. An explanation is a whole sentence, and any other kill refutes it.
     """
     survey = Survey(spec_directory(), Store())
-    assert [each.key for side in KILLERS for each in survey.mutants(side) if survey.is_unexplained(each)] == []
-    stale = {each.protocol for side in KILLERS for each in survey.mutants(side) if survey.status(each) == NOT_RUN}
-    assert not stale, f"run: vsync dev mutants --by-rule {' '.join(sorted(stale))}"
-    explained = [mutant for side in KILLERS for mutant in survey.mutants(side) if survey.store.explanation(mutant)]
-    killed = [each for each in explained if survey.status(each) in KILLERS[each.side]]
+    mutants = survey.mutants(side)
+    stale = {each.protocol for each in mutants if survey.status(each) == NOT_RUN}
+    assert not stale, f"run: vsync dev mutants --by-rule --{side} {' '.join(sorted(stale))}"
+    assert [each.key for each in mutants if survey.is_unexplained(each)] == []
+    explained = [mutant for mutant in mutants if survey.store.explanation(mutant)]
+    killed = [each for each in explained if survey.status(each) in KILLERS[side]]
     assert [each.key for each in killed if survey.column(each) not in (REASONED, OPEN)] == []
     assert [each.key for each in explained if not survey.store.explanation(each).endswith(".")] == []
 
@@ -467,7 +488,7 @@ def test_exactly_the_survivors_are_explained():
 @pytest.mark.parametrize(
     "words",
     [
-        pytest.param(("--code", "--sample", "20"), marks=needs_fork, id="code"),
+        pytest.param(("--code", "--sample", "20"), marks=[needs_fork, *for_a_release], id="code"),
         pytest.param(("--spec", "--sample", "4"), marks=pytest.mark.java, id="spec"),
     ],
 )
