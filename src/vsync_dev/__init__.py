@@ -13,7 +13,6 @@ Does the code do what the specification says?
 - `coverage` finds what no run exercises, with `exercised` for the specification and `statements` for the code.
 - `tools` runs the toolkit under simulated faults, `live` runs real processes under real ones, and `fuzz` feeds damaged
   input to the decoders.
-- `exactly_once` tests that each write in a session happens once, on simulated nodes and on real processes.
 
 Would the checks notice a bug?
 

@@ -22,6 +22,7 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError
+from vsync.testing.campaign.mutants import MUTANTS
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync_dev.live.faults import Report, inject_faults
 from vsync_dev.live.hosts import Hosts
@@ -67,6 +68,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         metavar="NAME",
         help=f"run only this workload; may be repeated ({', '.join(WORKLOADS)})",
     )
+    command.add_argument("--mutant", default="", choices=MUTANTS, metavar="NAME", help="plant this bug in the nodes")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -88,6 +90,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
                 durability=arguments.durability,
                 daemons=arguments.daemons,
                 disks=arguments.disks,
+                mutant=arguments.mutant,
             )
         if report.wrong:
             kept = shutil.copytree(scratch, f"{scratch}-kept", ignore=shutil.ignore_patterns("*.sock"))

@@ -100,11 +100,12 @@ def inject_faults(
     durability: bool = False,
     daemons: bool = False,
     disks: bool = False,
+    mutant: str = "",
 ) -> Report:
     """Inject so many faults into three nodes that run these workloads. With ``hosts``, the network fails, too.
 
     With ``durability``, the nodes have the faults in ``DURABILITY_KINDS`` instead of those in ``KINDS``. With
-    ``disks``, they also have those in ``SICK_DISKS``.
+    ``disks``, they also have those in ``SICK_DISKS``. The ``mutant`` is planted in all processes.
 
     Each round has its traces, histories and logs in a folder of its own in this empty one. The first violation ends
     the run.
@@ -117,7 +118,7 @@ def inject_faults(
 
     def run_round(first: int) -> list[str]:
         own = folder / f"round{first // ROUND_FAULTS + 1}"
-        one_round = _Round(own, chance, hosts, workloads, report, durability=durability, daemons=daemons)
+        one_round = _Round(own, chance, hosts, workloads, report, durability=durability, daemons=daemons, mutant=mutant)
         asyncio.run(one_round.run(plan[first : first + ROUND_FAULTS], on_fault))
         one_round.check()
         return report.wrong
@@ -137,6 +138,7 @@ class _Round:
         *,
         durability: bool,
         daemons: bool,
+        mutant: str,
     ) -> None:
         folder.mkdir()
         write_key(folder / "key")
@@ -151,9 +153,9 @@ class _Round:
         settings["directory"] = str(folder / "data{number}")
         settings |= {"socket": str(folder / "{number}.sock")} if daemons else {}
         program = [faults_member.__file__, str(folder), str(self.seed)]
-        pause = [f"--pause={SLOW_CHAIN_SECONDS}"] if durability else []
-        self.cluster = LocalCluster([*program, *names, *pause], 3, **settings)
-        self.daemons = LocalCluster([*program, "--daemon"], 3, **settings) if daemons else None
+        options = [f"--mutant={mutant}", *([f"--pause={SLOW_CHAIN_SECONDS}"] if durability else [])]
+        self.cluster = LocalCluster([*program, *names, *options], 3, **settings)
+        self.daemons = LocalCluster([*program, *options, "--daemon"], 3, **settings) if daemons else None
         self.parts = [self.cluster, self.daemons] if self.daemons else [self.cluster]  # the last has the sites
         self.cluster.addresses = self.parts[-1].addresses
         if hosts:
@@ -202,6 +204,8 @@ class _Round:
 
     async def _inject(self, kind: str, victim: int) -> None:
         await asyncio.sleep(self.chance.uniform(0, 1))
+        for workload in self.workloads.values():
+            await workload.until_busy(self.chance)
         self.gaps = {number: 0 for number in self.cluster.addresses if number != victim}
         if self.hosts and kind in NETWORK_KINDS:
             with self._fault("partition", victim):
@@ -309,7 +313,10 @@ class _Round:
                     self._note(*await self.cluster.line())
         except TimeoutError:
             self.report.wrong.append(f"{kind}, node {victim}: the others make no progress for {RECOVERY_SECONDS} s")
-        await asyncio.sleep(self.chance.uniform(0.05, 0.5 if kind == "cut off briefly" else 4))
+        seconds = self.chance.uniform(0.05, 0.5 if kind == "cut off briefly" else 4)
+        if kind in LASTING and self.chance.random() < 0.1:
+            seconds = max([seconds, *(each.LONG_FAULT_SECONDS for each in self.workloads.values())])
+        await asyncio.sleep(seconds)
         hosts.heal()
 
     @contextlib.contextmanager

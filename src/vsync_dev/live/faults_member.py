@@ -27,6 +27,7 @@ from vsync.node.daemon import Daemon
 from vsync.node.host.environment import settings_of
 from vsync.node.running import served
 from vsync.testing import History
+from vsync.testing.campaign.mutants import planted
 from vsync.testing.campaign.workloads import WORKLOADS, Workload
 from vsync.testing.campaign.workloads.hosting import Hosting
 from vsync_dev.live import faulty_disk
@@ -108,11 +109,16 @@ def _main() -> None:
     parser.add_argument("--proxy", metavar="PORT,NUMBER")
     parser.add_argument("--pause", type=float, default=CHAIN_SECONDS)
     parser.add_argument("--daemon", action="store_true")
+    parser.add_argument("--mutant", default="")
     given = parser.parse_args()
     end_with_the_parent()
     faulty_disk.install(Path(settings_of({}).directory))
     loop = partial(ProxiedLoop, *map(int, given.proxy.split(","))) if given.proxy else None
-    with contextlib.suppress(asyncio.CancelledError), asyncio.Runner(loop_factory=loop) as runner:
+    with (
+        planted(given.mutant),
+        contextlib.suppress(asyncio.CancelledError),
+        asyncio.Runner(loop_factory=loop) as runner,
+    ):
         workloads = make_workloads(given.workloads, given.seed, given.folder).values()
         runner.run(_until_sigterm(_serve_as_daemon() if given.daemon else _serve(workloads, given.pause)))
 

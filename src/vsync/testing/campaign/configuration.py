@@ -15,6 +15,9 @@ from vsync.testing.campaign.workloads import WORKLOADS
 
 GROUPS: Final = "groups"
 """The workload of `vsync.testing.campaign.group_calls`; the others are those of `vsync.testing.campaign.workloads`."""
+EXACTLY_ONCE: Final = "exactly-once"
+LIST_CHANGES: Final = ("replacement", "growth", "renewal")
+"""The service of ``EXACTLY_ONCE`` is on fixed hosts, so its runs do not have these faults."""
 FAULTS: Final = (*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *DISK_FAULTS, *NODE_CHANGES)
 LARGE: Final = 9
 """In a view of so many sites, heartbeats and acknowledgements no longer go from all to all."""
@@ -28,6 +31,7 @@ MOST_HARMFUL: Final[dict[str, tuple[str, ...]]] = {
     "recovery": ("total_failure", "blackout", *FILE_FAULTS),
     **dict.fromkeys(("election", "map", "counter", "queue"), ("total_failure", "partition", "at_a_bad_moment")),
     "state": ("majority_restart",),
+    EXACTLY_ONCE: ("isolation", "isolation", "outage", "pause", "total_failure", "clean_stops"),
 }
 """The faults that are most likely to harm each workload. They begin two rounds in five."""
 
@@ -78,6 +82,10 @@ def node_configuration_for(seed: int, workload: str = "", fault: str = "") -> No
         return drawn
     if fault not in FAULTS:
         raise InputError(f"unknown fault {fault!r}: choose one of {', '.join(FAULTS)}")
+    if drawn.workload == EXACTLY_ONCE and fault in LIST_CHANGES:
+        if workload:
+            raise InputError(f"the workload {workload!r} needs a fixed list of nodes: choose another fault")
+        drawn = _drawn(seed, "counter")
     return evolve(
         drawn,
         sites=3 if fault == "renewal" else drawn.sites,
@@ -108,7 +116,9 @@ def _drawn(seed: int, workload: str) -> NodeConfiguration:
         return first, *chance.choices(overlapping, k=chance.choice((0, 1, 1, 2)) * (first in overlapping))
 
     faults = tuple(one_round() for _ in range(chance.choice((0, 1) if scenario else (1, 1, 2))))
-    if directories and sites < LARGE and (changes := Random(f"changes {seed}")).random() < 0.12:
+    if workload == EXACTLY_ONCE:
+        faults = (*faults[:1], one_round(), one_round())
+    elif directories and sites < LARGE and (changes := Random(f"changes {seed}")).random() < 0.12:
         (change,) = changes.choices(NODE_CHANGES, (3, 4, 3, 1))
         faults = ((change, *changes.choices(OVERLAPPING, k=changes.choice((0, 1, 2)) * (change in WITH_FAULTS))),)
     if directories and (disks := Random(f"disks {seed}")).random() < 0.1:

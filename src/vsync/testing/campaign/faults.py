@@ -80,6 +80,7 @@ class Faults(Injector):
 
         async def later(name: str, seconds: float) -> None:
             await asyncio.sleep(seconds)
+            await self.until_busy()
             await getattr(NodeChanges(self) if name in NODE_CHANGES else self, name)()
 
         self._targets = self._some((len(self.numbers) - 1) // 2 if self._same_victims else len(self.numbers))
@@ -294,6 +295,8 @@ class Faults(Injector):
 
     def _seconds(self) -> float:
         """How long a fault lasts: too short for an exclusion, about as long as the timeout, or well beyond it."""
+        if self.long_seconds and self.chance.random() < 0.15:
+            return self.long_seconds * self.chance.uniform(0.6, 1)
         return self.chance.uniform(*self.chance.choice(((0.05, 0.8), (0.8, 2), (2, 3.5), (2, 3.5))))
 
     async def _short_wait(self) -> None:

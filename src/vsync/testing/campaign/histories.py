@@ -49,6 +49,8 @@ class RecordedClients:
         faults.on_fault = lambda kind, numbers: self.workload.fault(kind, *numbers).ok
         self._calm = faults.calm
         faults.expect_service, faults.expect_client = self._expect_service, self._expect_client
+        faults.until_busy = lambda: self.workload.until_busy(faults.chance)
+        faults.long_seconds = self.workload.LONG_FAULT_SECONDS
         faults.has_logged_service = self._has_logged_service
         faults.note(f"workload {name}: {self.workload.variant}")
 

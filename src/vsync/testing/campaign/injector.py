@@ -73,6 +73,10 @@ HARMLESS_SECONDS: Final = 0.25
 """A process that is blocked for less than this must not be excluded."""
 
 
+async def _at_once() -> None:
+    pass
+
+
 class Injector:
     """The steps in one run.
 
@@ -94,6 +98,8 @@ class Injector:
         self.on_fault: Callable[[Fault, Collection[int]], Callable[[], object]] = lambda kind, numbers: lambda: None
         self.expect_service: Callable[[Collection[int]], Awaitable[object]] = lambda numbers: asyncio.sleep(0)
         self.expect_client: Callable[[int], Awaitable[object]] = lambda number: asyncio.sleep(0)
+        self.until_busy: Callable[[], Awaitable[object]] = _at_once
+        self.long_seconds = 0.0
         self.has_logged_service: Callable[[], bool] = lambda: False
         self.cluster.on_block = self._blocked
 
@@ -176,7 +182,7 @@ class Injector:
         self.premises.partitioned.update(ends)
         self._cuts += cuts
         inject_now(self.cluster, *cuts)
-        with self._lasting("partition", ends):
+        with self._lasting("partition", sorted({n for each in partitions for n in each.nodes + (each.others or ())})):
             yield
         for each in cuts:
             self._cuts.remove(each)

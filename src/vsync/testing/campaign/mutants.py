@@ -12,6 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from vsync.errors import InputError
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
@@ -31,6 +32,7 @@ from vsync.tools.data.queue_data import QueueData
 from vsync.tools.data.replicated import Replicated
 from vsync.tools.locking.semaphores import Semaphores
 from vsync.tools.members.divergence import Doubts
+from vsync.tools.members.results import ResultsData
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines
 from vsync.tools.members.sessions import SessionKeeper
@@ -40,6 +42,13 @@ from vsync.tools.rpc.envelopes import Ask
 
 MUTANTS: dict[str, Mutant] = {}
 """By name. ``machine`` is the kind of fault, and ``killer`` has the checks that find it, separated by ``|``."""
+
+
+def planted(name: str) -> contextlib.AbstractContextManager[object]:
+    """Plant the bug with this name while the block lasts; or none, if the name is empty."""
+    if name and name not in MUTANTS:
+        raise InputError(f"unknown mutant {name!r}: choose one of {', '.join(MUTANTS)}")
+    return MUTANTS[name].applied() if name else contextlib.nullcontext()
 
 
 def _mutant(kind: str, killer: str) -> Callable[[Patch], Patch]:
@@ -220,6 +229,18 @@ def counts_in_two_steps(plant: Planting) -> None:
         return value + amount
 
     plant.setattr(Counter, "add", add)
+
+
+@_mutant("A session breaks its promise", "exactly-once writes")
+def no_memory_of_results(plant: Planting) -> None:
+    """The members remember no result, so they apply a repeated write again."""
+    plant.setattr(ResultsData, "remembered", lambda self, write: None)
+
+
+@_mutant("A session breaks its promise", "survival of sessions")
+def sessions_end_with_the_lease(plant: Planting) -> None:
+    """A holder gives up its session as soon as its node has no lease. Then no write is ever repeated."""
+    plant.setattr(SessionKeeper, "_is_overdue", lambda self: True)
 
 
 @_mutant("Runs are not deterministic", "two different runs")

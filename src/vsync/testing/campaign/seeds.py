@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -14,7 +13,7 @@ from vsync.errors import InputError
 from vsync.sim.campaign import Run
 from vsync.sim.replaying.replay import Difference
 from vsync.testing.campaign.configuration import NodeConfiguration, node_configuration_for
-from vsync.testing.campaign.mutants import MUTANTS
+from vsync.testing.campaign.mutants import planted
 from vsync.testing.campaign.run import Recorded, run_nodes
 from vsync.traces.format import TraceReader
 from vsync.traces.writer import write_whole
@@ -22,9 +21,7 @@ from vsync.traces.writer import write_whole
 
 def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:
     """Make a run with the configuration's mutant planted, and note the command that repeats it."""
-    if configuration.mutant and configuration.mutant not in MUTANTS:
-        raise InputError(f"unknown mutant {configuration.mutant!r}: choose one of {', '.join(MUTANTS)}")
-    with MUTANTS[configuration.mutant].applied() if configuration.mutant else contextlib.nullcontext():
+    with planted(configuration.mutant):
         recorded = run_nodes(configuration, seed)
     flags = ("--all-steps",) * configuration.all_steps + ("--mutant", configuration.mutant) * bool(configuration.mutant)
     chosen: dict[str, Any] = {"all_steps": configuration.all_steps, "mutant": configuration.mutant}

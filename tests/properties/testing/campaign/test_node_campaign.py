@@ -351,6 +351,8 @@ WHERE_MUTANTS_SHOW = {
     "a_replaced_lifetime_counts": {"workload": "map"},
     "a_watch_only_waits": {"workload": "map"},
     "counts_in_two_steps": {"workload": "counter"},
+    "no_memory_of_results": {"workload": "exactly-once", "faults": (("isolation",),)},
+    "sessions_end_with_the_lease": {"workload": "exactly-once", "faults": (("isolation",),)},
     "one_window_for_all_groups": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
     "watches_only_slow_readers": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
 }

@@ -8,6 +8,7 @@ virtual time and in real processes. Each of these modules has one workload, with
 - ``map``: the keys of a ``Map`` are linearizable, its watches and scans agree with the writes, and no key expires
   early.
 - ``counter``: a logged ``Counter`` is linearizable across total failures.
+- ``exactly_once``: each write in a session takes effect once, and a session survives a short fault.
 - ``queue``: a ``Queue`` loses no job, and gives each to one worker at a time.
 - ``locks``: semaphores give mutual exclusion, with increasing fencing tokens.
 - ``election``: there is one leader at a time.
@@ -47,6 +48,7 @@ from typing import Final
 
 from vsync.testing.campaign.workloads.counter import Counters
 from vsync.testing.campaign.workloads.election import Elections
+from vsync.testing.campaign.workloads.exactly_once import ExactlyOnce
 from vsync.testing.campaign.workloads.first_come import FirstCome
 from vsync.testing.campaign.workloads.isolation import Isolation
 from vsync.testing.campaign.workloads.locks import Locks
@@ -76,6 +78,7 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "map": Maps,
     "counter": Counters,
     "queue": Queues,
+    "exactly-once": ExactlyOnce,
 }
 
 __all__ = ["WORKLOADS", "Fault", "Workload"]

@@ -62,7 +62,7 @@ class Logged(Workload):
             elif each.action in DAMAGE and 2 * len(failed) >= size:
                 gone = (view for view in views.values() if view <= failed.keys())
                 if len(failed) == size or any(failed[node] == "outdated files" for view in gone for node in view):
-                    return [_as_of(earlier, each) for earlier in operations[:index]]
+                    return [as_of(earlier, each) for earlier in operations[:index]]
         return operations
 
     def _with_failed_disks(self) -> Iterator[tuple[Operation, dict[int, str]]]:
@@ -80,7 +80,7 @@ class Logged(Workload):
             yield each, failed
 
 
-def _as_of(operation: Operation, later: Operation) -> Operation:
+def as_of(operation: Operation, later: Operation) -> Operation:
     """An operation as it was known when a later one started."""
     if operation.precedes(later):
         return operation

@@ -32,8 +32,8 @@ class Workload(ABC):
     """An application with its checks. ``chance`` decides its ``variant``; equal seeds give equal variants.
 
     ``on_moment`` is called with a node's number and a word at instants where a fault is most likely to do harm:
-    "acknowledged", "won", "holding", "thinking", "saving". It is called from the application, so a driver should
-    only cut the network there, or schedule other faults for the next iteration of the loop.
+    "acknowledged", "won", "holding", "thinking", "saving", "calling". It is called from the application, so a driver
+    should only cut the network there, or schedule other faults for the next iteration of the loop.
     """
 
     settings: ClassVar[dict[str, Any]] = {}
@@ -42,6 +42,8 @@ class Workload(ABC):
     """Each node has to complete one of these actions after the last fault."""
     TIMED: ClassVar[tuple[str, ...]] = ()
     """The properties that bound a duration. In real time, a busy host can violate them, too."""
+    LONG_FAULT_SECONDS: ClassVar[float] = 0
+    """If the usual faults of a few seconds are too short for this workload, some should last for nearly so long."""
 
     def __init__(self, chance: Random, history: History) -> None:
         self.history = history
@@ -63,6 +65,9 @@ class Workload(ABC):
         except* Excluded:
             session.record("excluded")
             raise
+
+    async def until_busy(self, chance: Random) -> None:  # noqa: B027
+        """Wait until a fault would find calls in flight, if chance alone would rarely have that."""
 
     def fault(self, kind: Fault, *nodes: int) -> Operation:
         """Record a fault before it is injected. End it with ``ok()``, or use it in a ``with`` block."""
