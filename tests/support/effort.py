@@ -79,6 +79,13 @@ def pytest_configure_node(node) -> None:
     node.workerinput["seed"] = node.config.option.seed
 
 
+def pytest_report_header(config: pytest.Config) -> list[str]:
+    """A long run may be killed before its summary."""
+    return (
+        [] if config.option.seed is None else [f"To repeat these searches: --effort {_effort:g} --seed {_first_seed}"]
+    )
+
+
 def pytest_terminal_summary(terminalreporter, config: pytest.Config) -> None:
-    if config.option.seed is not None:
-        terminalreporter.write_line(f"To repeat these searches: --effort {_effort:g} --seed {_first_seed}")
+    for line in pytest_report_header(config):
+        terminalreporter.write_line(line)
