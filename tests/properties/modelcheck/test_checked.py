@@ -1,6 +1,8 @@
 """No change of the specification lands before TLC has checked all models that it can affect."""
 
+import shutil
 import tomllib
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -11,6 +13,7 @@ from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.results import FILE
 from vsync.modelcheck.catalog.running import run_models
 from vsync.modelcheck.catalog.twins import including_twins
+from vsync.modelcheck.tlc.tlc import find_jar
 
 FILES = {
     "Base.tla": "---- MODULE Base ----\nEXTENDS Naturals\nVARIABLE x\n(* a comment *)\nLimit == 3\nUnused == 4\n"
@@ -52,6 +55,17 @@ def test_a_change_of_anything_that_a_model_uses_counts(tmp_path: Path, used: str
 def test_other_changes_do_not_count(tmp_path: Path, unused: str) -> None:
     """Otherwise each edit of a shared module would cost hours."""
     assert record_in(tmp_path).digests == record_in(tmp_path, unused, f"{unused} + 1").digests
+
+
+@pytest.mark.java
+def test_another_jar_makes_the_record_stale(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its content counts, and not its path."""
+    bundled = record_in(tmp_path).digests
+    monkeypatch.setenv("VSYNC_TLA2TOOLS", str(jar := shutil.copy(find_jar(), tmp_path)))
+    assert record_in(tmp_path).digests == bundled
+    with zipfile.ZipFile(jar, "a") as archive:
+        archive.writestr("tlc2/Patch.class", "")
+    assert record_in(tmp_path).digests != bundled
 
 
 @pytest.mark.java

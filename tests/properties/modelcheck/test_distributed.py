@@ -82,6 +82,7 @@ def test_verdicts_are_those_of_the_ordinary_mode(models: Path) -> None:
     assert (holds.tlc.distinct, holds.tlc.workers) == (4, 2)
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.sockets
 def test_a_model_of_the_specification_has_the_states_that_are_pinned() -> None:

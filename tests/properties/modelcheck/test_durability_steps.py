@@ -10,6 +10,7 @@ import asyncio
 import pytest
 
 from support.durability_faults import FAULTS, faulty_run
+from support.effort import seeds
 from vsync import tools
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
@@ -174,7 +175,7 @@ def test_tlc_accepts_simulated_members_and_rejects_broken_ones():
 
 def test_tlc_accepts_the_steps_of_the_model_under_every_fault():
     """These runs reach the rules for lost watermarks, restores and forced recoveries, which few whole nodes do."""
-    runs = [faulty_run(fault, seed, recording=True).lines for fault in FAULTS for seed in range(3)]
+    runs = [faulty_run(fault, seed, recording=True).lines for fault in FAULTS for seed in seeds(1, 6)]
     assert [result.reason for result in check_protocol_with_tlc(runs) if not result.accepted] == []
 
 

@@ -11,11 +11,12 @@ import attrs
 import pytest
 from rich.console import Console
 
+from support.effort import sample
 from vsync.errors import EngineError, InputError
 from vsync.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import story_of
-from vsync.modelcheck.catalog.models import Model, load_models, models_to_verify, select
+from vsync.modelcheck.catalog.models import load_models, models_to_verify, select
 from vsync.modelcheck.catalog.pins import update_pins
 from vsync.modelcheck.catalog.reports import results_json, results_table
 from vsync.modelcheck.catalog.running import (
@@ -482,7 +483,7 @@ def test_a_list_in_another_layout_keeps_it(spec: Path) -> None:
 
 MODELS = load_models(spec_directory())
 OF_VERIFY = models_to_verify(MODELS)
-IN_CI = [model for model in MODELS if model.in_ci]
+IN_CI = {model.name: model for model in MODELS if model.in_ci}
 TOLD = {
     "MCGbcast_EndsAtOnce": "trace",
     "MCGroups_KeepsTheDead": "formula",
@@ -490,6 +491,15 @@ TOLD = {
     "MCStateStream_ExcludesLastHolder": "formula",
 }
 """The models of CI whose stories are checked, too, each with the source of its argument."""
+OF_EACH_KIND = (
+    "MCLease",
+    "MCReads",
+    "MCGivingWay",
+    "MCProveMulticastsAnyViews",
+    "MCProveBystander",
+    "MCProveSiteViewsJoin",
+)
+"""Safety, refinement, liveness, random runs, and ties to proofs. For the others, the gate relies on `test_checked`."""
 
 
 def test_verify_has_models_of_every_protocol() -> None:
@@ -508,20 +518,16 @@ def runner() -> Iterator[_Runner]:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("model", IN_CI, ids=lambda model: model.name)
-def test_models_of_ci_are_as_expected(model: Model, runner: _Runner) -> None:
+@pytest.mark.parametrize("name", sample(IN_CI, *TOLD, *OF_EACH_KIND))
+def test_models_of_ci_are_as_expected(name: str, runner: _Runner) -> None:
     """TLC says of the specification what the lists of models say. A planted bug is argued from its run."""
-    result = runner.run(model, workers=1)
+    result = runner.run(IN_CI[name], workers=1)
     assert result.reasons == ()
-    if model.name in TOLD:
+    if name in TOLD:
         story = story_of(result, library=module_folders())
-        assert story.conclusion.source == TOLD[model.name]
+        assert story.conclusion.source == TOLD[name]
         assert any(each.startswith("However, ") for each in story.conclusion.argument)
         assert [step.told for step in story.steps if step.told.startswith(step.variables)] == [], "all are in words"
-
-
-def test_the_models_whose_stories_are_checked_run_in_ci() -> None:
-    assert TOLD.keys() <= {model.name for model in IN_CI}
 
 
 def test_a_model_without_an_initial_state_is_refused_even_if_it_lists_no_property(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from support.effort import seeds
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -78,21 +79,16 @@ GOOD, FORBIDDEN = named("good"), named("forbidden")
 
 
 @pytest.mark.java
-def test_tlc_accepts_good_traces_and_rejects_others_at_their_line() -> None:
-    """This is one test because TLC starts once for each module, and each worker would repeat a shared fixture."""
-    chance = Random(7)
-    changed = [tampered(simulated(seed), chance) for seed in range(4)]
+def test_tlc_accepts_good_traces() -> None:
+    """Stored, simulated and interrupted ones. They are one test, because TLC starts once for each module."""
     traces = {
         "good": [read(path)[1] for path in GOOD],
-        "forbidden": [read(path)[1] for path in FORBIDDEN],
-        "simulated": [simulated(seed) for seed in range(8)],
-        "over links": [over_links(seed) for seed in range(4)],
+        "simulated": [simulated(seed) for seed in seeds(1, 16)],
+        "over links": [over_links(seed + 1) for seed in seeds(1, 8)],
         "interrupted": [interrupted(action) for action in ("Gbcast!End", "Groups!Multicast")],
-        "changed": [lines for lines, _ in changed],
     }
     verdicts = iter(check_protocol_with_tlc([trace for kind in traces.values() for trace in kind]))
     results = {kind: list(islice(verdicts, len(of_kind))) for kind, of_kind in traces.items()}
-
     assert len(GOOD) >= 3
     assert [path.name for path, verdict in zip(GOOD, results["good"], strict=True) if not verdict.accepted] == []
     assert all(verdict.steps > 50 for verdict in results["good"])
@@ -100,13 +96,20 @@ def test_tlc_accepts_good_traces_and_rejects_others_at_their_line() -> None:
     assert [verdict for verdict in results["over links"] if not verdict.accepted or verdict.unchecked] == []
     assert [verdict.accepted for verdict in results["interrupted"]] == [True, True]
 
+
+@pytest.mark.java
+def test_tlc_rejects_other_traces_at_their_line() -> None:
+    """Stored ones, and simulated ones in which a variable was changed."""
+    changed = [tampered(simulated(seed), Random(seed)) for seed in seeds(1, 8)]
+    verdicts = check_protocol_with_tlc([*(read(path)[1] for path in FORBIDDEN), *(lines for lines, _ in changed)])
+    of_stored, of_changed = verdicts[: len(FORBIDDEN)], verdicts[len(FORBIDDEN) :]
     kinds = {"site_views", "flush", "cbcast", "gbcast", "groups", "state_transfer", "link", "failure_detector"}
     assert {path.parent.name for path in FORBIDDEN} == {*kinds, "system"}
-    for path, verdict in zip(FORBIDDEN, results["forbidden"], strict=True):
+    for path, verdict in zip(FORBIDDEN, of_stored, strict=True):
         assert not verdict.accepted, path.name
         assert {"line": verdict.line, "module": verdict.module} == read(path)[0]["forbidden"], path.name
-    assert [verdict.line for verdict in results["changed"]] == [line for _, line in changed]
-    assert all("leaves other values" in verdict.reason for verdict in results["changed"])
+    assert [verdict.line for verdict in of_changed] == [line for _, line in changed]
+    assert all("leaves other values" in verdict.reason for verdict in of_changed)
 
 
 def test_the_good_traces_take_every_action_of_cbcast() -> None:

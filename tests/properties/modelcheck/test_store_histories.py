@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import logging
-import os
 from collections import Counter
 from random import Random
 
@@ -12,14 +11,13 @@ import pytest
 
 from support.client_histories import MODELS, corrupt, generate, write
 from support.command_line import CommandLine, unwrapped
+from support.effort import runs, seed, seeds
 from vsync import tools
 from vsync.cli.traces import histories_by_spec
 from vsync.modelcheck.validation.histories import StoreVerdict, check_with_store, traces_of
 from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, Model, check_linearizable, simulate
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.histories.values import hashable
-
-HISTORIES = int(os.environ.get("VSYNC_STORE_HISTORIES", "20"))
 
 
 @pytest.fixture
@@ -59,7 +57,7 @@ def sequential(text, path=None):
 @pytest.mark.java
 def test_both_checkers_agree_on_random_histories():
     """Of all five data types, with calls that fail or never return, and with one wrong result."""
-    chance, names = Random(0), ["register", "counter", "key-value", "queue", "lock"] * (HISTORIES // 10)
+    chance, names = Random(seed()), ["register", "counter", "key-value", "queue", "lock"] * runs(2, 20)
     good = [(MODELS[name], generate(name, chance, length_max=16 if name == "queue" else 30)) for name in names]
     found = compare([*good, *((model, corrupt(operations, chance)) for model, operations in good)])
     assert set(found[: len(good)]) == {"holds"}
@@ -115,10 +113,10 @@ def run_counter(seed):
 def test_histories_of_simulated_nodes(caplog):
     """With their watches, they are behaviors of `Store` across total failures and lost disks, unless corrupted."""
     caplog.set_level(logging.CRITICAL, "vsync")
-    chance, seeds = Random(0), range(max(1, HISTORIES // 100))
-    watched = [run_watched_map(seed) for seed in seeds]
+    chance = Random(seed())
+    watched = [*map(run_watched_map, seeds(1, 4))]
     good = [(KEY_VALUE, [each for each in history if each.action != "watch"]) for history in watched]
-    good += [(COUNTER, run_counter(seed)) for seed in seeds]
+    good += [(COUNTER, run_counter(each)) for each in seeds(1, 4)]
     for _, operations in good:
         assert any(each.outcome == "ok" and each.start > 12.01 for each in operations), "it did not restart twice"
     assert any(each.outcome == "unknown" for _, operations in good for each in operations)

@@ -5,18 +5,26 @@ import re
 
 import pytest
 
+from support.effort import sample
 from support.promises import missing_keys
 from vsync.cli import main
 from vsync.locate import spec_file, spec_text
-from vsync.modelcheck.proofs.induction import refute
+from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
 from vsync.modelcheck.proofs.language import Proof
 from vsync.modelcheck.proofs.proofs import MULTICASTS, PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
+FIRST_MISTAKES = [(proof.name, next(iter(proof.planted))) for proof in PROOFS.values()]
 WHOLE = [PROOFS["site_views"], MULTICASTS, PROOFS["durability"]]
 
 
+@pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
+def test_z3_proves_each_link(proof: Proof) -> None:
+    assert [each.question.name for each in check_proof(proof).answers if each.verdict is not ProofVerdict.HOLDS] == []
+
+
+@pytest.mark.long
 def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFixture[str]) -> None:
     """Each assumption is checked, a run takes every action, and cvc5 confirms each answer that needed z3."""
     assert main(["dev", "prove", "--json"]) == 0
@@ -33,7 +41,7 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
         assert [(a["action"], a["about"], a["cvc5"]) for a in solved if a["cvc5"] != "confirmed"] == [], proof["proof"]
 
 
-@pytest.mark.parametrize(("name", "bug"), MISTAKES)
+@pytest.mark.parametrize(("name", "bug"), sample(MISTAKES, *FIRST_MISTAKES))
 def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:
     """By a small state; if the mistake is in an action, by a step of that action."""
     answer = refute(PROOFS[name], bug)

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from support.effort import sample
 from vsync.locate import module_folders, spec_directory, spec_file
 from vsync.modelcheck.catalog.models import load_models, select
 from vsync.modelcheck.proofs.proofs import PROOFS
@@ -29,16 +30,16 @@ def test_a_theorem_about_multicasts_states_the_clause_of_the_service_with_its_na
         assert link != "service" or re.search(rf"^{formula} +== .* : Mapping!On\(x\)!{name}$", TEXT, re.MULTILINE)
 
 
+RUNS = [
+    ("TheoremsOfSiteViews", "MCSiteViews", "MCProveSiteViews", "SiteViewsSpec", None),
+    ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "WithinSpecProp", None),
+    ("TheoremsOfSiteViews", "MCSiteViews_Memory", "MCProveSiteViewsWitnesses", "SiteViewsSpec", None),
+    ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "WithinSpecProp", "Deliverable <- Hasty"),
+]
+
+
 @pytest.mark.java
-@pytest.mark.parametrize(
-    ("inner", "bounds", "model", "within", "bug"),
-    [
-        ("TheoremsOfSiteViews", "MCSiteViews", "MCProveSiteViews", "SiteViewsSpec", None),
-        ("TheoremsOfSiteViews", "MCSiteViews_Memory", "MCProveSiteViewsWitnesses", "SiteViewsSpec", None),
-        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "WithinSpecProp", None),
-        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "WithinSpecProp", "Deliverable <- Hasty"),
-    ],
-)
+@pytest.mark.parametrize(("inner", "bounds", "model", "within", "bug"), sample(RUNS, *RUNS[:2]))
 def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, within, bug) -> None:
     """The bounded models take only steps of the unbounded specification. TLC needs an inner module as a file."""
     [text] = re.findall(rf"^-+ MODULE {inner} -+$.*?^=+$", TEXT, re.MULTILINE | re.DOTALL)

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import sample
 from vsync.locate import spec_directory
 from vsync.modelcheck.proofs.proofs import PROOFS
 from vsync.modelcheck.proofs.tla import module_name, write
@@ -25,20 +26,20 @@ def copy(tmp_path: Path) -> Path:
     return tmp_path / "spec"
 
 
-def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mistakes() -> None:
+@pytest.mark.parametrize("name", sample(PROOFS, "flush"))
+def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mistakes(name: str) -> None:
     """The model that holds and the one with the mistakes have the same bounds."""
-    models = proof_models(spec_directory() / "checks" / "apalache" / "apalache.toml")
-    for proof in PROOFS.values():
-        holds, planted = (model for model in models if model.proof == proof.name)
-        assert planted.planted == tuple(proof.planted)
-        bounds = set()
-        for model in (holds, planted):
-            texts = model.input().texts
-            assert texts[module_name(proof)] == write(proof)
-            checked = texts[model.name].partition("Claim ==")[2].partition("\n\n")[0]
-            assert all(f"!{each.name}Inv" in checked for each in (*proof.invariants, *proof.guarantees))
-            bounds.add(tuple(line for line in texts[model.name].splitlines() if "Sort" in line))
-        assert len(bounds) == 1
+    proof, models = PROOFS[name], proof_models(spec_directory() / "checks" / "apalache" / "apalache.toml")
+    holds, planted = (model for model in models if model.proof == name)
+    assert planted.planted == tuple(proof.planted)
+    bounds = set()
+    for model in (holds, planted):
+        texts = model.input().texts
+        assert texts[module_name(proof)] == write(proof)
+        checked = texts[model.name].partition("Claim ==")[2].partition("\n\n")[0]
+        assert all(f"!{each.name}Inv" in checked for each in (*proof.invariants, *proof.guarantees))
+        bounds.add(tuple(line for line in texts[model.name].splitlines() if "Sort" in line))
+    assert len(bounds) == 1
 
 
 @pytest.mark.java
