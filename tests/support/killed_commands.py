@@ -1,7 +1,7 @@
 """Runs `vsync backup` or `vsync restore` again and again, and kills it before another of its I/O calls.
 
-``python killed_commands.py ARGUMENTS``; the last argument is the target. After each kill, the target must be as it was
-or complete. The program prints the number of kills. It takes every fifth call, or with VSYNC_KILL_STRIDE=1 each.
+``python killed_commands.py STRIDE ARGUMENTS``; the last argument is the target. After each kill, the target must be as
+it was or complete. The program prints the number of kills. With a stride of 5, it takes every fifth call.
 
 If the target is an existing directory, it may also be in a state in which no node starts. Then the calls are those that
 change a directory, and from the first file that arrives there, each is taken.
@@ -28,7 +28,6 @@ from vsync.tools.logs.log_copies import logs_in
 
 CALLS = {"send", "write", "flush", "fsync", "replace", "rename", "mkdir", "rmdir", "execute", "executemany", "close"}
 DIRECTORY_CALLS = {"fsync", "replace", "rename", "mkdir", "rmdir"}
-STRIDE = int(os.environ.get("VSYNC_KILL_STRIDE", "5"))
 
 
 def is_killed_at(point: int, arguments: list[str], names: set[str] = CALLS) -> bool:
@@ -85,11 +84,11 @@ def check_and_empty_volume(sources: list[str], path: Path) -> None:
     assert os.listdir(path) == ["lost+found"]
 
 
-def kill_in_volume(arguments: list[str], target: Path) -> int:
+def kill_in_volume(arguments: list[str], target: Path, stride: int) -> int:
     with contextlib.redirect_stdout(sys.stderr):
         assert main(arguments) == 0
     check_and_empty_volume(arguments[1:-1], target)
-    point, stride, kills = 0, 2 * STRIDE - 1, 0
+    point, kills = 0, 0
     while (is_killed := is_killed_at(point, arguments, DIRECTORY_CALLS)) or stride > 1:
         if stride > 1 and any(target.glob("*.sqlite")):
             point, stride = point - stride, 1
@@ -99,17 +98,17 @@ def kill_in_volume(arguments: list[str], target: Path) -> int:
 
 
 if __name__ == "__main__":
-    arguments, target = sys.argv[1:], Path(sys.argv[-1])
+    stride, arguments, target = int(sys.argv[1]), sys.argv[2:], Path(sys.argv[-1])
     if target.is_dir():
-        print(kill_in_volume(arguments, target))
+        print(kill_in_volume(arguments, target, 2 * stride - 1))
         sys.exit()
     check = check_backup if arguments[0] == "backup" else check_and_clear_directory
     with contextlib.redirect_stdout(sys.stderr):
         assert main(arguments) == 0  # the children then need to import nothing
     check(target)
-    for point in range(0, 1000, STRIDE):
+    for point in range(0, 1000, stride):
         if not is_killed_at(point, arguments):
             break
         check(target)
     assert not list(target.parent.glob(f".{target.name}.*")), "the last run has left the remains of the others"
-    print(point // STRIDE)
+    print(point // stride)

@@ -6,6 +6,7 @@ import attrs
 import pytest
 
 from models.conform.designs.planting import SOURCE, build, read_bugs
+from support import effort
 from support.programs import require_go_modules, require_program
 from vsync.conform import Settings, check_program, run_scenario
 from vsync.conform.application import RULES
@@ -16,6 +17,8 @@ pytestmark = pytest.mark.filterwarnings("ignore:these moves did not apply")
 # The names of the held-out bugs would give them away.
 BUGS = {str(bug): bug for bug in read_bugs("open")}
 BUGS |= {f"held-out-{number}": bug for number, bug in enumerate(read_bugs("held-out"), 1)}
+
+ONE_FOR_EACH_RULE = {bug.breaks: name for name, bug in reversed(BUGS.items())}
 
 
 @pytest.fixture(scope="module")
@@ -32,7 +35,7 @@ def executable(tmp_path_factory):
     return built
 
 
-@pytest.mark.parametrize("name", BUGS)
+@pytest.mark.parametrize("name", effort.sample(BUGS, *ONE_FOR_EACH_RULE.values()))
 def test_a_scripted_run_shows_the_bug(executable, name):
     """The run of a bug violates its rule with the bug, and passes without it."""
     bug = BUGS[name]
@@ -48,7 +51,9 @@ def test_a_scripted_run_shows_the_bug(executable, name):
 
 
 def test_etcd_passes(executable):
-    assert check_program([executable("raft")], Settings(level="log"), runs=5).passed
+    assert check_program(
+        [executable("raft")], Settings(level="log"), runs=effort.runs(5, 20), seed=effort.seed()
+    ).passed
 
 
 @pytest.mark.parametrize("name", ["raft.reads_at_the_leader", "raft.snapshot_lacks_last_entry"])

@@ -1,6 +1,6 @@
 """A program in Go, written from the manual and the specification alone, passes, and its planted bugs are found.
 
-`VSYNC_GO_RUNS` sets how many runs the correct program makes at each level. `pytest -n0 -s` prints a row for each bug.
+`pytest -n0 -s` prints a row for each bug.
 """
 
 import os
@@ -11,13 +11,13 @@ from pathlib import Path
 
 import pytest
 
+from support import effort
 from support.programs import require_program
 from vsync.conform import Settings, assert_conforms, check_program, run_scenario
 from vsync.conform.slicing import sliced
 
 SOURCE = Path(__file__).with_name("go")
 BUGS = tomllib.loads((SOURCE / "bugs.toml").read_text())
-RUNS = int(os.environ.get("VSYNC_GO_RUNS", "0"))
 
 
 def copy_source(folder, bug=None):
@@ -53,7 +53,7 @@ def programs(tmp_path_factory):
 )
 def test_the_program_passes(programs, level, runs, rules):
     """The program is deterministic and passes each level, in runs that exercise what the level adds."""
-    report = assert_conforms([programs / "correct"], level, runs=RUNS or runs)
+    report = assert_conforms([programs / "correct"], level, runs=effort.runs(runs, 3 * runs), seed=effort.seed())
     assert not report.nondeterminism
     assert [rule for rule in [*rules, "MulticastLiveness"] if not report.exercised[rule]] == []
 

@@ -16,6 +16,7 @@ def adapter(bug, folder, release=""):
 
 
 @pytest.mark.parametrize(("name", "program"), [("pysyncobj-snapshot", "env"), ("liferaft-empty-log", "npm")])
+@pytest.mark.long
 def test_the_search_finds_a_bug_that_a_script_confirms(name, program, tmp_path, monkeypatch):
     require_program(program)
     monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
@@ -26,6 +27,7 @@ def test_the_search_finds_a_bug_that_a_script_confirms(name, program, tmp_path, 
     assert bug.is_shown_by_script(tmp_path)
 
 
+@pytest.mark.long
 def test_a_stale_read_of_etcd_is_gone_with_its_fix(tmp_path):
     require_program("go")
     bug = BUGS["etcd-stale-read"]

@@ -92,6 +92,6 @@ def test_there_is_one_system_and_each_site_has_one_attempt() -> None:
 def test_the_planted_bugs_of_the_specification_are_found(decision, bug, broken, monkeypatch) -> None:
     """Each breaks the invariant that it breaks there."""
     monkeypatch.setattr(DiscoveryMachine, decision, bug)
-    searching = settings(max_examples=2000, phases=[Phase.generate], report_multiple_bugs=False)
+    searching = settings(max_examples=2000, derandomize=True, phases=[Phase.generate], report_multiple_bugs=False)
     with pytest.raises(AssertionError, match=broken):
         run_state_machine_as_test(RestartingNodes, settings=searching)

@@ -9,6 +9,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
+from support import effort
 from support.durability import World, require
 from support.durability_faults import FAULTS, faulty_run
 from vsync.node.durability.joins import Fate
@@ -57,14 +58,13 @@ class Members(RuleBasedStateMachine):
 
 
 TestMembers = Members.TestCase
-TestMembers.settings = settings(max_examples=30, stateful_step_count=12)
+TestMembers.settings = settings(max_examples=effort.runs(30, 100), stateful_step_count=12)
 
 
-@pytest.mark.parametrize("batch", range(4))
 @pytest.mark.parametrize("fault", FAULTS)
-def test_nothing_acknowledged_is_lost(fault, batch):
+def test_nothing_acknowledged_is_lost(fault):
     """Each kind of fault comes among crashes, starts and updates."""
-    for seed in range(12 * batch, 12 * (batch + 1)):
+    for seed in effort.seeds(48, 150):
         faulty_run(fault, seed)
 
 

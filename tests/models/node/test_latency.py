@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from support import effort
 from support.node_clusters import VIRTUAL, Live, cluster_test
 from vsync.testing import simulate
 
@@ -73,7 +74,7 @@ async def test_a_single_message_does_not_wait_for_the_end_of_the_iteration(live:
     ]
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", effort.seeds(3, 10))
 def test_a_restarted_node_is_admitted_on_its_first_request(seed: int) -> None:
     """The others drop a request that arrives before the node has announced its site; the link resends it much later."""
     joined, took = [], []

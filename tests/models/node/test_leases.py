@@ -6,6 +6,7 @@ import contextlib
 import pytest
 
 import vsync
+from support import effort
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.testing import block, simulate
@@ -80,7 +81,7 @@ def test_has_majority_follows_the_clock(daemons):
 
 
 @pytest.mark.parametrize("daemons", [False, True])
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", effort.seeds(3, 5))
 @pytest.mark.parametrize("fault", ["outage", "two restart"])
 def test_a_lost_lock_that_nobody_catches_loses_no_state(fault, seed, daemons):
     """Each member holds a lock, so each block ends, although nobody is excluded."""

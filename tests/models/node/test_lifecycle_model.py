@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
 from msgspec.structs import replace
 
+from support import effort
 from support.lifecycle import see, settings_of, votes
 from vsync.node.lifecycle import majority_restart
 from vsync.node.lifecycle.creation import LISTEN_MS
@@ -160,9 +161,7 @@ class Lifecycles(RuleBasedStateMachine):
 
 
 def test_one_system_is_active_at_a_time_and_a_majority_serves():
-    run_state_machine_as_test(
-        Lifecycles, settings=settings(max_examples=min(30, settings().max_examples), stateful_step_count=12)
-    )
+    run_state_machine_as_test(Lifecycles, settings=settings(max_examples=effort.runs(30, 100), stateful_step_count=12))
 
 
 @pytest.mark.parametrize(

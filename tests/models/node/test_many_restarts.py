@@ -3,14 +3,14 @@
 import asyncio
 import gc
 import logging
-import os
 import sys
 
+from support import effort
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync.types import Address
 from vsync.wire import codec, link_format
 
-RESTARTS = int(os.environ.get("VSYNC_RESTARTS", "90"))
+RESTARTS = effort.runs(90, 300)
 SAMPLES = 3
 
 

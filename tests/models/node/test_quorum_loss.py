@@ -8,6 +8,7 @@ import sqlite3
 import pytest
 
 import vsync
+from support import effort
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, counting, until
 from vsync.errors import InputError
 from vsync.modelcheck.validation.agreement import _check_protocol
@@ -110,7 +111,7 @@ def all_but_one(times: int):
     return inject
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", effort.seeds(4, 12))
 def test_one_node_carries_the_state_through_crashes_of_all_others(seed: int) -> None:
     """The cluster is bootstrapped only once."""
     logs = {}

@@ -7,13 +7,14 @@ import asyncio
 import pytest
 
 import vsync
+from support import effort
 from support.node_clusters import counting
 from vsync.check.checker import GuaranteeViolated
 from vsync.testing import crashes, simulate
 from vsync_dev.mutants.catalogue import CODE
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", effort.seeds(2, 12))
 def test_an_application_keeps_one_state_under_simulated_faults(seed: int) -> None:
     """Nodes crash, lose power and are partitioned. The application restarts wherever it was excluded."""
 

@@ -14,6 +14,7 @@ from vsync.types import Address
 from vsync_dev.machines.failure_detector_search import PACE, FailureDetectorSearch
 
 
+@pytest.mark.main
 def test_failure_detector() -> None:
     """Crashed sites are suspected, wrong suspicions need ever longer silences, and paused sites suspect nobody."""
     run_state_machine_as_test(FailureDetectorSearch, settings=settings(stateful_step_count=30))

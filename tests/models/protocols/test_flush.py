@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule, run_state_machine_as_test
@@ -229,6 +230,7 @@ class FlushSearch(AgreedViews):
         return going
 
 
+@pytest.mark.main
 def test_flush() -> None:
     """Processes that go together to the next view have delivered the same messages, and no process gets stuck."""
     run_state_machine_as_test(FlushSearch, settings=settings(max_examples=settings().max_examples * 2))

@@ -20,11 +20,13 @@ from vsync.types import Address, View
 from vsync_dev.machines.multicast_models import FewKinds, OrderingSearch
 
 
+@pytest.mark.main
 def test_all_primitives() -> None:
     """All kinds of multicast keep their orders through crashes, joins and wrong exclusions."""
     run_state_machine_as_test(OrderingSearch, settings=settings(max_examples=settings().max_examples * 2))
 
 
+@pytest.mark.main
 def test_cbcast_to_lists() -> None:
     """Causal order holds along chains through several lists, and after crashes."""
     run_state_machine_as_test(FewKinds)

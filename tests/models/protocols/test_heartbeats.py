@@ -12,6 +12,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
 
+from support import effort
 from vsync.messages import Vouch
 from vsync.protocols import heartbeats
 from vsync.protocols.failure_detector import Pace
@@ -156,10 +157,11 @@ class Silences(RuleBasedStateMachine):
                     assert record.heard_ms <= self.crashed_ms[other] + 300, "CompleteInv"
 
 
+@pytest.mark.main
 def test_silences_are_bounded_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
     """A running site is heard of, whatever happens to the oldest; a crashed one is not."""
     monkeypatch.setattr(heartbeats, "FEW", 2)
-    run_state_machine_as_test(Silences, settings=settings(max_examples=40, stateful_step_count=15))
+    run_state_machine_as_test(Silences, settings=settings(max_examples=effort.runs(40, 150), stateful_step_count=15))
 
 
 @pytest.mark.parametrize("broken", ["AccurateInv", "CompleteInv"])

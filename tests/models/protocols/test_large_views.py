@@ -15,6 +15,7 @@ from collections import Counter
 import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
+from support import effort
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
@@ -154,7 +155,7 @@ def test_whole_runs(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs with all faults keep all guarantees, and settle: nobody holds a message at the end."""
     monkeypatch.setattr(cbcast_lists.machine, "ACKNOWLEDGE_SITES", few)
     monkeypatch.setattr(heartbeats, "FEW", few)
-    for seed in range(100 * few, 100 * few + 20):
+    for seed in (100 * few + each for each in effort.seeds(8, 30)):
         if seed % 5:
             assert not checked_run(configuration_for(seed), seed, recording=False).failure, seed
         else:

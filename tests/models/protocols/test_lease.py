@@ -79,6 +79,7 @@ class Leasing(RuleBasedStateMachine):
             assert self.machines[site].active_until_ms() <= self.clock(site), "an excluded site holds a lease"
 
 
+@pytest.mark.main
 def test_no_site_holds_a_lease_once_a_view_without_it_is_committed():
     """Lease!ExclusionInv."""
     run_state_machine_as_test(Leasing)
@@ -96,7 +97,9 @@ def test_the_model_finds_a_planted_bug(owner, name, bug, monkeypatch):
     """A grant promises nothing, is given after a vote, or promises too little."""
     monkeypatch.setattr(owner, name, bug)
     with pytest.raises(AssertionError, match="holds a lease"):
-        run_state_machine_as_test(Leasing, settings=settings(max_examples=3000, phases=[Phase.generate]))
+        run_state_machine_as_test(
+            Leasing, settings=settings(max_examples=3000, derandomize=True, phases=[Phase.generate])
+        )
 
 
 def test_a_postponed_proposal_holds_back_later_messages_only_while_it_can_be_accepted():

@@ -15,6 +15,7 @@ from vsync.wire.link_format import Fragment, LinkPacket, decode, encode
 from vsync_dev.machines.link_search import LinkSearch
 
 
+@pytest.mark.main
 def test_links_are_fifo_channels() -> None:
     """Each incarnation gets exactly the messages that were sent to it, once, in order, and at the end all of them."""
     run_state_machine_as_test(LinkSearch, settings=settings(stateful_step_count=60))

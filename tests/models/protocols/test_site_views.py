@@ -66,6 +66,7 @@ def test_a_gap_in_the_views_is_rejected() -> None:
     assert site.current.id == 1
 
 
+@pytest.mark.main
 def test_site_views() -> None:
     """There is one sequence of views, each with a majority of the one before; at the end all sites are in one view."""
     run_state_machine_as_test(SiteViewsSearch, settings=settings(max_examples=settings().max_examples * 2))

@@ -139,6 +139,7 @@ def test_joiners_do_not_deadlock() -> None:
     assert at_rest(search, (second, one), (third, two), (second, three), (first, three)) == [[], [], [], []]
 
 
+@pytest.mark.main
 def test_state_transfer() -> None:
     """A joiner gets the state of its first view, all members keep equal states, and no transfer data is left."""
     run_state_machine_as_test(StateTransferSearch, settings=settings(max_examples=settings().max_examples * 2))

@@ -11,6 +11,7 @@ from random import Random
 import pytest
 from msgspec.structs import replace
 
+from support import effort
 from support.directed_runs import DirectedRun, competing_proposals, early_messages
 from vsync.messages import Flush
 from vsync.protocols.flush import FlushMachine
@@ -24,9 +25,9 @@ Search = Callable[[Random], DirectedRun]
 RUNS = {competing_proposals: 200, early_messages: 40}
 
 
-def first_violation(search: Search) -> str:
+def first_violation(search: Search, seeds: range | None = None) -> str:
     """What the first run that violates a guarantee violates; empty if there is none."""
-    for seed in range(RUNS[search]):
+    for seed in seeds or range(RUNS[search]):
         try:
             if violated := search(Random(seed)).violated():
                 return ", ".join(violated)
@@ -43,7 +44,7 @@ def failures_of(scenario: str) -> str:
 @pytest.mark.parametrize("search", RUNS, ids=lambda search: search.__name__)
 def test_the_guarantees_hold_in_directed_runs(search: Search) -> None:
     """No run has two primary components, or violates another guarantee."""
-    assert first_violation(search) == ""
+    assert first_violation(search, effort.seeds(RUNS[search], 3 * RUNS[search])) == ""
 
 
 WRONG_CHOICES = {

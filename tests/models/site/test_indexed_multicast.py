@@ -9,6 +9,7 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import run_state_machine_as_test
 
+from support import effort
 from vsync.actions import ACTIONS
 from vsync.cli import main
 from vsync.protocols.gbcast import GbcastMachine
@@ -105,7 +106,7 @@ def play(indexed: type[GbcastMachine], steps: list) -> None:
     assert not [machine.received or machine.outgoing for machine in machines.values() if machine.received]
 
 
-@settings(max_examples=25)
+@settings(max_examples=effort.runs(12, 50))
 @given(STEPS)
 def test_both_take_the_same_steps_with_long_queues(steps: list) -> None:
     """Many multicasts cross while packets are delayed, so the heap of places is used."""
@@ -131,7 +132,7 @@ class CarriesTooLittle(IndexedMulticast):
 def test_a_wrong_index_is_noticed(wrong) -> None:
     """The comparison fails for an index that is stale."""
 
-    @settings(max_examples=1000, phases=[Phase.generate])
+    @settings(max_examples=1000, derandomize=True, phases=[Phase.generate])
     @given(STEPS)
     def compare(steps):
         play(wrong, steps)

@@ -15,6 +15,7 @@ import pytest
 
 import vsync.protocols.site_views.agreement
 import vsync.site.linked_site
+from support import effort
 from support.linked_sites import NEW, OLD, OTHER, datagrams, forgets, heard_by, keeps_order, linked
 from vsync.effects import Cease, RecordSiteView, SendToSite, SetTimerFor
 from vsync.errors import RemoteProtocolError
@@ -53,7 +54,7 @@ def ran(seed: int, **given: Any) -> Run:
 def test_a_lossy_network_costs_no_guarantee() -> None:
     """On a lossy network every guarantee holds, and runs settle or wait for a lost majority."""
     counts: Counter[str] = Counter()
-    for seed in range(14):
+    for seed in effort.seeds(14, 60):
         run = ran(seed)
         assert not run.failure, f"seed {seed}: {run.failure}"
         counts.update(run.counts)
@@ -63,7 +64,7 @@ def test_a_lossy_network_costs_no_guarantee() -> None:
     assert counts["settled"] > 6
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", effort.seeds(4, 12))
 def test_failures_are_detected_over_links(seed: int) -> None:
     """Lost datagrams do not delay heartbeats, so sites detect failures over a lossy network."""
     assert not ran(seed, detector=True).failure
@@ -262,7 +263,7 @@ def test_two_primary_components_are_noticed(monkeypatch: pytest.MonkeyPatch, lin
 @pytest.mark.parametrize("links", [False, True])
 def test_there_is_one_primary_component(links: bool) -> None:
     """No run with cuts has two primary components."""
-    for seed in range(8):
+    for seed in effort.seeds(8, 24):
         assert not ran(seed, links=links, cuts=3).failure
 
 

@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from itertools import product
 
+import pytest
 from hypothesis import settings
 from hypothesis.stateful import (
     run_state_machine_as_test,
@@ -29,6 +30,7 @@ OVERRIDDEN = {
 }  # fmt: skip
 
 
+@pytest.mark.main
 def test_the_system() -> None:
     """Every guarantee holds in every run, and at the end the system settles or waits for a lost majority."""
     run_state_machine_as_test(SystemSearch, settings=settings())

@@ -1,30 +1,26 @@
-"""A journal replays exactly: through crashes, restarts and logged state, and without the node's files.
-
-``VSYNC_JOURNALS`` says how many simulated journals are replayed at least, and ``VSYNC_REAL_JOURNAL_RUNS`` how many runs
-of real processes are made.
-"""
+"""A journal replays exactly: through crashes, restarts and logged state, and without the node's files."""
 
 import asyncio
 import itertools
-import os
 import signal
 from collections import Counter
 
 import pytest
 
-from support import journal_programs
+from support import effort, journal_programs
 from support.journal_programs import PROGRAMS, replayed, seen_file, simulated
 from vsync.testing.local import LocalCluster
 
-JOURNALS = int(os.environ.get("VSYNC_JOURNALS", 0))
-REAL_RUNS = int(os.environ.get("VSYNC_REAL_JOURNAL_RUNS", 1))
+JOURNALS = effort.runs(0, 70)
+"""How many simulated journals are replayed at least. Each program makes one run in any case."""
+REAL_RUNS = effort.runs(1, 4)
 
 
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_the_application_sees_the_same_values_in_the_same_order(name, tmp_path):
     """Each run has a crash and a restart, and in the long version a second fault. Its data directories are gone."""
     journals, values, faults = 0, 0, Counter()
-    for seed in itertools.count([*PROGRAMS].index(name), len(PROGRAMS)):
+    for seed in itertools.count(effort.seed() + [*PROGRAMS].index(name), len(PROGRAMS)):
         (folder := tmp_path / str(seed)).mkdir()
         runs = simulated(PROGRAMS[name], seed, folder, faults, is_long=bool(JOURNALS))
         assert len(runs) > 3, "no node has restarted"

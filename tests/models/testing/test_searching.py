@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
 
 import pytest
 
 import vsync
+from support import effort
 from vsync import tools
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.learn.examples.cars import Sold
 from vsync.testing import ReplicasDiffer, callbacks, search, simulate
-
-RUNS = int(os.environ.get("VSYNC_RUNS_OF_RIGHT_APPLICATIONS", "30"))
 
 
 @pytest.fixture(autouse=True)
@@ -43,7 +41,7 @@ def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
         def load(self, data):
             self[:] = json.loads(data)[1:]
 
-    search(seller("abcast"), runs=max(3, RUNS // 20))
+    search(seller("abcast"), runs=effort.runs(3, 20), seed=effort.seed())
     for wrong, steps in ((seller("cbcast"), 1), (seller("abcast", Forgetful), 2)):
         with pytest.raises(ReplicasDiffer, match=r"reads view \d+ -> .*\|") as caught:
             search(wrong)

@@ -6,15 +6,13 @@ Spec: Lifecycle (NoSplitBrainInv), Recovery (DurableInv).
 import asyncio
 import contextlib
 import itertools
-import os
 
 import pytest
 
+from support import effort
 from support.node_clusters import until
 from vsync import tools
 from vsync.testing import simulate
-
-RUNS = int(os.environ.get("VSYNC_BLACKOUT_RUNS", "1"))
 
 
 class Numbers(set):
@@ -22,7 +20,7 @@ class Numbers(set):
         self.add(number)
 
 
-@pytest.mark.parametrize("seed", range(RUNS))
+@pytest.mark.parametrize("seed", effort.seeds(1, 6))
 def test_one_system_acts_and_no_acknowledged_update_is_lost(seed: int) -> None:
     """In the end all nodes run, and the service works without an operator."""
     numbers, acknowledged, latest = itertools.count(), set(), {}

@@ -3,6 +3,7 @@
 import hypothesis
 import pytest
 
+from support import effort
 from support.data_machines import MapMachine, QueueMachine
 from vsync import tools
 from vsync.testing.failures import without_warnings
@@ -13,8 +14,7 @@ from vsync.tools.members import service_clock, sessions
 
 @pytest.mark.parametrize("machine", [MapMachine, QueueMachine])
 def test_random_runs_agree_with_the_model(machine) -> None:
-    """A few runs by default, and more with the profile ``thorough``."""
-    machine.search(hypothesis.settings(max_examples=hypothesis.settings().max_examples // 40, stateful_step_count=8))
+    machine.search(hypothesis.settings(max_examples=effort.runs(2, 8), stateful_step_count=8))
 
 
 def members_check_types(patch: pytest.MonkeyPatch) -> None:

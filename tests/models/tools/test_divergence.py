@@ -5,6 +5,7 @@ from collections import Counter
 
 import pytest
 
+from support import effort
 from vsync import Excluded, tools
 from vsync.testing import ReplicasDiffer, simulate
 
@@ -92,7 +93,7 @@ def test_an_update_that_raises_everywhere_excludes_nobody():
 
 
 @pytest.mark.parametrize("updates", ["abcast", "cbcast"])
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", effort.seeds(5, 10))
 def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed):
     """Otherwise the state would be lost."""
 
@@ -231,7 +232,7 @@ def test_members_refuse_a_value_that_their_readers_could_not_decode():
     assert list(simulate(main).results.values()) == [{}] * 3
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", effort.seeds(8, 16))
 def test_only_one_caller_is_told_that_it_came_first(seed):
     """The first to hear so is partitioned in that moment."""
     winners, clusters = [], []

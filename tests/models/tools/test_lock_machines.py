@@ -5,6 +5,7 @@ import asyncio
 import pytest
 from hypothesis import settings
 
+from support import effort
 from support.lock_machines import (
     ElectionMachine,
     SemaphoresMachine,
@@ -19,14 +20,13 @@ from vsync.tools.locking.withdrawals import Withdrawals
 
 @pytest.mark.parametrize("machine", [SemaphoresMachine, TransactionsMachine, ElectionMachine])
 def test_random_runs_agree_with_the_model(machine) -> None:
-    """The thorough profile makes more runs."""
-    machine.search(settings(max_examples=settings().max_examples // 15, stateful_step_count=25))
+    machine.search(settings(max_examples=effort.runs(4, 16), stateful_step_count=25))
 
 
 @pytest.mark.parametrize("machine", [SessionSemaphoresMachine, SessionElectionMachine])
 def test_random_runs_in_sessions_agree_with_the_model(machine) -> None:
     """Their faults last longer, so there are fewer."""
-    machine.search(settings(max_examples=settings().max_examples // 50 + 1, stateful_step_count=12))
+    machine.search(settings(max_examples=effort.runs(2, 6), stateful_step_count=12))
 
 
 def test_the_model_notices_a_restart_without_a_grace_period(monkeypatch) -> None:

@@ -9,6 +9,7 @@ from random import Random
 import pytest
 from msgspec.structs import replace
 
+from support import effort
 from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.tools.locking.lock_table import Lock
 from vsync.tools.locking.locks import LocksMachine
@@ -68,7 +69,7 @@ class PlainLocks:
 def test_the_lock_table_decides_as_its_definition(families, children, depths) -> None:
     """With children, scans, ages and two stores; and a joiner's copy goes on in the same way."""
     refusals = 0
-    for seed in range(80):
+    for seed in effort.seeds(80, 240):
         chance, machine, plain = Random(seed), LocksMachine(), PlainLocks()
         keys, stores = chance.choice((["a"], ["a", "ab", "b"])), chance.choice(("s", "st"))
         for number in range(1, 50):
@@ -122,7 +123,7 @@ def deadlocked(lines: dict[str, list[Claim]]) -> set[int]:
 def test_the_semaphores_decide_as_their_definition() -> None:
     """With counting semaphores, and tasks that await others."""
     refusals, me = 0, PROCESSES[0]
-    for seed in range(150):
+    for seed in effort.seeds(150, 450):
         chance, machine, lines = Random(seed), SemaphoresMachine(), {}
         for number in range(1, 50):
             claims = [(name, claim) for name, line in lines.items() for claim in line]

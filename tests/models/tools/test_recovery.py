@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import itertools
-import os
 import shutil
 import sqlite3
 
@@ -16,6 +15,7 @@ import apsw
 import pytest
 
 import vsync
+from support import effort
 from support.hooked_sqlite import hooked
 from support.node_clusters import Live, cluster_test, until
 from support.services import serving
@@ -51,10 +51,10 @@ def orders(left: frozenset):
             yield from ([first, *rest] for rest in ([], *orders(left - set(first))))
 
 
-ORDERS = [*orders(frozenset(range(1, 5)))][:: int(os.environ.get("VSYNC_KILL_STRIDE", "5"))]
+ORDERS = [*orders(frozenset(range(1, 5)))]
 
 
-@pytest.mark.parametrize("order", ORDERS, ids=str)
+@pytest.mark.parametrize("order", effort.sample(ORDERS, *ORDERS[::10]), ids=str)
 def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     """Who failed first is back first, and has to wait. If a member is left, nobody restarts. Views shrink freely."""
 
@@ -138,7 +138,8 @@ def update_alone(folder, times: int, acknowledged: list) -> None:
     simulate(main, nodes=1)
 
 
-def test_a_kill_at_every_write_of_200_updates(tmp_path) -> None:
+@pytest.mark.parametrize("updates", effort.sample([20, 200], 20))
+def test_a_kill_at_every_write_of_many_updates(updates, tmp_path) -> None:
     """A kill leaves the files as they are, so a copy of them is recovered. Each update is synced before its reply."""
     acknowledged, kills, connect = [], [], sqlite3.connect
     last_files, last_found = None, None
@@ -155,10 +156,10 @@ def test_a_kill_at_every_write_of_200_updates(tmp_path) -> None:
         kills.append((when, len(acknowledged), last_found))
 
     with hooked(kill):
-        update_alone(tmp_path / "own", 200, acknowledged)
-    assert len(kills) > 1000
+        update_alone(tmp_path / "own", updates, acknowledged)
+    assert len(kills) > 5 * updates
     assert all(found in (list(range(sure)), list(range(sure + 1))) for _, sure, found in kills)
-    assert {sure for when, sure, found in kills if when == "after xSync" and len(found) > sure} == set(range(200))
+    assert {sure for when, sure, found in kills if when == "after xSync" and len(found) > sure} == set(range(updates))
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from support import effort
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
@@ -86,7 +87,7 @@ async def test_a_watch_after_a_scan_gets_a_burst_until_it_has_been_away_for_a_mi
     assert len(await following(map.watch(after=20), 21)) == 21
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", effort.seeds(3, 10))
 def test_a_reader_gets_all_changes_or_is_told_and_backlogs_are_bounded(seed: int, monkeypatch) -> None:
     """Random readers of nested prefixes, against a list of all changes. One without changes is never compacted."""
     monkeypatch.setattr(map_backlogs, "BACKLOG_BYTES_MAX", 3000)

@@ -3,7 +3,6 @@
 import asyncio
 import gzip
 import json
-import os
 import shutil
 from pathlib import Path
 from random import Random
@@ -11,6 +10,7 @@ from unittest.mock import patch
 
 import pytest
 
+from support import effort
 from support.cut_logs import chatter, checked, cut, evidence, planted
 from support.short_logs import trace
 from vsync.check import check_file
@@ -22,7 +22,7 @@ from vsync.modelcheck.validation.protocol import ProtocolResult
 from vsync.testing import History, simulate
 from vsync.traces.recorder import Recorder
 
-CUTS = int(os.environ.get("VSYNC_CUTS", "8"))
+CUTS = effort.seeds(8, 40)
 END = b'"end of log"'
 
 
@@ -91,7 +91,7 @@ def test_a_killed_cluster_passes_and_its_logs_are_named(vsync, run) -> None:
 def test_a_correct_run_is_not_violated_wherever_its_logs_are_cut(run, tmp_path, rotate_bytes) -> None:
     """Each log, and each part, is cut at a byte of its own."""
     logs = run_of_nodes(tmp_path, rotate_bytes=rotate_bytes, rotate_files=0) if rotate_bytes else run[0]
-    for seed in range(CUTS):
+    for seed in CUTS:
         chance = Random(seed)
         result = checked({name: cut(data, chance) for name, data in logs.items()}, tmp_path)
         assert not result.violations, seed
@@ -101,7 +101,7 @@ def test_a_correct_run_is_not_violated_wherever_its_logs_are_cut(run, tmp_path, 
 def test_a_violation_before_the_cuts_is_still_found(run, tmp_path) -> None:
     """The logs are cut anywhere after the events that show it."""
     found = set()
-    for seed in range(CUTS):
+    for seed in CUTS:
         chance = Random(seed)
         logs = planted(run[0], chance)
         if (whole := checked(logs, tmp_path)).violations:
@@ -249,7 +249,7 @@ def test_a_custom_guarantee_sees_no_effect_without_its_cause() -> None:
 
 def test_recordings_may_be_cut_anywhere(vsync, run) -> None:
     """The replay does not depart, and neither it nor its trace passes for whole."""
-    for seed in range(CUTS // 4):
+    for seed in CUTS[::4]:
         chance = Random(seed)
         for path in run[1].glob("*.recording"):
             Path(path.name).write_bytes(cut(path.read_bytes(), chance, kept=1000))
@@ -293,7 +293,7 @@ def concurrent_history(path: str, *, is_stale: bool) -> tuple[bytes, int]:
 def test_a_history_may_be_cut_anywhere(vsync, is_stale) -> None:
     """Between two records it passes, and within one it is undecided. A stale read before the cut is found."""
     data, size = concurrent_history("whole", is_stale=is_stale)
-    for seed in range(CUTS):
+    for seed in CUTS:
         Path("cut").write_bytes(part := cut(data[:-1], Random(seed), kept=size))
         is_between_records = data.startswith(part) and b"\n" in data[len(part) - 1 : len(part) + 1]
         code = vsync("check", "--model", "register", "cut")

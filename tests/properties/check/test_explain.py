@@ -13,6 +13,7 @@ import z3
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support import effort
 from support.planted_violations import PLANTED, long_run
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
 from vsync.check.checker import check_events, check_file, checker_for
@@ -184,7 +185,7 @@ def test_a_part_that_lies_about_the_trace_is_none() -> None:
     assert breaks(violation.lines)
 
 
-@settings(max_examples=40)
+@settings(max_examples=effort.runs(40, 100))
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered()))
 def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -> None:
     """Explanations of random histories suffice, and are true of the history."""
@@ -252,7 +253,6 @@ def abcasts_together(events: Sequence[ServiceEvent], group: str) -> list[list[li
     return list(moves.values())
 
 
-@settings(max_examples=60)
 @given(st.one_of(disordered(), bent(legal_of_groups()), noise(), noise().map(by_process)))
 def test_z3_and_the_checker_agree_about_orders(events: list[ServiceEvent]) -> None:
     """z3 and the checker agree on whether an order of logs, uniform ABCASTs and ABCASTs exists.

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
+from support import effort
 from support.formulas import FORMULAS, FORMULAS_OF_GROUPS, OPTIONAL, History, first_false
 from support.random_histories import (
     ANY,
@@ -30,7 +31,7 @@ from vsync.traces.merge import merge
 
 
 @given(ANY_ORDER)
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=effort.runs(250, 800))
 def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEvent]) -> None:
     """A checker reports the event that ends the shortest prefix on which the formula is false."""
     merged = list(merge(events))
@@ -40,7 +41,7 @@ def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEv
 
 
 @given(st.one_of(legal(), legal_of_groups()))
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=effort.runs(100, 400))
 def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[ServiceEvent]) -> None:
     """Histories of correct systems are accepted, also if their logs are concatenated process by process."""
     assert check_events(events).violations == ()
@@ -48,7 +49,7 @@ def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[Ser
 
 
 @given(ANY, st.permutations(NAMES), st.permutations(NAMES))
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=effort.runs(150, 500))
 def test_the_verdict_does_not_depend_on_the_order_of_the_logs(
     events: list[ServiceEvent], one: list[str], other: list[str]
 ) -> None:
@@ -65,10 +66,7 @@ def test_tlc_and_the_checkers_agree() -> None:
 
     @given(st.one_of(ANY_ORDER, disordered(), disordered(), bent(legal_of_groups()), failing()))
     @settings(
-        max_examples=300,
-        deadline=None,
-        database=None,
-        derandomize=True,
+        max_examples=effort.runs(300, 500),
         phases=(Phase.generate,),
         suppress_health_check=list(HealthCheck),
     )
@@ -94,7 +92,7 @@ def _checked(merged: list[ServiceEvent]) -> CheckResult:
 
 
 @given(ANY_ORDER)
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=effort.runs(100, 400))
 def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> None:
     """The lines of a violation exist, and its sentence names the line that breaks the guarantee."""
     lines = {event.line for event in events}
@@ -105,7 +103,7 @@ def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> 
 
 
 @given(noise())
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=effort.runs(100, 400))
 def test_causal_pasts_are_the_sets_of_the_specification(events: list[ServiceEvent]) -> None:
     """A past stored as a vector contains exactly the messages of the set CausalPast."""
     histories, history = Histories(), History()

@@ -13,6 +13,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support import effort
 from support.formulas import OPTIONAL
 from support.random_histories import ANY_ORDER, bent, legal, legal_of_groups, numbered
 from support.sample_traces import BAD, GOOD, named, run_of, written
@@ -66,7 +67,7 @@ def compare(path: Path) -> None:
 
 
 @given(st.one_of(ANY_ORDER, bent(RECORDED)), st.sampled_from(["primary", "primary", *PROFILES]))
-@settings(max_examples=250, deadline=None)
+@settings(max_examples=effort.runs(80, 400))
 def test_the_prefilter_finds_what_the_checker_finds(events, profile: str) -> None:
     """That holds under each profile."""
     with tempfile.TemporaryDirectory() as folder:
@@ -81,7 +82,7 @@ def test_the_prefilter_on_the_traces_of_this_project(path: Path) -> None:
 
 
 @given(st.one_of(ANY_ORDER, RUNS, bent(RECORDED)), st.sampled_from(["primary", "primary", *PROFILES]))
-@settings(max_examples=250, deadline=None)
+@settings(max_examples=effort.runs(80, 400))
 def test_orderly_views_get_the_verdict_of_the_checker(events, profile: str) -> None:
     """It is the same to the last count, whether the checker runs or not."""
     with tempfile.TemporaryDirectory() as folder:
@@ -91,7 +92,7 @@ def test_orderly_views_get_the_verdict_of_the_checker(events, profile: str) -> N
 
 
 @given(RUNS, st.data())
-@settings(max_examples=250, deadline=None)
+@settings(max_examples=effort.runs(80, 400))
 def test_what_was_not_recorded_is_no_violation(events, data) -> None:
     """Pieces are cut out of the logs of a correct system, and marks say where. Or a header says that the ends are."""
     by_header, kept = data.draw(st.booleans()), []
@@ -109,7 +110,7 @@ def test_what_was_not_recorded_is_no_violation(events, data) -> None:
 
 
 @given(RUNS)
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=effort.runs(30, 120))
 def test_a_correct_system_holds_without_the_numbers_of_its_views(events) -> None:
     """They are told apart by their members."""
     with tempfile.TemporaryDirectory() as folder:

@@ -12,6 +12,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from support import effort
 from support.formulas import OPTIONAL, first_false
 from support.random_histories import by_process, numbered
 from support.sample_traces import written
@@ -195,7 +196,7 @@ def can_all_continue(events) -> bool:
 def test_a_conflict_is_exactly_that_the_survivors_cannot_all_continue():
     """That is decided by trying every continuation, with the guarantees that are checked event by event."""
     outcomes = Counter()
-    for seed in range(100):
+    for seed in effort.seeds(100, 400):
         events = unfinished(seed, groups="g", changes=False, messages=3)
         if (result := check_events(events)).accepted:
             assert result.holds == can_all_continue(events), seed

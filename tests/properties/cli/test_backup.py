@@ -6,11 +6,12 @@ import os
 
 import pytest
 
-from support import killed_commands, logged_numbers
+from support import effort, killed_commands, logged_numbers
 from vsync.cli import main
 from vsync.testing.local import PYTHON, LocalCluster
 
-KILLS = range(4, 1000 // killed_commands.STRIDE - 1)
+STRIDE = 1 if effort.runs(0, 1) else 5
+KILLS = range(4, 1000 // STRIDE - 1)
 
 
 async def python(*arguments: object) -> str:
@@ -54,12 +55,12 @@ def test_killed_commands_leave_nothing_half_written_and_no_acknowledged_update_i
         async with Nodes(tmp_path, "a") as old:
             await old.have()
             command = "backup", "--key", key, old.addresses[2], backup
-            assert int(await python(killed_commands.__file__, *command)) in KILLS
+            assert int(await python(killed_commands.__file__, STRIDE, *command)) in KILLS
             await old.until(lambda printed: True)
             before = old.printed[1, "acknowledged"]
             assert json.loads(await python("-m", "vsync", *command, "--json"))["services"]["numbers"] >= before > 0
         assert backup.stat().st_mode & 0o077 == 0
-        assert int(await python(killed_commands.__file__, "restore", backup, tmp_path / "b3")) in KILLS
+        assert int(await python(killed_commands.__file__, STRIDE, "restore", backup, tmp_path / "b3")) in KILLS
         async with Nodes(tmp_path, "b") as new:
             assert await new.have() >= before
             await new.kill(1, 2, 3)

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 import vsync
-from support import killed_commands
+from support import effort, killed_commands
 from support.command_line import CommandLine, as_process
 from vsync import StorageError, tools
 from vsync.testing import simulate
@@ -240,7 +240,8 @@ def test_no_node_starts_on_a_part_of_a_killed_restore() -> None:
     """The target exists, and the source is a directory. Each repeated restore works, or says what to delete."""
     Path("volume/lost+found").mkdir(parents=True)
     before = state_of("old")
-    done = subprocess.run([sys.executable, killed_commands.__file__, "restore", "old", "volume"], capture_output=True)
+    command = [sys.executable, killed_commands.__file__, "1" if effort.runs(0, 1) else "5", "restore", "old", "volume"]
+    done = subprocess.run(command, capture_output=True)
     assert done.returncode == 0, done.stderr.decode()
     assert int(done.stdout) > 10
     assert state_of("old") == before

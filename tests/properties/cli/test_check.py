@@ -33,6 +33,7 @@ BAD = sorted((TRACES / "bad").rglob("*.jsonl"))
 TWO_VIOLATIONS = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
 
 
+@pytest.mark.main
 def test_good_traces_hold_and_bad_ones_name_guarantee_and_lines(vsync: CommandLine) -> None:
     """`check` takes directories, and names guarantee, lines and reason for each violation."""
     assert vsync("check", traces_directory() / "good") == 0

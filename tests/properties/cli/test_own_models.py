@@ -26,6 +26,7 @@ def my(tmp_path: Path) -> Path:
 
 
 @pytest.mark.java
+@pytest.mark.main
 def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
     """It holds, or its counterexample is printed; a module may have several configurations."""
     assert vsync("models", my / "Small.cfg") == 0

@@ -44,6 +44,7 @@ def change_first_delivery(trace: Path, **header: Any) -> tuple[int, dict[str, An
     return index + 1, delivery
 
 
+@pytest.mark.main
 def test_a_simulation_is_checked_and_replayed(vsync: CommandLine, tmp_path: Path) -> None:
     """`check` accepts what `simulate` writes, and `replay` repeats it, also step by step."""
     trace = tmp_path / "3.jsonl"

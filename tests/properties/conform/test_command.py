@@ -54,6 +54,7 @@ def test_a_starter_passes_the_first_level_and_fails_the_second(vsync, tmp_path, 
     assert "already exists" in vsync.err
 
 
+@pytest.mark.main
 def test_a_failure_is_explained_drawn_and_repeated(vsync, program):
     command = program()
     assert vsync("conform", "--level", "causal", "--junit", "report.xml", "--", *command) == 1

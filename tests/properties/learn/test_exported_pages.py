@@ -53,6 +53,7 @@ def test_no_solution_is_exported():
 
 @pytest.mark.browser
 @pytest.mark.sockets
+@pytest.mark.long
 def test_from_disk_all_lessons_can_be_walked(vsync, tmp_path):
     assert vsync("learn", "--export", tmp_path) == 0
     with student_at((tmp_path / "index.html").as_uri()) as student:

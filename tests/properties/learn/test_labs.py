@@ -6,6 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from support import effort
 from support.lessons import ALL, LABS, solution_of
 from vsync import Trace
 from vsync.learn.checking import faults_of
@@ -80,11 +81,12 @@ def test_the_lab_on_views_is_not_won_by_two_joins_and_letting_it_run():
 
 
 def test_free_play_breaks_nothing():
-    for seed in range(200):
+    for seed in effort.seeds(100, 400):
         assert not (run := random_run(Setting(), right, seed)).violations, run.made
 
 
 @pytest.mark.java
+@pytest.mark.main
 def test_both_checkers_agree_on_each_lab(vsync):
     """The winning run breaks the lab's guarantee, and the same moves with the right protocol none."""
     for lesson in LABS:

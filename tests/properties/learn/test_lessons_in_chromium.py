@@ -14,6 +14,7 @@ from vsync.locate import traces_directory
 pytestmark = [pytest.mark.browser, pytest.mark.sockets]
 
 
+@pytest.mark.long
 def test_each_lab_is_lost_and_won_on_a_narrow_screen():
     with serving(Server(ALL)) as server, student_at(server.address, by_keys=True) as student:
         student.takes_the_course()

@@ -1,4 +1,4 @@
-"""A database opens with all that was committed, or raises ``DamagedError``. ``DAMAGE_STRIDE=1`` tries every byte."""
+"""A database opens with all that was committed, or raises ``DamagedError``."""
 
 import contextlib
 import os
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from support import effort
 from vsync.node.durability.marks import Mark
 from vsync.node.storage import database
 from vsync.node.storage.database import DamagedError, Database, StorageError, set_aside, was_set_aside
@@ -15,7 +16,8 @@ from vsync.tools.logs import log
 from vsync.tools.logs.log import CHANGES, Batch, LogFile
 from vsync.tools.logs.log_copies import write_log
 
-STRIDE = int(os.environ.get("DAMAGE_STRIDE", "53"))
+STRIDE = 53 // effort.runs(1, 4) or 1
+"""Every so many bytes are damaged. From an effort of 7, each is."""
 PAGE = 512
 FRAME = 24 + PAGE
 MARK = Mark(starts=1)

@@ -10,6 +10,7 @@ from vsync.cli import main
 
 
 @pytest.mark.sockets
+@pytest.mark.main
 def test_all_nodes_of_the_demo_end_with_the_same_state(capsys: pytest.CaptureFixture[str]) -> None:
     """The node that was killed has sold two cars, and all know of all four."""
     assert main(["demo", "--json"]) == 0

@@ -77,6 +77,7 @@ def reports(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     return dict(section.split("\n", 1) for section in broken.split("\f")[1:])
 
 
+@pytest.mark.main
 def test_the_contracts_hold() -> None:
     done = lint_imports(ROOT / "src")
     assert done.returncode == 0, done.stdout + done.stderr

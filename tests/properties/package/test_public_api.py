@@ -212,6 +212,7 @@ def entries() -> list[Entry]:
     return entries_of(public.public_names())
 
 
+@pytest.mark.main
 def test_members_and_signatures_are_those_that_are_stored(entries: list[Entry]) -> None:
     """No change of the public API goes unnoticed."""
     stored, now = STORED.read_text(encoding="utf-8").splitlines(), as_text(entries).splitlines()

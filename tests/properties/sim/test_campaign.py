@@ -9,6 +9,7 @@ from typing import Any
 import attrs
 import pytest
 
+from support import effort
 from support.command_line import CommandLine
 from vsync.check.checker import check_file
 from vsync.cli import main
@@ -65,7 +66,7 @@ def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_pat
 
 def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
     """Recording protocol events changes neither the service events of a run nor its end."""
-    for seed in range(8):
+    for seed in effort.seeds(4, 16):
         configuration = attrs.evolve(configuration_for(seed), site_crashes=3)
         seen: dict[bool, list[Any]] = {True: [], False: []}
         ends = [

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from support import effort
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.sim.campaign import configuration_for, written_run
@@ -53,7 +54,7 @@ def first(lines: Lines, key: str, value: str) -> int:
 
 def test_simulated_runs_are_replayed_line_for_line(tmp_path: Path) -> None:
     """The moves of a run give the same trace again."""
-    for seed in range(15):
+    for seed in effort.seeds(6, 25):
         path = tmp_path / f"{seed}.jsonl"
         run = written_run(configuration_for(seed), seed, path)
         with open_trace(path) as reader:

@@ -7,6 +7,7 @@ from pathlib import Path
 import attrs
 import pytest
 
+from support import effort
 from vsync.effects import SetTimerFor
 from vsync.messages import Heartbeat
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
@@ -50,7 +51,7 @@ def test_runs_are_replayed(seed: int, tmp_path: Path) -> None:
 
 def test_nobody_is_suspected_without_faults() -> None:
     """Without faults, and with latencies up to 20 ms, no site is suspected."""
-    for seed in range(5):
+    for seed in effort.seeds(5, 15):
         run = checked_run(QUIET, seed, recording=True)
         assert "action SiteViews!Suspect" not in run.counts
         assert run.settled

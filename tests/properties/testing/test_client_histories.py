@@ -18,6 +18,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import vsync
+from support import effort
 from vsync.errors import InputError
 from vsync.testing import (
     COUNTER,
@@ -317,7 +318,7 @@ CALLS = {
     MODELS["queue"]: call("enqueue", SMALL) | call("dequeue", None, VALUES),
     MODELS["lock"]: call("acquire") | call("release"),
 }
-THOROUGH = settings(max_examples=300, deadline=None)
+THOROUGH = settings(max_examples=effort.runs(150, 600))
 
 
 @THOROUGH

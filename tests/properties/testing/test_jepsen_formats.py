@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from support import effort
 from support.jepsen_histories import FORMS, history_text
 from vsync.testing import check_jepsen
 from vsync.testing.histories.jepsen import entries
@@ -126,12 +127,12 @@ def test_compressed_data_may_be_cut_off_between_two_entries(tmp_path):
 
 def test_damaged_files_get_a_verdict_or_a_message(tmp_path):
     """Seeded fuzzing: nothing raises, whatever is inserted, removed or swapped."""
-    chance, path, statuses = Random(0), tmp_path / "history", set()
+    chance, path, statuses = Random(effort.seed()), tmp_path / "history", set()
     workloads = [GOOD, "0 add 1; 0 read [1]", "0 add 1; 0 read 1", "0 enqueue 1; 0 drain [1]", "0 acquire [1,null]"]
     samples = [history_text(each, form).encode() for each in workloads for form in FORMS]
     pieces = [*PRINTED_BY_CLOJURE.encode().split(), *(bytes([each]) for each in b'[]{}()"\\#^:\n\t\xff\x00')]
     pieces += [b"nil", b"null", b"{}", b"[[]]", b":drain", b":cas", b"1e999", b"9" * 5000, b'"\\ud800"']
-    for _ in range(800):
+    for _ in range(effort.runs(800, 4000)):
         data = bytearray(chance.choice(samples))
         for _ in range(chance.randint(1, 2)):
             ones = [place for place, byte in enumerate(data) if byte == ord("1")]

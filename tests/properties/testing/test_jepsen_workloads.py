@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from support import effort
 from support.jepsen_histories import history_text
 from vsync.testing import History, check_jepsen, check_linearizable
 from vsync.testing.histories import contradiction
@@ -138,8 +139,8 @@ def sums(certain, optional):
 @pytest.mark.parametrize("name", ["counter", "pn-counter"])
 def test_counters_agree_with_their_definitions(name):
     """The definitions try every subset of the additions that may have happened."""
-    chance, verdicts = Random(0), []
-    for _ in range(600):
+    chance, verdicts = Random(effort.seed()), []
+    for _ in range(effort.runs(600, 2400)):
         history, adds, reads = random_history(chance, lambda _: chance.randint(-2, 3), lambda _: chance.randint(-1, 2))
         adds = [each for each in adds if each.outcome != "failed"]
         is_right = []
@@ -153,18 +154,18 @@ def test_counters_agree_with_their_definitions(name):
                 is_right.append(read.result in sums(*by_outcome))
         verdicts.append(is_violated(name, history, final=reads))
         assert verdicts[-1] == (not all(is_right))
-    assert 100 < sum(verdicts) < 500
+    assert 1 / 6 < sum(verdicts) / len(verdicts) < 5 / 6
 
 
 @pytest.mark.parametrize("name", ["set-full", "set-full-linearizable"])
 def test_sets_agree_with_their_definitions(name):
     """The definitions compare every read with every operation that ended before it."""
-    chance, verdicts = Random(0), []
+    chance, verdicts = Random(effort.seed()), []
 
     def some_added(history):
         return [each.argument for each in history if each.action == "add" and chance.random() < 0.6]
 
-    for _ in range(600):
+    for _ in range(effort.runs(600, 2400)):
         history, _, reads = random_history(chance, lambda number: number, some_added)
         is_right = [
             {*(each.result if each.action == "read" else [each.argument])} <= {*read.result}
@@ -174,7 +175,7 @@ def test_sets_agree_with_their_definitions(name):
         ]
         verdicts.append(is_violated(name, history))
         assert verdicts[-1] == (not all(is_right))
-    assert 50 < sum(verdicts) < 500
+    assert 1 / 12 < sum(verdicts) / len(verdicts) < 5 / 6
 
 
 def test_a_long_chain_of_a_lock_is_not_reduced(monkeypatch):

@@ -1,11 +1,10 @@
 """The linearizability checker gives the verdicts of Porcupine, on generated histories and on those of the workloads.
 
-`VSYNC_PORCUPINE_HISTORIES` sets how many are generated; `pytest -n0 -s` prints the counts.
+`pytest -n0 -s` prints the counts.
 """
 
 import asyncio
 import logging
-import os
 import subprocess
 from collections import Counter
 from pathlib import Path
@@ -13,13 +12,14 @@ from random import Random
 
 import pytest
 
+from support import effort
 from support.client_histories import corrupt, generate, write
 from support.programs import require_go_modules
 from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, check_linearizable, simulate
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.campaign.workloads.register import of_item
 
-HISTORIES = int(os.environ.get("VSYNC_PORCUPINE_HISTORIES", "900"))
+HISTORIES = effort.runs(400, 1800)
 MODELS = {"register": REGISTER, "counter": COUNTER, "key-value": KEY_VALUE}
 
 
@@ -50,7 +50,7 @@ def compare(porcupine, cases, folder):
 
 def test_generated_histories(porcupine, tmp_path):
     """Each good history holds for both checkers; on the corrupted ones they agree, and most of those are violations."""
-    chance, names = Random(0), list(MODELS)
+    chance, names = Random(effort.seed()), list(MODELS)
     good = [(names[number % 3], generate(names[number % 3], chance)) for number in range(HISTORIES // 2)]
     bad = [(name, corrupt(operations, chance)) for name, operations in good]
     for cases, expected, share in ((good, "holds", 0.98), (bad, "violated", 0.5)):
@@ -80,8 +80,8 @@ def run(name, seed):
 def test_histories_of_the_workloads(porcupine, tmp_path, caplog):
     """Both agree on what clients of simulated nodes record under faults, and on corrupted copies of that."""
     caplog.set_level(logging.CRITICAL, "vsync")
-    cases, chance = [], Random(0)
-    for seed in range(max(2, HISTORIES // 400)):
+    cases, chance = [], Random(effort.seed())
+    for seed in effort.seeds(2, 5):
         operations = run("register", seed)
         cases += [(name, of_item(operations, name)) for name in ("register", "counter")]
         cases += [("key-value", run("first-come", seed))]

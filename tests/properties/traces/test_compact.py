@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support import effort
 from support.sample_traces import written
 from vsync.errors import InputError
 from vsync.traces import compact, json_lines
@@ -30,7 +31,7 @@ KEYS = st.sampled_from(["event", "process", "group", "message", "sender", "to", 
         max_size=3,
     )
 )
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=effort.runs(150, 600))
 def test_the_compact_trace_refuses_what_the_reader_refuses(odd) -> None:
     """Ordinary lines come first, so that the odd ones meet the short way."""
     usual = [(kind, more) for kind in ("multicast", "deliver") for more in ({}, {"group": "g"})]

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
@@ -85,7 +85,6 @@ def test_every_kind_of_event_is_read_as_it_was_written(tmp_path: Path) -> None:
 
 
 @given(st.one_of(noise(), disordered()))
-@settings(max_examples=100, deadline=None)
 def test_random_events_are_read_as_they_were_written(events: list[ServiceEvent]) -> None:
     """Random events are read as they were written, and follow the schema."""
     lines = [header_fields(Header()), *map(event_fields, events)]

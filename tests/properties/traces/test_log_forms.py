@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from support import effort
 from support.log_forms import FORMS, docker, each, merged, record
 from vsync.check import check_file
 from vsync.errors import InputError
@@ -61,7 +62,7 @@ def test_each_form_gives_the_events_of_the_plain_log(form):
 
 def test_random_runs_are_read_alike_in_all_forms():
     """Their names are odd, and other lines stand between the notes."""
-    for seed in range(4):
+    for seed in effort.seeds(4, 20):
         rng = random.Random(seed)
         names = rng.sample(["n-1", "host:7800", "[::1]:7800", "é", "a(v=5)", "x/9", "o'neil"], 3)
         printed = {}

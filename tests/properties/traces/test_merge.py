@@ -2,13 +2,14 @@
 
 from hypothesis import given, settings
 
+from support import effort
 from support.random_histories import ANY, ANY_ORDER, by_process
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.merge import merge
 
 
 @given(ANY_ORDER)
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=effort.runs(100, 400))
 def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[ServiceEvent]) -> None:
     """Merging keeps all events, and the order of each process."""
     merged = list(merge(events))
@@ -19,7 +20,7 @@ def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[Serv
 
 
 @given(ANY)
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=effort.runs(100, 400))
 def test_a_delivery_precedes_its_multicast_only_if_it_must(events: list[ServiceEvent]) -> None:
     """Merging puts multicasts before their deliveries whenever causality allows it."""
     if not _causal(events):
@@ -38,7 +39,7 @@ def _causal(events: list[ServiceEvent]) -> bool:
 
 
 @given(ANY)
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=effort.runs(100, 400))
 def test_a_trace_in_causal_order_is_merged_as_a_stream(events: list[ServiceEvent]) -> None:
     """Each event comes out before the next one is read."""
     if _causal(events):

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from support import effort
 from support.log_forms import FORMS, each
 from support.random_histories import by_process
 from support.unfinished_histories import unfinished
@@ -232,16 +233,19 @@ def test_a_pattern_that_backtracks_is_stopped(monkeypatch):
 
 def test_a_damaged_pattern_file_works_or_is_refused():
     """Nothing but an InputError is raised."""
-    rng, text = random.Random(0), HEAD + "first_view = 1\nmust_match = 'got'\nwithout = ['FIFO']\n" + START + RULES
+    rng, text = (
+        random.Random(effort.seed()),
+        HEAD + "first_view = 1\nmust_match = 'got'\nwithout = ['FIFO']\n" + START + RULES,
+    )
     files = each(str)({"a": ["I am a", "view 1: a", "sent 1", "got 1 from a"]})
     pieces = ["", "'", "{", "}", "(", "?", "1", "\n", "[", "]", "true", "[1]", "{process}", "\\", "view", "=", "#"]
-    worked = 0
-    for _ in range(200):
+    worked, tries = 0, effort.runs(200, 1000)
+    for _ in range(tries):
         place = rng.randrange(len(text))
         with contextlib.suppress(InputError):
             imported(text[:place] + rng.choice(pieces) + text[place + rng.randrange(4) :], files)
             worked += 1
-    assert 10 < worked < 190
+    assert 0.05 < worked / tries < 0.95
 
 
 @pytest.mark.parametrize(

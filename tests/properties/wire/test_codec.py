@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support import effort
 from support.wire_values import CLASSES, packets, samplers, tables
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
@@ -94,7 +95,7 @@ def refused(data: bytes) -> bool:
 
 @pytest.mark.parametrize("python", CLASSES, ids=lambda python: python.__name__)
 @given(sampler=samplers)
-@settings(max_examples=30)
+@settings(max_examples=effort.runs(30, 100))
 def test_each_class_round_trips(python, sampler):
     """Decoding an encoding gives an equal packet of the same class, and equal packets have equal bytes."""
     packet = sampler.packet(python)
@@ -153,7 +154,7 @@ def test_mutated_input_is_rejected_or_canonical(packet, other, seed, way):
 
 
 @given(packets)
-@settings(max_examples=50)
+@settings(max_examples=effort.runs(50, 200))
 def test_truncated_or_extended_input_is_rejected(packet):
     """No beginning of an encoding is an encoding, nor one with something after it, nor one of another version."""
     data = encode(packet)

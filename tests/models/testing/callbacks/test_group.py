@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-import os
 from random import Random
 
 import attrs
 import pytest
 
+from support import effort
 from support.callback_applications import Bank, Chat, Counter, Locks, Talker
 from vsync.errors import InputError, LocalProtocolError, VsyncError
 from vsync.sim.environment.moves import Multicast, move_as_json, move_from_json
@@ -17,9 +17,6 @@ from vsync.testing import ReplicasDiffer
 from vsync.testing.callbacks import Application, Call, SimulatedGroup, faults
 from vsync.testing.callbacks.cars import PRICES, Cars
 from vsync.types import Address
-
-RUNS = int(os.environ.get("VSYNC_RUNS_OF_RIGHT_APPLICATIONS", "30"))
-
 
 CORRECT = {
     Counter: lambda pick: Call(pick(["add", "double"]), pick(["abcast", "uniform", "gbcast"])),
@@ -47,8 +44,8 @@ def run(application, seed: int) -> None:
 def test_a_correct_application_never_fails(application) -> None:
     """Each run has its own mix of steps."""
     first = 100_000 * [*CORRECT].index(application)
-    for seed in range(first, first + RUNS):
-        run(application, seed)
+    for seed in effort.seeds(30, 150):
+        run(application, first + seed)
 
 
 def test_the_state_of_a_group_that_ended_before_the_welcome_is_not_compared() -> None:

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support import effort
 from support.pictures import cards_at, having, history_in, overlapping, playbacks_in, stage_at, steps_in, words
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
 from vsync.check.explanations.order_constraints import contradiction, merging
@@ -60,7 +61,7 @@ def places(history) -> dict[int, tuple[float, float]]:
     return found
 
 
-@settings(max_examples=30)
+@settings(max_examples=effort.runs(30, 100))
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered().map(by_process)))
 def test_time_runs_to_the_right_and_nothing_overlaps(events: list[ServiceEvent]) -> None:
     """The events of a process follow each other, every arrow is one straight line forwards, and no labels meet."""
@@ -76,7 +77,7 @@ def test_time_runs_to_the_right_and_nothing_overlaps(events: list[ServiceEvent])
     assert overlapping(history) == []
 
 
-@settings(max_examples=40)
+@settings(max_examples=effort.runs(40, 100))
 @given(st.one_of(bent(legal_of_groups()), disordered().map(by_process)))
 def test_a_delivery_is_later_than_its_multicast(events: list[ServiceEvent]) -> None:
     """An event comes after earlier ones of its process, and a delivery after its multicast."""

@@ -1,15 +1,11 @@
-"""Right solutions get all points, and typical wrong ones get partial credit and a counterexample.
+"""Right solutions get all points, and typical wrong ones get partial credit and a counterexample."""
 
-By default, two wrong solutions of each assignment meet one stage. With VSYNC_ALL_MISTAKES=1, all of them are graded
-whole, which takes about five minutes of CPU time.
-"""
-
-import os
 import re
 import sys
 
 import pytest
 
+from support import effort
 from support.command_line import CommandLine
 from support.programs import require_program
 from support.solutions import mistakes, write_solution
@@ -17,8 +13,7 @@ from vsync.conform import search
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.stages import Search
 
-ALL = bool(os.environ.get("VSYNC_ALL_MISTAKES"))
-SEED = os.environ.get("VSYNC_GRADING_SEED", "0")
+SEED = str(effort.seed())
 
 
 @pytest.fixture
@@ -40,15 +35,16 @@ def test_the_right_solution_gets_all_points(name, vsync, tmp_path):
 
 def chosen_mistakes():
     groups = [[key for key in mistakes() if key[0] == name] for name in ASSIGNMENTS]
-    return [key for group in groups for key in (group if ALL else (group[0], group[-1]))]
+    in_gate = [(*key, False) for group in groups for key in (group[0], group[-1])]
+    return effort.sample([*in_gate, *((*key, True) for key in mistakes())], *in_gate)
 
 
-@pytest.mark.parametrize(("name", "mistake"), chosen_mistakes())
-def test_a_wrong_solution_fails_its_stage_with_a_counterexample(name, mistake, vsync, tmp_path):
+@pytest.mark.parametrize(("name", "mistake", "in_all_stages"), chosen_mistakes())
+def test_a_wrong_solution_fails_its_stage_with_a_counterexample(name, mistake, in_all_stages, vsync, tmp_path):
     expected = mistakes()[name, mistake]
     write_solution(name, tmp_path / "ada", expected["replace"])
     first, stages = expected["fails"][0], ASSIGNMENTS[name].stages
-    assert vsync("grade", name, "ada", "--json", "--seed", SEED, *(() if ALL else ("--stage", first))) == 1
+    assert vsync("grade", name, "ada", "--json", "--seed", SEED, *(() if in_all_stages else ("--stage", first))) == 1
     (grade,) = vsync.json["grades"]
     (failed,) = [stage for stage in grade["stages"] if stage["stage"] == first]
     assert expected["says"] in failed["details"]
@@ -58,7 +54,7 @@ def test_a_wrong_solution_fails_its_stage_with_a_counterexample(name, mistake, v
     for number, stage in enumerate(stages, start=1):
         lost |= {number} if lost & {*stage.after} else set()
     assert expected["points"] == 100 - sum(stages[number - 1].points for number in lost)
-    if ALL:
+    if in_all_stages:
         assert (statuses(vsync, "failed"), grade["points"]) == (expected["fails"], expected["points"])
 
 
@@ -104,8 +100,8 @@ def graded(vsync, tmp_path, name, mistake, stage):
 
 def searched_mistakes():
     found = [(key, ASSIGNMENTS[key[0]].stages[each["fails"][0] - 1].test) for key, each in mistakes().items()]
-    found = [pytest.param(*key, test, id=key[1]) for key, test in found if isinstance(test, Search)]
-    return found if ALL else found[::4]
+    found = [(*key, test) for key, test in found if isinstance(test, Search)]
+    return effort.sample(found, *found[::4])
 
 
 @pytest.mark.parametrize(("name", "mistake", "test"), searched_mistakes())
