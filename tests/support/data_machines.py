@@ -53,8 +53,7 @@ VALUES = st.sampled_from([(1, "a"), (1, "b"), "text"])
 class Hosts(NodesMachine):
     """The application, and the faults of owners. A subclass makes the tool, and notes what a lost session takes."""
 
-    daemons = True
-    faults = ()
+    daemons, faults, node_settings = True, (), {"hang_seconds_max": 3}
 
     def __init__(self) -> None:
         super().__init__()
@@ -182,7 +181,7 @@ class MapMachine(Hosts):
                 record = await map.record(key)
                 if isinstance(record.value, Task):
                     record.value.priority = 3 - record.value.priority
-                return await map.compare_and_set(key, record, record.value)
+                return await map.compare_and_set(key, record, record.value, keep_lifetime=True)
 
         old = self.values[key]
         assert self.do(node, edit) == (None if isinstance(old, str) and node != 3 else True)

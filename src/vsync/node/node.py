@@ -178,7 +178,7 @@ class Node:
         """Join a group for the duration of a block: ``async with node.join(name) as group``.
 
         The process leaves at the end of the block, and also if the join is cancelled. If the group turns out to be that
-        of a ``Service``, it leaves at once, and reading the group raises ``Refused``.
+        of a ``Service`` with tools, it leaves at once, and reading the group raises ``Refused``.
 
         Args:
             name: The name of the group.
@@ -302,6 +302,7 @@ class Node:
             Excluded: On reading, if the process has failed.
         """
         async with monitored(await self._running(), name) as events:
+            events.log = Log(self.address)
             yield events
 
     @property

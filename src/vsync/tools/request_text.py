@@ -251,7 +251,7 @@ def _queue_update(name: str, change: queue_data.Change) -> Call | None:
             return Call(f"{name}.job_done")
         case queue_data.Fail() | queue_data.Settle(outcome="failed"):
             return Call(f"{name}.job_failed")
-        case queue_data.GiveBack():
+        case queue_data.GiveBack() | queue_data.Postpone():
             return Call(f"{name}.job_given_back")
     return None
 

@@ -1,4 +1,4 @@
-"""Maps and queues in one service with real members and clients of release dad1e19e."""
+"""Maps and queues in one service with real members and clients of the releases dad1e19e and 32bc9c7f."""
 
 import ast
 import asyncio
@@ -18,7 +18,7 @@ from vsync.tools.data.hosted import Signals
 
 OLD, NEW = 1, 2
 REFUSED = "finish the upgrade first"
-EDIT = "await map.transact({'own': await map.record('own')}, {'own': 3, 'c': 3})"
+EDIT = "await map.transact({'own': await map.record('own')}, {'own': 3, 'c': 3}, keep_lifetime=True)"
 SAME_REPLICAS = None
 
 STEPS = [
@@ -26,12 +26,12 @@ STEPS = [
     (OLD, "map.transact({}, {'a': 1, 'b': 1})", True),
     (OLD, "map.put('own', 1, ephemeral=True)", 3),
     (NEW, "changes(0, 3)", "a b. own."),
-    (NEW, "await map.compare_and_set('own', await map.record('own'), 2)", True),
+    (NEW, "await map.compare_and_set('own', await map.record('own'), 2, keep_lifetime=True)", True),
     (NEW, "bool((await map.record('own')).owner)", True),
     (NEW, EDIT, REFUSED),
     (NEW, "(await queue.put('exits', key='k', attempts=1)).added", None),
     (NEW, "queue.cancel(1)", REFUSED),
-    (NEW, "[await work(vsync.Excluded('')) for _ in range(6)]", [("exits", 1)] * 6),
+    (NEW, "[await work(vsync.Excluded(''), count_interruptions=True) for _ in range(6)]", [("exits", 1)] * 6),
     (OLD, "[tuple(job) for job in await queue.failed()]", [("exits", 1, 1)]),
     (OLD, "queue.put('later', delay=1000)", 3),
     SAME_REPLICAS,
@@ -58,11 +58,37 @@ STEPS = [
     SAME_REPLICAS,
 ]
 
+CONFIRM = "await map.transact({{'{0}': await map.record('{0}')}}, {{'{0}': 2}})"
+KEPT = "[key for key in await map.scan() if (await map.record(key)).ttl]"
+INTERRUPT = "[(await work(vsync.Excluded('')))[0] for _ in range({})]"
+
+STEPS_WITH_32BC9C7F = [
+    # Both are members. A call means what it means in the release of its caller, at every member and in every log.
+    (OLD, "map.transact({}, {'new': 1, 'old': 1}, ttl=1000)", True),
+    (OLD, CONFIRM.format("old"), True),
+    (NEW, CONFIRM.format("new"), True),
+    (OLD, KEPT, ["old"]),
+    (NEW, "[await queue.put(job, attempts=1) for job in ('long', 'short')]", [1, 2]),
+    (NEW, INTERRUPT.format(8), ["long"] * 8),
+    SAME_REPLICAS,
+    # The new one is alone, and postpones the job. Then the old one joins again.
+    (OLD, "leave()", None),
+    (NEW, INTERRUPT.format(7), ["long"] * 6 + ["short"]),
+    (OLD, "join()", None),
+    SAME_REPLICAS,
+    (OLD, "map.put('in the log', 1, ttl=1000)", 5),
+    (OLD, CONFIRM.format("in the log"), True),
+    (NEW, KEPT, ["in the log", "old"]),
+]
+
 
 @pytest.mark.sockets
-def test_the_replicas_of_both_releases_agree_and_the_old_log_opens(tmp_path) -> None:
+@pytest.mark.parametrize(
+    ("release", "steps"), [("dad1e19e", STEPS), ("32bc9c7f", STEPS_WITH_32BC9C7F)], ids=["0.3.0", "0.4.0"]
+)
+def test_the_replicas_of_both_releases_agree_and_the_old_log_opens(tmp_path, release, steps) -> None:
     """New calls are refused only while an old member is there, and never keep it from joining."""
-    old, new = command_of_previous_release(tmp_path, console.__file__, "dad1e19e"), [*PYTHON, console.__file__]
+    old, new = command_of_previous_release(tmp_path, console.__file__, release), [*PYTHON, console.__file__]
 
     async def run() -> None:
         async def evaluate(number: int, line: str) -> object:
@@ -73,7 +99,7 @@ def test_the_replicas_of_both_releases_agree_and_the_old_log_opens(tmp_path) -> 
             cluster.commands = {OLD: old, NEW: new}
             await cluster.start()
             await asyncio.gather(evaluate(OLD, "join()"), evaluate(NEW, "join()"))
-            for step in STEPS:
+            for step in steps:
                 if step is SAME_REPLICAS:
                     assert await evaluate(OLD, "replica()") == await evaluate(NEW, "replica()")
                 else:

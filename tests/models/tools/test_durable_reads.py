@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-import threading
+import itertools
 from types import SimpleNamespace
 
 import pytest
@@ -147,13 +147,11 @@ def test_a_read_shows_an_update_only_when_the_logs_of_all_members_have_it(hung):
     run(scenario)
 
 
-@pytest.mark.parametrize("can_be_copied", [True, False])
-def test_current_shows_no_update_that_arrives_while_it_waits_and_is_not_durable(can_be_copied):
+def test_current_shows_no_update_that_arrives_while_it_waits_and_is_not_durable():
     """Node 1 logs slowly. The third update comes while it writes the second, for which the barrier waits."""
 
     async def scenario(cluster, members, client, ran):
         item = members[3].plain
-        item.data.lock = None if can_be_copied else threading.Lock()
         cluster.slow_disk(1, 0.1)
         for _ in range(2):
             await members[2].plain.send(1)
@@ -169,26 +167,46 @@ def test_current_shows_no_update_that_arrives_while_it_waits_and_is_not_durable(
     run(scenario)
 
 
-def test_current_returns_while_updates_keep_coming():
-    """The replica is never durable as a whole then, so the result is a copy."""
+@pytest.mark.parametrize(
+    ("updates", "trouble"), [("abcast", ""), ("cbcast", ""), ("abcast", "errors"), ("abcast", "crash")]
+)
+def test_current_returns_the_durable_replica_itself_while_updates_keep_coming(updates, trouble):
+    """Two members ask at once, again and again. Each result is compared with the shortest log."""
+    items, logs, results = {}, {}, []
 
-    async def keep_writing(item):
-        for _ in range(40):
-            await item.send(-1)
-            await asyncio.sleep(0.01)
+    async def main(node):
+        service = tools.Service(node, "service")
+        items[node.number] = tools.Replicated(service, "plain", Account, updates=updates)
+        logs[node.number] = tools.Recovery(service)._writer
+        await service.serve()
 
-    async def scenario(cluster, members, client, ran):
+    async def keep_writing():
+        for number in itertools.count():
+            await items[2].send(10**6 if trouble == "errors" and number % 8 == 0 else -1)
+            await asyncio.sleep(0.007)
+
+    async def ask(number):
+        for _ in range(4):
+            data = await asyncio.wait_for(items[number].current(), 5)
+            logged = min(log.written.updates for log in logs.values())
+            results.append((data is items[number].data, logs[number].mark.updates <= logged))
+
+    async def faults(cluster):
+        await asyncio.sleep(2)
         cluster.slow_disk(1, 0.02)
-        writing = asyncio.ensure_future(keep_writing(members[2].plain))
+        cluster.slow_disk(2, 0.03)
+        cluster.run_at(2, keep_writing())
         await asyncio.sleep(0.05)
-        data = await members[3].plain.current()
-        assert 5 < data.balance < members[3].plain.data.balance
-        assert not writing.done()
-        await writing
-        await asyncio.sleep(0.1)
-        assert await members[3].plain.current() is members[3].plain.data
+        asking = asyncio.gather(*(cluster.run_at(number, ask(number)) for number in (2, 3, 3)))
+        if trouble == "crash":
+            await asyncio.sleep(0.09)
+            cluster.crash(1)
+            del logs[1]
+        await asking
+        cluster.crash(*cluster.nodes)
 
-    run(scenario)
+    simulate(main, faults=faults, directories=True, seconds=30)
+    assert results == [(True, True)] * 12
 
 
 def test_a_read_needs_no_barrier_unless_its_item_has_an_unconfirmed_update(monkeypatch):

@@ -22,7 +22,7 @@ class TimeLimit(BaseException):
 
 async def raising(queue: tools.Queue, error: BaseException) -> tuple[str, int]:
     with contextlib.suppress(type(error)):
-        async with queue.take(backoff=0) as job:
+        async with queue.take(backoff=0, count_interruptions=True) as job:
             raise error
     return job.body, job.attempt
 
@@ -50,7 +50,7 @@ async def test_a_failed_job_keeps_the_error_of_its_last_attempt(live: Live) -> N
 
 @one_node
 async def test_a_job_is_given_back_only_five_times(live: Live) -> None:
-    """Then it fails like any other, and lets the next one pass. A retry gives it five more."""
+    """If interruptions count, it then fails like any other, and lets the next one pass. A retry gives it five more."""
     _, client = await services(live, build, 1)
     queue = build(client)
     id = await queue.put("exits", attempts=2)

@@ -222,7 +222,7 @@ def test_a_sick_member_returns_at_once_when_it_is_needed():
         assert (scene.members, len(scene.returns(3))) == ([2, 3], 1)
         assert scene.latencies(began + 0.2, began + 4), "no put has succeeded"
 
-    play(faults, daemons=True)
+    play(faults, daemons=True, hang_seconds_max=3)
 
 
 def test_of_two_members_one_leaves_only_when_its_disk_hangs():
@@ -348,7 +348,7 @@ def test_a_member_whose_disk_hangs_is_still_named_after_the_others_have_restarte
         assert named(cluster, 1) == named(cluster, 2) == {1: "slow_disk"}
         assert "its disk hangs" in cluster.sites[1].status()["waits_for"]
 
-    play(faults, daemons=True)
+    play(faults, daemons=True, hang_seconds_max=3)
 
 
 BESIDE_A_BROKEN_LINK = {
@@ -400,7 +400,7 @@ def test_a_stopped_process_holds_up_updates_for_4_s_at_most_is_named_and_returns
         await asyncio.sleep(4)
         assert (scene.members, named(cluster, 1)) == ([1, 2, 3], {})
 
-    play(faults, daemons=True)
+    play(faults, daemons=True, hang_seconds_max=3)
 
 
 @pytest.mark.parametrize(
@@ -419,7 +419,7 @@ def test_the_short_hangs_of_a_process_add_up(paused, times, sick, remaining):
             await asyncio.sleep(0.5)
         assert (scene.members, named(cluster, 2), len(scene.joins)) == (remaining, sick, 3)
 
-    play(faults, daemons=True)
+    play(faults, daemons=True, hang_seconds_max=3)
 
 
 @pytest.mark.guarantee("MajorityRemainsInv")
@@ -438,7 +438,7 @@ def test_stopped_processes_stay_if_no_majority_would_remain():
         await asyncio.sleep(3)
         assert (len(scene.joins), named(cluster, 2)) == (3, {})
 
-    play(faults, is_idle=True, daemons=True)
+    play(faults, is_idle=True, daemons=True, hang_seconds_max=3)
 
 
 @pytest.mark.guarantee("AlikeStayInv")
@@ -465,5 +465,6 @@ def test_a_process_that_blocks_for_6_s_stays_if_it_has_an_excuse(case):
         await asyncio.sleep(7)
         assert (scene.members, len(scene.joins)) == ([1, 2, 3], 3)
 
-    settings = {"setting": {"unread_seconds_max": 70}, "overloaded host": {"failure_seconds": 3}}.get(case, {})
+    settings = {"setting": {"hang_seconds_max": 7}, "overloaded host": {"failure_seconds": 3}}.get(case, {})
+    settings = {"hang_seconds_max": 3} | settings
     play(faults, is_idle=True, daemons=True, checkpoint_seconds=1.5 * (case == "long checkpoints"), **settings)

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+import vsync
 from support import effort
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
@@ -121,7 +122,7 @@ def test_a_reader_gets_all_changes_or_is_told_and_backlogs_are_bounded(seed: int
 
 @one_node
 async def test_an_edit_keeps_the_owner_and_the_lifetime_of_a_key(live: Live) -> None:
-    """An edit expects a record, even one that the application has made. All other writes replace both."""
+    """An edit asks for that, and expects a record, even one that the application has made."""
     (a,), client = await services(live, build, 1)
     operator, owned = a.tool, ("edited", "made", "in a transaction", "released", "by value", "put")
     async with tools.Session(client.node) as session:
@@ -129,12 +130,16 @@ async def test_an_edit_keeps_the_owner_and_the_lifetime_of_a_key(live: Live) -> 
         await operator.transact({}, {"timed": 1, "timed too": 1}, ttl=2)
         records = {key: await operator.record(key) for key in await operator.scan()}
         assert (bool(records["put"].owner), records["put"].ttl, records["timed"].ttl) == (True, None, 2)
-        assert await operator.compare_and_set("edited", records["edited"], 2)
-        assert await operator.compare_and_set("timed", records["timed"], 2)
-        assert await operator.compare_and_set("made", tools.Record(*records["made"]), 2)
+        assert await operator.compare_and_set("edited", records["edited"], 2, keep_lifetime=True)
+        assert await operator.compare_and_set("timed", records["timed"], 2, keep_lifetime=True)
+        assert await operator.compare_and_set("made", tools.Record(*records["made"]), 2, keep_lifetime=True)
         both = {key: records[key] for key in ("in a transaction", "timed too")}
-        assert await operator.transact(both, dict.fromkeys([*both, "new"], 2))
+        assert await operator.transact(both, dict.fromkeys([*both, "new"], 2), keep_lifetime=True)
         assert await operator.compare_and_set("released", records["released"], 2, ephemeral=False)
+        with pytest.raises(vsync.Refused, match="needs the record of 'by value'"):
+            await operator.compare_and_set("by value", 1, 2, keep_lifetime=True)
+        with pytest.raises(vsync.Refused, match="contradicts"):
+            await operator.transact({"put": records["put"]}, {"put": 2}, ttl=1, keep_lifetime=True)
         assert await operator.compare_and_set("by value", 1, 2)
         await operator.put("put", 2)
         assert (edited := await operator.record("edited")).owner == records["edited"].owner

@@ -86,7 +86,8 @@ def closes_generator(coroutine: object) -> bool:
 class LoopHooks:
     """Methods that replace those of one event loop, and pass what belongs to an application to its ``Inputs``.
 
-    The attributes whose names begin with ``plain`` are the loop's own methods.
+    Their parameters have asyncio's names, since callers may pass them as keywords. The attributes whose names begin
+    with ``plain`` are the loop's own methods.
     """
 
     NAMES: Final = ("time", "call_soon", "call_at", "call_later", "create_task")
@@ -150,8 +151,8 @@ class LoopHooks:
             return self._plain_call_later(delay, callback, *arguments, context=context)
         return self.call_at(self.time() + delay, callback, *arguments, context=context)
 
-    def create_task(self, coroutine: Any, **options: Any) -> Any:
+    def create_task(self, coro: Any, **options: Any) -> Any:
         owner = OWNER.get()
         if owner is None or owner.loop is not self.loop:
-            return self.plain_create_task(coroutine, **options)
-        return owner.create_task(coroutine, options)
+            return self.plain_create_task(coro, **options)
+        return owner.create_task(coro, options)

@@ -1,13 +1,15 @@
 """What a plain member, one that has joined with ``Node.join`` and is no service, does when a request reaches it.
 
 A caller waits for an answer of each member, without a timeout. So the process answers for a plain member at once,
-whether or not the application is reading, and does not deliver the request. There are two mistakes to tell apart:
+whether or not the application is reading, and does not deliver the request. There are three cases:
 
 - A client has called a plain group. Its first request asks which entries there are, and gets an error. The group is
   not disturbed, since one wrong name at a client must not cost it its members and its state.
-- The member has joined the group of a service. Answers would not be enough here, because a service divides its work by
-  rank: the plain member could be the coordinator of a request, or the oldest member, which ends expired sessions. So
-  it leaves, and its reader gets ``Refused``.
+- The member has joined the group of a service that has tools. Answers would not be enough here, because tools divide
+  their work by rank: the plain member could be the coordinator of a request, or the oldest member, which ends expired
+  sessions. So the service tells it to leave, and its reader gets ``Refused``. One that has a state cannot be told from
+  a service by the others, and could become a donor. It leaves at the first request.
+- The service has only plain entries, and the member has no state. It stays as an *observer*, and gives null replies.
 """
 
 from __future__ import annotations
@@ -52,14 +54,25 @@ def _answer(process: Process, membership: Membership, ask: Ask, caller: Address)
     is_among_services = ask.entry == LISTS or not ask.entry.startswith(OWN)
     if ask.wants_replies:
         service = "" if ask.single is None else membership.name
-        if is_among_services or membership.is_dismissed:
+        if is_among_services or membership.is_among_services:
             answer = Answer(caller, ask.number, "null", service=service)
         else:
             answer = Answer(caller, ask.number, "error", NO_SERVICE, service=service)
         process.post(((caller,), "cbcast"), answer)
-    if is_among_services and not membership.is_leaving:
-        name = membership.name
-        Log(process.settings.address).warning("a member that is no service leaves the group of a service", group=name)
+    if not is_among_services or membership.is_leaving:
+        return
+    membership.is_among_services = True
+    name, log = membership.name, Log(process.settings.address)
+    is_told_to_leave = ask.entry == LISTS and not ask.wants_replies
+    is_update = ask.takes_batches  # the members of release 0.3.0 tell nobody to leave
+    if not (is_told_to_leave or is_update or membership.state is not None or membership.donor):
+        log.warn_of_change(
+            "a process that has joined a service with node.join stays, has a rank, and does not see the requests",
+            "follow the members with node.monitor",
+            group=name,
+        )
+    else:
+        log.warning("a member that is no service leaves the group of a service", group=name)
         process.dismiss(
             membership,
             f"{name!r} is the group of a service, so this process has left it again: join it with tools.Service, "

@@ -51,6 +51,7 @@ class SettingsArguments(TypedDict, total=False):
     services: Sequence[str] | None
     prefer_availability: bool | None
     disk_seconds_max: float | None
+    hang_seconds_max: float | None
 
 
 def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:

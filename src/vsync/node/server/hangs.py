@@ -6,6 +6,10 @@ if it has been far faster lately (``vsync.tools.durability.sickness``). Once mor
 the daemon tells them the cause, and excludes the process. So nobody is excluded when all members run the same long
 callback, nor when too few would remain; ``unread_seconds_max`` still limits those hangs.
 
+An exclusion costs the process its work, and one that is merely busy would come to the same code again. So the daemon
+only names it, unless the operator has set ``hang_seconds_max``, or a session of the process has timed out: what that
+held cannot be released while updates wait.
+
 A process that *stutters* is never silent for so long, but again and again. Its shorter hangs are therefore added up.
 
 Spec: Sickness (Ask, Leave, Stay).
@@ -48,7 +52,7 @@ FLUSH_ID: Final = 1
 
 def patience_seconds(settings: Settings) -> float:
     """How long a member may be silent before the others are asked. A user who expects long pauses has raised these."""
-    return max(3, settings.unread_seconds_max / 10, settings.failure_seconds)
+    return max(settings.hang_seconds_max or max(3, settings.unread_seconds_max / 10), settings.failure_seconds)
 
 
 class HangWatch:
@@ -145,8 +149,8 @@ class HangWatch:
                 await deputy.ask(self.logged_services_of(proxy), hang, lambda: self._may_exclude(proxy, deputy))
                 if self._may_exclude(proxy, deputy):
                     await self._exclude(proxy, deputy)
-                elif self._hangs(proxy) and not self._can_be_spared(proxy, deputy):
-                    deputy.show_lag(self._site.supervisor.roster.address_of(proxy.address.site))
+                elif self._hangs(proxy):
+                    self._keep(proxy, deputy)
         finally:
             deputy.proxy.fail("")
 
@@ -155,7 +159,22 @@ class HangWatch:
         # A process that has run since the question may have vouched for another member, which then leaves, too.
         if not self._is_stalled or self._heard_at > self._asked_at:
             return False
-        return self._hangs(proxy) and self._can_be_spared(proxy, deputy)
+        return self._is_exclusion_wanted(proxy) and self._hangs(proxy) and self._can_be_spared(proxy, deputy)
+
+    def _is_exclusion_wanted(self, proxy: ProcessProxy) -> bool:
+        return self._site.settings.hang_seconds_max is not None or bool(proxy.memberships.markers())
+
+    def _keep(self, proxy: ProcessProxy, deputy: _Deputy) -> None:
+        """Name a process that hangs and stays.  Spec: Sickness!Stay."""
+        if self._can_be_spared(proxy, deputy):
+            if self._is_exclusion_wanted(proxy):
+                return  # it has run since the question, so the next one decides
+            self._site.supervisor.log.warn_of_change(
+                "updates wait for a member that hangs until unread_seconds_max, where 0.4.0 excluded it sooner",
+                "set hang_seconds_max at the daemon to exclude it, and so restart its application",
+                process=proxy.address,
+            )
+        deputy.show_lag(self._site.supervisor.roster.address_of(proxy.address.site))
 
     def _can_be_spared(self, proxy: ProcessProxy, deputy: _Deputy) -> bool:
         """Whether each of its logged services can do without it."""

@@ -22,7 +22,7 @@ ASK: Final = OWN + "ask"
 LISTS: Final = OWN + "lists"
 """An entry that does nothing. A member that has it tells its services apart in a request to a list.
 
-A service also sends it to its own group, to show a plain member whose group it has joined.
+A service also sends it to its own group, without wanting replies, to tell a plain member to leave.
 """
 NOTHING: Final = Raw(encoded(None))
 

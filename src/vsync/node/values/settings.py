@@ -56,8 +56,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         unread_bytes_max: How many bytes of events may be unread in a group before its senders have to wait. An event
             counts as 256 bytes plus its body.
         unread_seconds_max: How long a process may keep others waiting without reading before it is excluded. This is
-            checked once a second, and it takes at least two checks. A member of a logged service that hangs at a
-            daemon may be excluded after a tenth of this, but no sooner than after three seconds.
+            checked once a second, and it takes at least two checks.
         failure_seconds: How long another node has to be silent before it is suspected, from 0.3 to 60.
         lease_seconds: The length of the node's lease from the majority, from 0.1 to 60.
         trust_refusals: Whether a refused connection proves that a node has stopped. By default it does only if all
@@ -74,6 +73,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         disk_seconds_max: How long a write to the log of a service may take before its member leaves, however the other
             disks do. Without it, a member leaves when its disk lags far behind the others.
         record: A folder in which to record all inputs of the node, including message bodies, for ``vsync replay``.
+        hang_seconds_max: How long a member of a logged service may hang before its daemon excludes it, if a healthy
+            majority remains; at least 3. Without it, updates wait for that member for ``unread_seconds_max``.
 
     Raises:
         InputError: A value is invalid, a required setting is missing, or the settings contradict each other.
@@ -106,6 +107,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     prefer_availability: bool = False
     disk_seconds_max: Annotated[float, msgspec.Meta(ge=1)] | None = None
     record: str = ""
+    hang_seconds_max: Annotated[float, msgspec.Meta(ge=3)] | None = None
 
     def __post_init__(self) -> None:
         for field in _fields():

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
 from vsync.errors import VsyncError
 from vsync.node import Refused
+from vsync.node.host.log import Log
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
 from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
@@ -188,11 +189,11 @@ class Map(Generic[T]):
         *,
         ttl: float | None = None,
         ephemeral: bool | Session | None = None,
+        keep_lifetime: bool = False,
     ) -> bool:
         """Set or delete a key, if it is as expected.
 
-        If you expect a ``Record``, and pass neither ``ttl`` nor ``ephemeral``, this is an *edit*: the key keeps its
-        owner, and its ``ttl`` begins again. Otherwise both are replaced, as by ``put``.
+        Like ``put``, it replaces the key's lifetime and owner, so by default the key becomes permanent.
 
         Args:
             key: The key.
@@ -200,7 +201,10 @@ class Map(Generic[T]):
                 changed since, even to an equal value.
             new: The new value; None deletes the key.
             ttl: As for ``put``.
-            ephemeral: As for ``put``. Pass False to make the key of a ``Record`` permanent.
+            ephemeral: As for ``put``. Pass False to say that a key with a lifetime is meant to become permanent.
+                Otherwise a warning is logged the first time that this happens to an expected ``Record``.
+            keep_lifetime: The key keeps its owner, and its ``ttl`` begins again. For that, expect its ``Record``, and
+                pass neither ``ttl`` nor ``ephemeral``.
 
         Returns:
             Whether the key was as expected.
@@ -211,12 +215,16 @@ class Map(Generic[T]):
         condition, data = self._condition(key, expected), self._encoded(key, new)
         if condition.revision == 0 and condition.value is None and data is None:
             return await self._row(key) is None
-        if ttl is None and ephemeral is None and data is not None:
-            owner, seconds = await self._owner_and_ttl(key, expected)  # the condition makes sure that they still hold
+        lifetimes = await self._lifetimes({key: expected}, {key: data}, ttl, ephemeral, keep_lifetime)
+        if keep_lifetime and lifetimes:
+            owner, seconds = lifetimes[key]  # the condition makes sure that they still hold
         else:
             seconds = _checked_ttl(ttl)
             owner = await self._owner(ephemeral)
-        return await self._send_if([condition], lambda conditions: self._put(key, data, owner, seconds, *conditions))
+        is_set = await self._send_if([condition], lambda conditions: self._put(key, data, owner, seconds, *conditions))
+        if is_set and lifetimes and not keep_lifetime:
+            self._warn_of_permanent_key()
+        return is_set
 
     async def transact(
         self,
@@ -225,18 +233,20 @@ class Map(Generic[T]):
         *,
         ttl: float | None = None,
         ephemeral: bool | Session | None = None,
+        keep_lifetime: bool = False,
     ) -> bool:
         """Set or delete several keys atomically, if several keys are as expected.
 
         No read or scan sees a part of it. A watch gets its changes in the order of ``new``, with consecutive revisions,
-        and ``Record.ends_transaction`` marks the last. As with ``compare_and_set``, a key whose ``Record`` you expect
-        keeps its owner and its ``ttl``, unless you pass ``ttl`` or ``ephemeral``.
+        and ``Record.ends_transaction`` marks the last.
 
         Args:
             expected: By key, what ``compare_and_set`` takes: a value, None, or a ``Record``.
             new: The new values by key; None deletes one. With ``expected``, they must fit into a message of 1 MiB.
             ttl: As for ``put``, for each key that is set.
-            ephemeral: As for ``put``, for each key that is set.
+            ephemeral: As for ``compare_and_set``, for each key that is set.
+            keep_lifetime: As for ``compare_and_set``, for each key whose ``Record`` you expect. The other keys that are
+                set become permanent.
 
         Returns:
             Whether all keys were as expected. Otherwise nothing has changed.
@@ -248,21 +258,19 @@ class Map(Generic[T]):
             raise Refused("transact takes two dicts: what you expect by key, and the new values by key")
         conditions = [self._condition(key, each) for key, each in expected.items()]
         values = {_checked_key(key): self._encoded(key, value) for key, value in new.items()}
-
-        edited = []
-        if ttl is None and ephemeral is None:
-            for key, each in expected.items():
-                if values.get(key) is not None and any(await self._owner_and_ttl(key, each)):
-                    edited.append(key)
+        lifetimes = await self._lifetimes(expected, values, ttl, ephemeral, keep_lifetime)
 
         async def send(conditions: list[Condition]) -> int:
             item, seconds, now = self._hosted.item, _checked_ttl(ttl), asyncio.get_running_loop().time()
             fields = conditions, values, await self._owner(ephemeral), seconds, now
-            if edited:
-                return await update_if_upgraded(item, EditingTransact(*fields, edited), int, Upgrade.AFTER_0_3)
+            if keep_lifetime and lifetimes:
+                return await update_if_upgraded(item, EditingTransact(*fields, [*lifetimes]), int, Upgrade.AFTER_0_3)
             return await update_if_upgraded(item, Transact(*fields), int)
 
-        return await self._send_if(conditions, send)
+        is_set = await self._send_if(conditions, send)
+        if is_set and lifetimes and not keep_lifetime:
+            self._warn_of_permanent_key()
+        return is_set
 
     async def get(self, key: str, *, linearizable: bool = True) -> T | None:
         """Read the value of a key.
@@ -400,14 +408,39 @@ class Map(Generic[T]):
         change = Put(key, data, revision, owner, ttl, asyncio.get_running_loop().time(), present)
         return await self._hosted.item.update(change, returns=int)
 
-    async def _owner_and_ttl(self, key: str, expected: T | Record[T] | None) -> tuple[str, float]:
-        """Return what a key keeps in an edit; nothing unless its record is expected."""
-        if not isinstance(expected, Record) or expected.value is None:
-            return "", 0
-        if expected._stored:
-            return expected.owner, expected.ttl or 0
-        row = await self._row(key)  # the application has made this record, as from a revision that it had stored
-        return (row.owner, row.ttl) if row else ("", 0)
+    async def _lifetimes(
+        self,
+        expected: Mapping[str, T | Record[T] | None],
+        new: Mapping[str, bytes | None],
+        ttl: float | None,
+        ephemeral: bool | Session | None,
+        keep_lifetime: bool,
+    ) -> dict[str, tuple[str, float]]:
+        """Return the owner and ``ttl`` of each expected record that has either and is set, if the call has none."""
+        if ttl is not None or ephemeral is not None:
+            if keep_lifetime:
+                raise Refused("keep_lifetime=True contradicts ttl= and ephemeral=: pass either it or them")
+            return {}
+        lifetimes = {}
+        for key, each in expected.items():
+            if new.get(key) is None or each is None:
+                continue
+            if not isinstance(each, Record):
+                if keep_lifetime:
+                    raise Refused(f"keep_lifetime=True needs the record of {key!r}, not its value: call record()")
+                continue
+            # The application may have made the record itself, as from a revision that it had stored.
+            present = each if each._stored or each.value is None else await self._row(key)
+            if present and (present.owner or present.ttl):
+                lifetimes[key] = present.owner, present.ttl or 0
+        return lifetimes
+
+    def _warn_of_permanent_key(self) -> None:
+        Log(self._hosted.client.node.address).warn_of_change(
+            "compare_and_set or transact has made a key permanent, which in 0.4.0 kept its owner and its ttl",
+            "pass keep_lifetime=True to keep them, or ephemeral=False if the key is meant to stay",
+            map=self.name,
+        )
 
     async def _owner(self, ephemeral: bool | Session | None) -> str:
         if not ephemeral:

@@ -17,16 +17,16 @@ from collections import OrderedDict, defaultdict
 from vsync.node import Excluded, Refused
 from vsync.node.host.waiters import Waiters
 from vsync.tools.data.hosted import Hosted, update_if_upgraded
-from vsync.tools.data.queue_data import Fail, GiveBack, QueueData, Settle, Take, TakeInSession, Taken
+from vsync.tools.data.queue_data import Fail, GiveBack, Postpone, QueueData, Settle, Take, TakeInSession, Taken
 from vsync.tools.members.presence import name_of
 from vsync.tools.members.sessions import Session, SessionKeeper
-from vsync.tools.members.upgrades import NotUpgraded
+from vsync.tools.members.upgrades import NotUpgraded, Upgrade
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 
-End = Settle | GiveBack | Fail
+End = Settle | GiveBack | Postpone | Fail
 
 
 class WorkerClaim:
@@ -112,8 +112,13 @@ class WorkerClaim:
             process.raise_if_ended()
 
     async def _send(self, change: End) -> None:
-        """Members of release 0.2.0 know only one way in which a job that was begun comes back: failed, at once."""
+        """Members of release 0.4.0 cannot postpone a job. Those of 0.2.0 can only let it fail, without a delay."""
         item = self._hosted.item_as(self._caller)
+        if isinstance(change, Postpone):
+            with contextlib.suppress(NotUpgraded):
+                await update_if_upgraded(item, change, ANY, Upgrade.AFTER_0_4)
+                return
+            change = GiveBack(self.ticket)
         try:
             await (item.update(change) if isinstance(change, Settle) else update_if_upgraded(item, change, ANY))
         except NotUpgraded:

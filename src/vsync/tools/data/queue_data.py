@@ -197,8 +197,15 @@ class RetryAfresh(Retry, tag=13):
     """Like ``Retry``, and the job counts as never given back."""
 
 
+class Postpone(Struct, array_like=True, gc=False, tag=14):
+    """End a claim at the cost of the job's place, but not of an attempt. The job waits so many seconds."""
+
+    ticket: str
+    delay: float
+
+
 ChangeOfPut = Put | TimedPut | ReportingPut
-ChangeOfWorker = Take | TakeInSession | Settle | GiveBack | Fail
+ChangeOfWorker = Take | TakeInSession | Settle | GiveBack | Fail | Postpone
 Change = ChangeOfPut | ChangeOfWorker | Reap | Discard | Retry | RetryAfresh | Cancel | Expire
 
 
@@ -238,6 +245,8 @@ class QueueData:
                 self._settle(ticket, "given back")
             case Fail(ticket, delay, error):
                 self._settle(ticket, "failed", delay, error)
+            case Postpone(ticket, delay):
+                self._settle(ticket, "postponed", delay)
             case Reap(owner):
                 for ticket in list(self.owners.get(owner, ())):
                     self._settle(ticket, None, 0, WORKER_LOST)
@@ -342,9 +351,13 @@ class QueueData:
         return replace(Taken(*astuple(claim.job)), token=first_count(self._last >> COUNT_BITS) + begun)
 
     def _settle(
-        self, ticket: str, outcome: Outcome | Literal["given back"] | None, delay: float = 0, error: str = ""
+        self,
+        ticket: str,
+        outcome: Outcome | Literal["given back", "postponed"] | None,
+        delay: float = 0,
+        error: str = "",
     ) -> None:
-        """A job keeps its place, unless its worker has reported a failure: it might fail again, and block the rest."""
+        """A job keeps its place, unless it has failed or is postponed: that might repeat, and block the rest."""
         if not (claim := self.claims.pop(ticket, None)):
             return
         if self._waiting.pop(ticket, None):
@@ -360,7 +373,10 @@ class QueueData:
             job = replace(job, attempts=job.attempts - claim.is_started)
         elif outcome == "given back":
             job = self._uncount(job, claim.is_started)
-        elif outcome == "failed":
+        elif outcome in ("failed", "postponed"):
+            if outcome == "postponed" and claim.is_started:
+                job = self._uncount(job, 1)
+                self.uncounted[job.id] += TOKENS_PER_RETRY - 1  # so ``times_given_back`` stays as it is
             self._last += 1
             job = replace(job, place=self._last)
             if self._line and not delay:  # one that is delayed blocks nobody, so it may keep its priority

@@ -2,8 +2,9 @@
 
 A worker that shuts down gives its job back, which should cost the job nothing. But a job that calls ``sys.exit`` looks
 just the same, and so does one that always outlasts a timeout around its block. If such a job kept its place, it would
-block the queue for ever. No rule can tell the two cases apart, so only the first few interruptions of a job are free.
-The same goes for a job that crashes each of its workers.
+block the queue for ever. No rule can tell the two cases apart, so a job keeps its place only through its first few
+interruptions, and is then *postponed*. A job that crashes each of its workers loses its place in the same way.
+An interruption costs no attempt, unless the worker asks for that: a job that is set aside would never be done.
 
 These decisions are made by whoever sends the change, so members of an older release follow them too.
 """
@@ -16,7 +17,8 @@ from typing import Final
 
 from vsync.node import Excluded, Refused
 from vsync.node.client.inputs import sampled
-from vsync.tools.data.queue_data import WORKER_LOST, Claim, Fail, GiveBack, Taken
+from vsync.node.host.log import Log
+from vsync.tools.data.queue_data import WORKER_LOST, Claim, Fail, GiveBack, Postpone, Taken
 
 BACKOFF_SECONDS_MAX: Final = 300
 FREE_INTERRUPTIONS: Final = 5
@@ -29,13 +31,13 @@ class RaisedInThread(Refused):
 
     def __init__(self, error: BaseException) -> None:
         super().__init__(_text_of(error))
-        self.is_interruption = is_interruption(error)
+        self.is_interruption, self.is_exception = is_interruption(error), isinstance(error, Exception)
 
 
 def is_interruption(error: BaseException) -> bool:
     """Whether an error says that the worker has to stop, and not that the job has failed.
 
-    Any other error is a failure, even if it is no ``Exception``, as ``gevent.Timeout`` is not.
+    Of another error that is no ``Exception``, such as ``gevent.Timeout``, nobody can tell.
     """
     if isinstance(error, BaseExceptionGroup):
         return all(map(is_interruption, error.exceptions))
@@ -46,16 +48,29 @@ def is_interruption(error: BaseException) -> bool:
     return is_stop or is_killed_greenlet
 
 
-def end_after_error(ticket: str, job: Taken, backoff: float, error: BaseException) -> GiveBack | Fail:
+def end_after_error(
+    ticket: str, job: Taken, error: BaseException, backoff: float, count_interruptions: bool | None, log: Log
+) -> GiveBack | Postpone | Fail:
     """Return the change that ends a claim whose block has raised."""
-    if not is_interruption(error):
-        # The text may contain an address in memory, so a replay has to take it from the journal.
-        text = sampled("error of a job", lambda: _text_of(error), "")
-    elif job.times_given_back < FREE_INTERRUPTIONS:
+    is_stop, keeps_place = is_interruption(error), job.times_given_back < FREE_INTERRUPTIONS
+    is_exception = error.is_exception if isinstance(error, RaisedInThread) else isinstance(error, Exception)
+    delay = backoff_after(backoff, job.attempts)
+    if is_stop and keeps_place:
         return GiveBack(ticket)
-    else:
-        text = f"the job was interrupted again after it had been given back {FREE_INTERRUPTIONS} times"
-    return Fail(ticket, backoff_after(backoff, job.attempts), text)
+    if is_stop and count_interruptions:
+        return Fail(
+            ticket, delay, f"the job was interrupted again after it had been given back {FREE_INTERRUPTIONS} times"
+        )
+    if not is_stop and (is_exception or count_interruptions):
+        # The text may contain an address in memory, so a replay has to take it from the journal.
+        return Fail(ticket, delay, sampled("error of a job", lambda: _text_of(error), ""))
+    if count_interruptions is None:
+        log.warn_of_change(
+            f"an interrupted job loses no attempt, unlike in 0.4.0, and after {FREE_INTERRUPTIONS} times its place",
+            "pass count_interruptions=True to take() if such a job is to fail, and otherwise False",
+            job=job.id,
+        )
+    return GiveBack(ticket) if keeps_place else Postpone(ticket, delay)
 
 
 def end_after_loss(claim: Claim) -> Fail | None:

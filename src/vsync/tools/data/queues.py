@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, cast, overload
 
 from vsync.node import Refused
+from vsync.node.host.log import Log
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
 from vsync.tools.data.countdown import keep_recording, resume
@@ -24,6 +25,7 @@ from vsync.tools.data.queue_data import (
     Fail,
     Failed,
     GiveBack,
+    Postpone,
     Put,
     QueueData,
     Reap,
@@ -137,6 +139,7 @@ class Queue(Generic[T]):
         hosted.check_updates(_check)
         hosted.require_upgrade(TimedPut, GiveBack, Fail, Retry, Expire, TakeInSession)
         hosted.require_upgrade(ReportingPut, Cancel, RetryAfresh, upgrade=Upgrade.AFTER_0_3)
+        hosted.require_upgrade(Postpone, upgrade=Upgrade.AFTER_0_4)
         hosted.expire(lambda data: data.lifetimes, lambda keys: update_if_upgraded(hosted.item, Expire(keys), ANY))
         hosted.reap(lambda data: data.owners, Reap, before_expiry=self._fail_lost_jobs)
         if service := hosted.service:
@@ -211,15 +214,17 @@ class Queue(Generic[T]):
         return JobId(id, None if key else True)
 
     @contextlib.asynccontextmanager
-    async def take(self, *, backoff: float = 1, session: Session | None = None) -> AsyncIterator[Job[T]]:
+    async def take(
+        self, *, backoff: float = 1, session: Session | None = None, count_interruptions: bool | None = None
+    ) -> AsyncIterator[Job[T]]:
         """Wait for a job, and work on it for the duration of an ``async with`` block.
 
         If the block ends without an error, the job is *done*; the end waits until the members know that. If it raises,
         the attempt has *failed*. If it is cancelled, or ends with ``Excluded``, the job is *given back*: that costs it
         neither an attempt nor its place. If its session is lost, the job loses an attempt, but keeps its place.
 
-        So that no job can block the others, a job is given back at most five times, and keeps its place only through
-        its first five attempts. After that, an interruption is a failed attempt.
+        So that no job can block the others, a job keeps its place only the first five times that it is given back, and
+        through its first five attempts. After that, it waits for its backoff like one that has failed.
 
         Workers are served in the order in which they came. A client continues to wait or to work while the service
         has no members, and through an interruption that its session survives.
@@ -229,6 +234,9 @@ class Queue(Generic[T]):
                 attempt, up to five minutes; a longer backoff stays as it is. With 0, the job goes behind all that
                 are ready, and its priority drops to the lowest among them if that is below its own.
             session: The session that holds the job. The default has a timeout of 10 seconds.
+            count_interruptions: If True, it is a failed attempt when a job that was given back five times is
+                interrupted again, or when the block raises a ``BaseException`` of your own, or ``gevent.Timeout``.
+                The default is like False, but logs a warning the first time that this makes a difference.
 
         Yields:
             The job.
@@ -252,7 +260,8 @@ class Queue(Generic[T]):
                     job.token = stored.token or stored.attempts
                     yield job
                 except BaseException as error:
-                    end = end_after_error(claim.ticket, stored, backoff, error)
+                    log = Log(self._hosted.client.node.address)
+                    end = end_after_error(claim.ticket, stored, error, backoff, count_interruptions, log)
                     raise
                 end, is_finished = GiveBack(claim.ticket), True
         except BaseException as error:
@@ -389,7 +398,7 @@ def _check(change: object) -> None:
         if not isinstance(change.key, str) or len(change.key) > KEY_CHARACTERS_MAX:
             raise Refused(f"the key of a job must be a str of at most {KEY_CHARACTERS_MAX} characters")
         check_encoded("the job", change.body)
-    if isinstance(change, TimedPut | Fail):
+    if isinstance(change, TimedPut | Fail | Postpone):
         _check_seconds("delay", change.delay)
     if isinstance(change, TimedPut):
         _check_seconds("remember", change.remember)

@@ -12,8 +12,8 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
-import copy
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, overload
 
@@ -329,7 +329,7 @@ class Replicated(Item[Own]):
         super().__init__(service, name)
         self.service = service
         self._member = service._member
-        self._reads = reads
+        self._updates, self._reads = updates, reads
         self._alarm = self._member.share(SpaceAlarm)
         self._member.share(ResultMemory)
         self._replica = self._own = replica = Replica(self._member, name, new)
@@ -355,31 +355,26 @@ class Replicated(Item[Own]):
         """Return the replica once it has every completed update, and every one that this process can know of.
 
         That is a sequentially consistent read, which waits while the node has no lease. With ``Recovery``, all updates
-        in the result are durable. If further ones arrive while it waits for that, the result is a ``copy.deepcopy``,
-        so prefer ``read`` for large data. Data that cannot be copied waits for a pause in the updates.
+        in the result are durable. If further ones arrive while it waits for that, the members stop applying updates
+        for the time of one or two writes, so prefer ``read`` for frequent calls.
 
         Returns:
-            Normally the data itself. Do not change it, and use it before the next ``await``, since it keeps changing.
+            The data itself. Do not change it, and use it before the next ``await``, since it keeps changing.
 
         Raises:
             Refused: The service is not a member.
             Excluded: This member has failed, or its replica has diverged.
         """
-        member, can_copy = self._member, True
+        member, time = self._member, asyncio.get_running_loop().time
         await member.caught_up()
         while True:
+            began = time()
             await self._durable()
             await member.until(member.doubts.are_none, queue="no doubts")
-            if member.gate.is_durable(self._replica.changed_at):
+            if not member.gate.is_durable(self._replica.changed_at):
+                await member.standstills.attempt(self._replica, self._updates, time() - began)
+            if member.gate.is_durable(self._replica.changed_at) and member.doubts.are_none():
                 return self.data
-            if can_copy:  # under a steady load, each further barrier would again end with new updates
-                try:
-                    data = copy.deepcopy(self.data)
-                except Exception:  # it holds a lock or a file, for example
-                    can_copy = False
-                else:
-                    await self._durable()
-                    return data
 
     def _handle_for(self, client: Client) -> Item[Any]:
         return _UnfilteredItem(client, self.name)

@@ -34,7 +34,7 @@ from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.prefetch import Prefetch
 from vsync.tools.members.presence import inside
-from vsync.tools.members.read_gate import ReadGate
+from vsync.tools.members.read_gate import ReadGate, Standstills
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.reply_batch import ReplyBatch
 from vsync.tools.members.rollout import RECOVERY, Rollout
@@ -116,6 +116,7 @@ class Member:
             self.add_entry(name, Entry(handler=handler, body=body_of(handler)), None)
         self.doubts.add_entries()
         self.gate = ReadGate(self)
+        self.standstills = Standstills(self)
         self.rollout = Rollout(self)
         self.prefetch = Prefetch(self)
 
@@ -351,6 +352,8 @@ class Member:
     async def _read(self) -> None:
         async for event in self.group:
             self._dispatch(event)
+            if self.standstills.is_due:
+                await self.standstills.stand_still()
             if self.entries.has_new_task:
                 self.entries.has_new_task = False
                 self.process.outbox.expects_more = self.group.behind > 0  # so that replies are batched
@@ -374,6 +377,8 @@ class Member:
     def _request(self, ask: Ask, sender: Address) -> Request:
         if sender == self.group.me and ask.number > self._last_own_request:
             self._last_own_request = ask.number
+        if ask.entry == LOGGED and ask.kind != "cbcast":
+            self.standstills.marker_delivered(ask.number, sender)
         return self.request_of(ask, sender, self.members)
 
     def request_of(self, ask: Ask, sender: Address, members: tuple[Address, ...]) -> Request:
@@ -414,16 +419,17 @@ class Member:
                 )
 
     def _greet_plain_joiner(self, view: View) -> None:
-        """Send a request if a joiner has not asked for the state, as each service does.
+        """If a joiner has not asked for the state, as each service does, and a tool depends on it, tell it to leave.
 
-        A plain member leaves when it gets one (``vsync.node.client.plain_members``). Otherwise it would keep its rank
-        until the next call, and the work that falls to that rank would not be done.
+        Otherwise the work that the tool gives to its rank would not be done. A service that has only plain entries
+        lets it stay as an observer (``vsync.node.client.plain_members``).
         """
         before, self._viewed = self._viewed, view.members
         has_joiner = bool(before) and view.members[-1] not in before
         membership = self.group._membership
         is_donor = view.rank == 0 and membership.state is not None  # the candidates of an election have no state
-        if has_joiner and is_donor and membership.last_saved_view != view.number:
+        has_tools = self.has_log or self.shared or self.on_copies or len(self.background) > 1  # one is the rollout's
+        if has_joiner and is_donor and has_tools and membership.last_saved_view != view.number:
             self.caller.post(self.watch, LISTS, None, "cbcast")
 
 

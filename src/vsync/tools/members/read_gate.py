@@ -5,9 +5,19 @@ then lose power. No log has the update, so the next read shows x=0. Therefore a 
 passes the gate. If the replica has a change that is not known to be in the logs of all members, the read waits for a
 barrier. Otherwise it returns at once, and sends nothing.
 
+``Replicated.current`` returns the replica itself, and only when that is durable. Under a steady load a barrier never
+achieves that, because further updates arrive while it is in flight. So the member sends a *marker*, an empty update,
+and stops reading its group when that is delivered: a *standstill*. Once all members have logged the marker, they have
+logged all that this replica has.
+
+Markers are totally ordered. If a stands still at an earlier marker than b, then b has answered that of a before it
+stopped. So two members do not wait for each other. If a later update raises at b, b may not answer before a has
+applied it too (``divergence``). So b also stops at the marker, until it has answered. An answer can still depend on a
+later event, such as a view. Therefore a standstill has a time limit, after which its caller tries again.
+
 Positions are values of ``Member.applied``, which counts the events of one member.
 
-Spec: Reads (IsDurable, IsEverywhere, PassGate, PassBarrier).
+Spec: Reads (IsDurable, IsEverywhere, PassGate, PassBarrier, EndsWith).
 """
 
 from __future__ import annotations
@@ -15,20 +25,37 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
+from attrs import define
+
+from vsync.messages import Primitive
 from vsync.node.client.outbox import Route, encode_body, too_large
 from vsync.node.values.bodies import BODY_BYTES_MAX
 from vsync.node.values.events import Excluded
+from vsync.node.values.settings import unread_ticks_max
 from vsync.tools.rpc.barriers import caught_up_everywhere
+from vsync.tools.rpc.batches import BatchCall
+from vsync.tools.rpc.client import ANY
+from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.replies import CallFailed
 from vsync.tools.rpc.request import Request
+from vsync.types import Address
 
 if TYPE_CHECKING:
     from vsync.tools.members.member import Member
     from vsync.tools.members.replica import Replica
 
 T = TypeVar("T")
+
+BARRIERS_MAX: Final = 4
+"""A standstill may take as long as so many barriers."""
+SECONDS_MIN: Final = 0.02
+"""It may take this long even if barriers are much faster."""
+OTHERS_SECONDS_MAX: Final = 0.25
+"""How long a member stops at the marker of another, at most."""
+TURNS: Final = 8
+"""For so many turns of the event loop it continues after its answers, while the result passes from task to task."""
 
 
 class ReadGate:
@@ -118,3 +145,65 @@ class ReadGate:
         if self._releasing:
             self._releasing.cancel()
         self._held, self._releasing = [], None
+
+
+@define
+class _Marker:
+    replica: Replica
+    call: BatchCall
+    index: int  # of its request in the call
+    seconds_max: float
+    is_over: bool = False
+
+
+class Standstills:
+    """The standstills of one member. One ``is_due`` when its reader has just served a marker."""
+
+    def __init__(self, member: Member) -> None:
+        self.is_due = False
+        self._own: _Marker | None = None  # that marker, if this member has sent it
+        self._member = member
+        self._markers: dict[int, _Marker] = {}  # those in flight, by the number of their request
+        member.on_close.append(self._close)
+
+    async def attempt(self, replica: Replica, updates: Primitive, barrier_seconds: float) -> None:
+        """Wait for the end of a standstill. If that has succeeded, the replica is durable until the next ``await``."""
+        member = self._member
+        member.check_open()
+        marker = next((each for each in self._markers.values() if each.replica is replica), None)
+        if marker is None:
+            # Only a GBCAST has the same CBCASTs before it at all members.
+            call = member.caller.batches.ask(member.watch, LOGGED, None, "gbcast" if updates == "cbcast" else "abcast")
+            # The last barrier may have waited for hours. A member that reads nothing for long is excluded.
+            seconds = min(SECONDS_MIN + BARRIERS_MAX * barrier_seconds, unread_ticks_max(member.process.settings) / 4)
+            marker = self._markers[member.watch.last_request] = _Marker(replica, call, len(call.waiting) - 1, seconds)
+        await member.until(lambda: marker.is_over)
+
+    def marker_delivered(self, number: int, sender: Address) -> None:
+        """Note the marker that the reader is about to serve."""
+        self.is_due = True
+        self._own = self._markers.pop(number, None) if sender == self._member.group.me else None
+
+    async def stand_still(self) -> None:
+        """Keep the reader of the group waiting: for the answers to its own marker, or until it has answered another."""
+        member, marker, self.is_due = self._member, self._own, False
+        may_stop = member.doubts.are_none()  # else the others are in doubt too, and their questions follow the marker
+        if marker is None:
+            if may_stop:
+                await asyncio.wait([member.replies.sent()], timeout=OTHERS_SECONDS_MAX)
+            return
+        call, changes = marker.call, marker.replica.changes
+        if may_stop:
+            await asyncio.wait([call.waiting[marker.index]], timeout=marker.seconds_max)
+        if call.is_over and marker.replica.changes == changes:
+            replies = call.single(marker.index, ANY).replies
+            if not replies.failed and not replies.errors:  # a failed member's log could still restart the service
+                marker.replica.changed_at = 0
+        marker.is_over = True
+        member.waiters.wake()
+        for _ in range(TURNS):
+            await asyncio.sleep(0)
+
+    def _close(self) -> None:
+        self.is_due, self._own = False, None
+        self._markers.clear()

@@ -86,6 +86,12 @@ class ReplyBatch:
         else:
             self._member.doubts.post(route, answer)
 
+    def sent(self) -> asyncio.Future[None]:
+        """Return a future that is done when the replies so far have been sent."""
+        sent: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._hold(partial(sent.set_result, None))
+        return sent
+
     def is_empty(self) -> bool:
         """Whether no reply is held."""
         return not self._held

@@ -35,6 +35,7 @@ class Upgrade(enum.Enum):
 
     AFTER_0_2 = CONFIRM
     AFTER_0_3 = CONFIRM + " 2"
+    AFTER_0_4 = CONFIRM + " 3"
 
 
 class NotUpgraded(Refused):

@@ -36,12 +36,12 @@ class Console:
     async def replica(self):
         await self.service.caught_up()
         map, queue = (each._hosted.data for each in self.own)
-        rows = [(row.key, row.value, row.revision, row.owner) for row in map.rows.values()]
+        rows = [(row.key, row.value, row.revision, row.owner, row.ttl) for row in map.rows.values()]
         return rows, queue.read(None), queue._last, sorted(queue.uncounted.items()), sorted(queue.remembered)
 
-    async def work(self, error=None):
+    async def work(self, error=None, **options):
         with contextlib.suppress(KeyError, vsync.Excluded):
-            async with self.queue.take(backoff=0) as job:
+            async with self.queue.take(backoff=0, **options) as job:
                 if error:
                     raise error
         await self.queue.counts()
