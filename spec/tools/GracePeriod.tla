@@ -11,6 +11,10 @@
 (* each moment at which it sees the generation in which the members have    *)
 (* confirmed it. Clocks run at the same rate.                               *)
 (*                                                                          *)
+(* A running service lowers the watermark when its longest timeout is no    *)
+(* longer in use, so that a session which has ended delays no start. A      *)
+(* watermark only grows, so that takes a new generation.                    *)
+(*                                                                          *)
 (* Python: src/vsync/tools/locking/grace_period.py, session_entries.py and  *)
 (* session_permits.py                                                       *)
 (****************************************************************************)
@@ -23,21 +27,24 @@ CONSTANTS
 
 VARIABLES
     mark,          \* the watermark: generation, ticks
-    phase,         \* of the service: "down", "grace", "lowered" or "open"
+    planned,       \* the mark to which the service lowers it, until the nodes have that; else NoMark
+    phase,         \* of the service: "down", "grace", "lowered", "open" or "lowering"
     wait,          \* what is left of the grace period
     holder,        \* of the lock, as the members have it
     covered,       \* the generation in which each worker has last raised the watermark, or None
     confirmed,     \* that generation as of its last confirmed claim, or None
     trust          \* for how much longer each worker relies on the lock
 
-service == <<phase, wait, holder>>
+service == <<planned, phase, wait, holder>>
 workers == <<covered, confirmed, trust>>
 vars    == <<mark, service, workers>>
 
-None == -1
+None   == -1
+NoMark == [generation |-> 0, ticks |-> 0]
 
 GracePeriodTypeOK ==
-    /\ mark \in [generation : Nat, ticks : Nat] /\ phase \in {"down", "grace", "lowered", "open"}
+    /\ {mark, planned} \subseteq [generation : Nat, ticks : Nat]
+    /\ phase \in {"down", "grace", "lowered", "open", "lowering"}
     /\ wait \in Nat /\ holder \in Worker \cup {Nobody} /\ trust \in [Worker -> Nat]
     /\ \A p \in Worker : covered[p] >= None /\ confirmed[p] >= None
 
@@ -49,12 +56,14 @@ NextMark(ticks) == [generation |-> mark.generation + 1, ticks |-> ticks]
 GraceTicks      == mark.ticks
 TicksInUse      == IF holder = Nobody THEN 0 ELSE Timeout(holder)
 IsCurrent(p)    == confirmed[p] = mark.generation
+IsBelow(a, b)   == a.generation < b.generation \/ (a.generation = b.generation /\ a.ticks < b.ticks)
+MayConfirm      == phase # "lowering"
 
 (****************************************************************************)
 (* Actions                                                                  *)
 (****************************************************************************)
 GracePeriodInit ==
-    /\ mark = [generation |-> 0, ticks |-> 0] /\ phase = "open" /\ wait = 0 /\ holder = Nobody
+    /\ mark = NoMark /\ planned = NoMark /\ phase = "open" /\ wait = 0 /\ holder = Nobody
     /\ covered = [p \in Worker |-> None] /\ confirmed = covered /\ trust = [p \in Worker |-> 0]
 
 (* Worker p raises the watermark to cover its timeout.                      *)
@@ -65,11 +74,13 @@ Cover(p) ==
 
 (* Worker p claims the lock. The members confirm a claim that they know,    *)
 (* grant a new one, or take the word of a holder from before their start.   *)
+(* While they lower the watermark, they do not answer: p would rely on a    *)
+(* generation that is about to end, and the next may not cover its timeout. *)
 Claim(p) ==
     /\ \/ holder = p
-       \/ holder = Nobody /\ phase \in (IF trust[p] = 0 THEN {"open"} ELSE {"grace", "lowered"})
-    /\ holder' = p /\ confirmed' = [confirmed EXCEPT ![p] = covered[p]]
-    /\ UNCHANGED <<mark, phase, wait, covered, trust>>
+       \/ holder = Nobody /\ phase \in (IF trust[p] = 0 THEN {"open", "lowering"} ELSE {"grace", "lowered"})
+    /\ holder' = p /\ confirmed' = [confirmed EXCEPT ![p] = IF MayConfirm THEN covered[p] ELSE @]
+    /\ UNCHANGED <<mark, planned, phase, wait, covered, trust>>
 
 (* Worker p relies on the lock for another timeout. This needs no members,  *)
 (* so a holder outlasts any time without them.                              *)
@@ -82,17 +93,17 @@ Trust(p) ==
 Release(p) ==
     /\ trust' = [trust EXCEPT ![p] = 0] /\ confirmed' = [confirmed EXCEPT ![p] = None]
     /\ holder' = (IF holder = p THEN Nobody ELSE holder)
-    /\ UNCHANGED <<mark, phase, wait, covered>>
+    /\ UNCHANGED <<mark, planned, phase, wait, covered>>
 
 (* A unit of time passes.                                                   *)
 Tick ==
     /\ trust' = [p \in Worker |-> Less(trust[p])] /\ wait' = Less(wait)
-    /\ UNCHANGED <<mark, phase, holder, covered, confirmed>>
+    /\ UNCHANGED <<mark, planned, phase, holder, covered, confirmed>>
 
 (* All members fail, and forget who holds the lock.                         *)
 Crash ==
     /\ phase' = "down" /\ holder' = Nobody
-    /\ UNCHANGED <<mark, wait, workers>>
+    /\ UNCHANGED <<mark, planned, wait, workers>>
 
 (* The service starts again. A service on whose locks no session relies     *)
 (* opens at once.                                                           *)
@@ -100,19 +111,37 @@ Start ==
     /\ phase = "down" /\ wait' = GraceTicks
     /\ mark' = (IF mark.ticks = 0 THEN mark ELSE NextMark(mark.ticks))
     /\ phase' = (IF mark.ticks = 0 THEN "open" ELSE "grace")
-    /\ UNCHANGED <<holder, workers>>
+    /\ UNCHANGED <<planned, holder, workers>>
 
 (* The grace period ends, and the service lowers the watermark to the       *)
-(* timeout in use. So a long timeout that is no longer used delays only one *)
-(* start.                                                                   *)
+(* timeout in use.                                                          *)
 Lower ==
     /\ phase = "grace" /\ wait = 0 /\ phase' = "lowered" /\ mark' = NextMark(TicksInUse)
-    /\ UNCHANGED <<wait, holder, workers>>
+    /\ UNCHANGED <<planned, wait, holder, workers>>
 
 (* The service opens, and grants locks again.                               *)
 Open ==
     /\ phase = "lowered" /\ phase' = "open"
+    /\ UNCHANGED <<mark, planned, wait, holder, workers>>
+
+(* The watermark covers a longer timeout than any in use, so the members    *)
+(* agree on a lower one.                                                    *)
+BeginLowering ==
+    /\ phase = "open" /\ TicksInUse < mark.ticks
+    /\ phase' = "lowering" /\ planned' = NextMark(TicksInUse)
     /\ UNCHANGED <<mark, wait, holder, workers>>
+
+(* The planned mark reaches the nodes. That may be long after a crash, when *)
+(* the only node that has stored it comes back.                             *)
+Spread ==
+    /\ planned # NoMark /\ planned' = NoMark
+    /\ mark' = (IF IsBelow(mark, planned) THEN planned ELSE mark)
+    /\ UNCHANGED <<phase, wait, holder, workers>>
+
+(* All nodes have the planned mark, and the members answer claims again.    *)
+EndLowering ==
+    /\ phase = "lowering" /\ planned = NoMark /\ phase' = "open"
+    /\ UNCHANGED <<mark, planned, wait, holder, workers>>
 
 (****************************************************************************)
 (* Guarantees                                                               *)
@@ -125,13 +154,15 @@ OneHolderInv == Cardinality({p \in Worker : trust[p] > 0}) <= 1
 ReclaimingInv == \A p \in Worker : trust[p] > 0 /\ phase # "down" => ENABLED Claim(p)
 
 (* Reopening. A service that stays up grants locks again.                   *)
-ReopeningProp == phase = "grace" ~> phase \in {"open", "down"}
+ReopeningProp == phase \in {"grace", "lowering"} ~> phase \in {"open", "down"}
 
 (* Granting. Suppose that every worker wants the lock, and that no step is  *)
 (* left except a release, a crash or the passing of time. Then the service  *)
 (* runs, and knows whoever relies on the lock. Once the grace period is     *)
 (* over, some worker has the lock and relies on it.                         *)
-Serves == Start \/ Lower \/ Open \/ \E p \in Worker : Cover(p) \/ Claim(p) \/ Trust(p)
+Serves ==
+    \/ Start \/ Lower \/ Open \/ Spread \/ EndLowering
+    \/ \E p \in Worker : Cover(p) \/ Claim(p) \/ Trust(p)
 GrantingInv ==
     ~ ENABLED <<Serves>>_vars =>
         /\ phase # "down"
@@ -146,7 +177,7 @@ FreeingProp == \A p \in Worker : WF_vars(Release(p)) => []<>(holder # p)
 (* The specification                                                        *)
 (****************************************************************************)
 GracePeriodNext ==
-    \/ Tick \/ Crash \/ Start \/ Lower \/ Open
+    \/ Tick \/ Crash \/ Start \/ Lower \/ Open \/ BeginLowering \/ Spread \/ EndLowering
     \/ \E p \in Worker : Cover(p) \/ Claim(p) \/ Trust(p) \/ Release(p)
 
 GracePeriodSpec == GracePeriodInit /\ [][GracePeriodNext]_vars

@@ -11,6 +11,9 @@ GrantsAtOnce == 0
 (* A holder relies on its session alone, and misses a restart.              *)
 MissesRestart(p) == confirmed[p] # None
 
-(* The watermark is lowered below the timeout of a reclaimed lock.          *)
+(* The watermark is lowered below the timeout of a lock that is held.       *)
 ForgetsReclaimed == 0
+
+(* The members confirm a claim while they lower the watermark.              *)
+ConfirmsWhileLowering == TRUE
 =============================================================================
