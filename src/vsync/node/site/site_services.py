@@ -63,7 +63,7 @@ class SiteServices:
         self.uploads: dict[Key, Upload] = {}
         self._owner = owner
         self._site = driver.site
-        self._raising: list[tuple[calls.Advance, Notices]] = []
+        self._raising: dict[tuple[str, int], list[tuple[int, Notices]]] = {}  # the calls, by watermark and value
 
     def extend_hello(self, hello: Hello) -> Hello:
         """Add the fields that describe the site to the node's ``Hello``."""
@@ -98,10 +98,10 @@ class SiteServices:
             self.driver.host.log.warning(event, peer=self._owner.peers.roster.address_of(site.site))
         self.leases.review(spared)
         self.flow.update()
-        for call, notices in [each for each in self._raising if self._is_complete(each[0], view)]:
-            self._raising.remove((call, notices))
-            value = self._owner.watermarks.values.get(call.name, 0)
-            notices.emit(calls.Watermark(call.id, value, self._owner.peers.network.microseconds()))
+        for name, value in [each for each in self._raising if self._is_complete(*each, view)]:
+            reached = self._owner.watermarks.values.get(name, 0)
+            for id, notices in self._raising.pop((name, value), ()):
+                notices.emit(calls.Watermark(id, reached, self._owner.peers.network.microseconds()))
 
     def tick(self) -> None:
         """Close stalled streams, check the readers, and make the raises that were withheld. Called once a second."""
@@ -109,8 +109,8 @@ class SiteServices:
             upload.tick(unread_ticks_max(self.settings))
         self.flow.check_soon()
         if not (self.driver.ended or self._is_being_removed()):  # another change may have overtaken a removal
-            for call, _ in list(self._raising):
-                self._owner.raise_watermark(call.name, call.value)
+            for name, value in list(self._raising):
+                self._owner.raise_watermark(name, value)
 
     def resign(self, reason: str) -> None:
         """End the site, and tell the others that they need not wait for its lease to expire."""
@@ -149,13 +149,14 @@ class SiteServices:
         is_of_view = call.name.startswith(VIEW)
         if is_of_view and not self.may_stream():
             self._owner.raise_watermark(MIXED + call.name, call.value)
-        self._raising.append((call, notices))
+        self._raising.setdefault((call.name, call.value), []).append((call.id, notices))
         value = 0 if is_of_view and self._is_being_removed() else call.value
         self._owner.raise_watermark(call.name, value, written=call.value if is_of_view else 0)
 
     def forget_raises(self, notices: Notices) -> None:
         """Drop the pending watermark calls of a process that has ended."""
-        self._raising = [each for each in self._raising if each[1] is not notices]
+        others = {key: [each for each in waiting if each[1] is not notices] for key, waiting in self._raising.items()}
+        self._raising = {key: waiting for key, waiting in others.items() if waiting}
 
     # -- For state streams ----------------------------------------------------------------------
 
@@ -194,6 +195,6 @@ class SiteServices:
     def _is_being_removed(self) -> bool:
         return self._owner.is_removed or self._site.is_being_removed()
 
-    def _is_complete(self, call: calls.Advance, view: SiteView) -> bool:
+    def _is_complete(self, name: str, value: int, view: SiteView) -> bool:
         watermarks, me, voters_min = self._owner.watermarks, self._site.who, self.driver.voters_min
-        return not call.value or watermarks.is_complete(call.name, call.value, self.system, view, me, voters_min)
+        return not value or watermarks.is_complete(name, value, self.system, view, me, voters_min)

@@ -53,6 +53,7 @@ class LocalMembers:
         self.recording = recording  # whether each action adds a record of itself to its effects
         # The local members that share a state, by group and process.
         self.members: dict[tuple[Address, Address], MemberMachine] = {}
+        self._of_process: dict[Address, dict[Address, MemberMachine]] = {}  # the same, by process and group
         self.inboxes: dict[Address, Inbox] = {}  # the buffered events of each running process that has joined a group
         self.sites: frozenset[Address] | None = None  # the sites of the current view, once it is known
         self._may_wait = frozenset[Address]()  # a superset of the processes that wait, so that no input scans all
@@ -77,7 +78,7 @@ class LocalMembers:
         effects: list[TransferEffect] = []
         # A member that leaves keeps its machine, since a joiner may still need its snapshots. If they left with it, the
         # state could be lost although this site has it.
-        leaving = [self.members.pop((group, each.who)) for each in known.here if each.who not in known.with_state]
+        leaving = [self._remove(each) for each in known.here if each.who not in known.with_state]
         if left := self._left.get(group, []) + leaving:
             self._left[group] = left
         for member in left:
@@ -116,8 +117,14 @@ class LocalMembers:
                 recording=self.recording,
             )
             member.stopped = not runs
-            self.members[group, process] = member
+            self.members[group, process] = self._of_process.setdefault(process, {})[group] = member
         return self.members[group, process].hear_view(view, newcomers - {process})
+
+    def _remove(self, member: MemberMachine) -> MemberMachine:
+        del self._of_process[member.who][member.group]
+        if not self._of_process[member.who]:
+            del self._of_process[member.who]
+        return self.members.pop((member.group, member.who))
 
     def _stop_waiting(self, member: MemberMachine) -> list[TransferEffect]:
         """Release the events that were buffered for a state that will not arrive, because the process has left."""
@@ -210,9 +217,10 @@ class LocalMembers:
         """The machine of a process as a member of this view; it may have left since, and joined again."""
         return next((m for m in self._in_group(group) if m.who == process and m.was_in(view)), None)
 
-    def _machines(self) -> list[MemberMachine]:
-        """The machines of all local members, including former members that joiners still need."""
-        return [*self.members.values(), *(member for _, left in sorted(self._left.items()) for member in left)]
+    def _machines_of(self, process: Address) -> list[MemberMachine]:
+        """The machines of a local process, including those of former memberships that joiners still need."""
+        former = (member for _, left in sorted(self._left.items()) for member in left if member.who == process)
+        return [*self._of_process.get(process, {}).values(), *former]
 
     def _next_state_of(self, process: Address) -> Address | None:
         """The group whose state a process gets next, if it waits for nothing else before."""

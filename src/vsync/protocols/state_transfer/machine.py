@@ -236,7 +236,7 @@ class StateTransferMachine(LocalMembers):
         """Note that a local process has crashed. The site still serves the snapshots that it has handed over."""
         self.inboxes.pop(process, None)
         self._may_wait -= {process}
-        stopped = [member for member in self._machines() if member.who == process]
+        stopped = self._machines_of(process)
         for member in stopped:
             member.stopped = True
         return self._run([], *dict.fromkeys(member.group for member in stopped))
