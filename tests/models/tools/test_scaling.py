@@ -14,6 +14,7 @@ from vsync import tools
 from vsync.node.client import outbox
 from vsync.testing import simulate
 from vsync.tools.locking import stores
+from vsync.tools.locking.claims import Claim, SemaphoresMachine
 from vsync.tools.locking.lock_table import Lock
 from vsync.tools.locking.locks import LocksMachine
 from vsync.types import Address
@@ -259,6 +260,79 @@ def test_the_work_for_a_lock_does_not_grow_with_the_other_requests_of_its_transa
     assert costs[1] <= 12 * costs[0]
 
 
+def ask(machine: SemaphoresMachine, name: str, task: int, permits: int = 1) -> tuple:
+    """Return the arguments of its release."""
+    machine.p(name, claim := Claim(ME, machine.tokens + 1, task, permits, True))
+    return name, ME, claim.number
+
+
+def cancelled_waits_behind_a_chain(machine, count: int) -> None:
+    for task in range(count):
+        ask(machine, f"{task}", task), ask(machine, f"{task - 1}", task)
+    for request in [ask(machine, f"{count - 1}", count + task) for task in range(count)]:
+        machine.v(*request)
+
+
+def a_chain_that_grows_by_pairs(machine, count: int) -> None:
+    for task in range(2 * count + 1):
+        ask(machine, f"{task}", task)
+    for task in range(1, 2 * count, 2):
+        ask(machine, f"{task}", task + 1), ask(machine, f"{task - 1}", task)
+
+
+def waits_for_holders_that_all_wait(machine, count: int) -> None:
+    ask(machine, "door", -1)
+    for task in range(count):
+        ask(machine, "pool", task, count), ask(machine, "door", task)
+    for task in range(count, 2 * count):
+        ask(machine, f"{task}", task), ask(machine, f"{task}", -task), ask(machine, "pool", task, count)
+
+
+def waits_of_a_task_with_many_locks(machine, count: int) -> None:
+    ask(machine, "a", 1), ask(machine, "b", 2), ask(machine, "a", 2)
+    for name in range(count):
+        ask(machine, f"{name}", 3), machine.v(*ask(machine, "b", 3))
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        cancelled_waits_behind_a_chain,
+        a_chain_that_grows_by_pairs,
+        waits_for_holders_that_all_wait,
+        waits_of_a_task_with_many_locks,
+    ],
+)
+def test_the_search_for_deadlocks_among_semaphores_is_linear(work) -> None:
+    """None of these has a deadlock."""
+    costs = []
+    for count in (20, 200):
+        with counting(costs):
+            work(SemaphoresMachine(), count)
+    assert costs[1] <= 12 * costs[0]
+
+
+def test_first_locks_that_are_taken_at_once_wait_for_their_watermarks_together() -> None:
+    """They all raise the same ones, which are not complete until the other node has them."""
+
+    def cost_of(count: int) -> int:
+        async def main(node) -> list[int]:
+            async def enter(name: str) -> None:
+                async with doors.hold(name, session=session):
+                    pass
+
+            doors, costs = tools.Semaphores(service := tools.Service(node, "s")), []
+            if node.number == 2:
+                async with service, tools.Session(node) as session:
+                    with counting(costs, parts=("watermarks",)):
+                        await at_once(enter, count)
+            return costs
+
+        return simulate(main, nodes=2).results[2][0]
+
+    assert cost_of(50) <= 12 * cost_of(5)
+
+
 async def small_scans(kit, count: int) -> None:
     async with kit.store.transaction() as transaction:
         await at_once(lambda key: transaction.put(key, 0), count)
@@ -330,6 +404,23 @@ async def releases_beside_holders(kit, count: int) -> None:
     await keepers
 
 
+async def releases_for_tasks_that_have_ended(kit, count: int) -> None:
+    async def keep(_) -> None:
+        await kit.doors.acquire("door", permits=2 * count)
+        await held.wait()
+        await done.wait()
+        kit.doors.release("door")
+
+    held, done = asyncio.Barrier(count + 1), asyncio.Event()
+    keepers = at_once(keep, count)
+    await held.wait()
+    await at_once(lambda _: kit.doors.acquire("door", permits=2 * count), count)
+    for _ in range(count):
+        kit.doors.release("door")
+    done.set()
+    await keepers
+
+
 async def separate_deadlocks(kit, count: int) -> None:
     async def cross(first: str, second: str, delay: float) -> None:
         async with kit.doors.hold(first):
@@ -374,6 +465,7 @@ async def clients_that_fail(kit, count: int) -> None:
         cancelled_requests,
         children_of_a_holder,
         releases_beside_holders,
+        releases_for_tasks_that_have_ended,
         separate_deadlocks,
         observers_of_elections,
         sessions_of_a_process,
@@ -383,6 +475,7 @@ async def clients_that_fail(kit, count: int) -> None:
 def test_no_function_does_quadratic_work(work) -> None:
     """In a sum over all functions, a small quadratic part would show only at sizes that take too long for a test."""
     few, many = costs = [collections.Counter(), collections.Counter()]
+    parts = "vsync/tools", "node/server", "waiters", "state_transfer"
 
     async def counted(kit, count: int) -> None:
         lines = costs.pop(0)
@@ -393,7 +486,7 @@ def test_no_function_does_quadratic_work(work) -> None:
 
         @functools.cache
         def tracer_of(file: str):
-            return count_line if any(each in file for each in ("vsync/tools", "node/server", "waiters")) else None
+            return count_line if any(each in file for each in parts) else None
 
         sys.settrace(lambda frame, event, argument: tracer_of(frame.f_code.co_filename))
         await work(kit, count)

@@ -1,7 +1,8 @@
 """The queues of the semaphores of one service, as each member computes them. This does no I/O.
 
-An input looks only at the semaphores that it changes. No deadlock outlasts an input, so a new one includes such a
-semaphore, and the search for it ends at the first holder that is not waiting.
+An input looks only at the semaphores that it changes. No deadlock outlasts an input, so a new one includes a wait that
+the input has added: that of a new claim, or that of a semaphore for a new holder. An input that adds none, such as the
+cancellation of a wait, needs no search.
 
 Spec: Semaphores, Ownership, GracePeriod.
 Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
@@ -16,7 +17,7 @@ from typing import Final, Literal, TypeVar
 from msgspec import Struct
 
 from vsync.node.values.bodies import decoder_of, encoded
-from vsync.tools.locking.wait_graph import behind
+from vsync.tools.locking.wait_graph import behind, is_behind
 from vsync.types import Address
 
 Owner = tuple[Address, int]
@@ -174,7 +175,7 @@ class SemaphoresMachine:
         else:
             return [(claim, UNKNOWN)]
         self._add(name, claim)
-        return [(claim, None), *self._settle([name])] if claim.holds else self._settle([name], claim)
+        return [(claim, None), *self._settle([name], suspects=[name])] if claim.holds else self._settle([name], claim)
 
     def unclaim(self, session: str, ticket: int) -> Outcomes:
         """Spec: Ownership!Settle."""
@@ -197,7 +198,7 @@ class SemaphoresMachine:
     def open(self) -> Outcomes:
         """End the grace period.  Spec: GracePeriod!Open."""
         self.grace_mark = 0
-        return self._settle(list(self._lines))
+        return self._settle(list(self._lines), suspects=self._lines)
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -219,12 +220,16 @@ class SemaphoresMachine:
                 self._remove(name, claim)
         return self._settle(dict.fromkeys(name for name, _ in failed))
 
-    def _settle(self, names: Collection[str], newcomer: Claim | None = None) -> Outcomes:
-        """Spec: Semaphores!Settle. Only a ``newcomer`` for which somebody waits can complete a deadlock."""
+    def _settle(self, names: Collection[str], newcomer: Claim | None = None, suspects: Iterable[str] = ()) -> Outcomes:
+        """Grant and refuse at these semaphores.  Spec: Semaphores!Settle.
+
+        A deadlock may be completed by a ``newcomer`` that waits, by a grant, or at one of the ``suspects``.
+        """
         self.touched |= dict.fromkeys(names)
         if self.grace_mark:
             return []
         outcomes: Outcomes = []
+        suspects = dict.fromkeys(suspects)
         for name, line in [(name, self._lines[name]) for name in names if name in self._lines]:
             while line.waiting and len(line.holders) < line.permits:
                 _, claim = line.waiting.popitem(last=False)
@@ -232,12 +237,14 @@ class SemaphoresMachine:
                 claim.holds, line.holders[claim.token] = True, claim
                 self._index(name, claim, 1)
                 outcomes.append((claim, None))
+                suspects[name] = None
             if line.abandoned and line.waiting:
                 holder = line.abandoned[min(line.abandoned)].process
                 reason = f"{holder} failed while it held {name!r}: repair what it left, then call free()"
                 outcomes += [(self._remove(name, each), ("abandoned", reason)) for each in list(line.waiting.values())]
-        names = [name for name in names if self._may_be_stuck(name)]
-        if names and (not newcomer or self._is_waited_for(newcomer)) and (stuck := self._stuck(names)):
+        if newcomer:
+            suspects |= {name: None for name in names if self._closes_cycle(name, newcomer)}
+        if (names := list(filter(self._may_be_stuck, suspects))) and (stuck := self._stuck(names)):
             deadlocked = self._deadlocked(self._depending_on(stuck))
             among = ", ".join(sorted({str(claim.process) for _, claim in deadlocked}))
             for name, claim in deadlocked:
@@ -262,8 +269,20 @@ class SemaphoresMachine:
             found |= further
         return found
 
-    def _is_waited_for(self, claim: Claim) -> bool:
-        return any(self._lines[name].waiting for owner in claim.blocked for name in self._holds.get(owner, ()))
+    def _closes_cycle(self, name: str, claim: Claim) -> bool:
+        """Whether a semaphore waits for a task that this claim of it blocks."""
+        return self._may_be_stuck(name) and is_behind(self._waits_for, self._awaited_by, name, claim.blocked)
+
+    def _waits_for(self, one: str | Owner) -> Iterable[str | Owner]:
+        """A task waits for semaphores, and a semaphore for its holders, unless one of them is known to be running."""
+        if isinstance(one, str):
+            return (claim.owner for claim in self.holders(one)) if self._may_be_stuck(one) else ()
+        return self._waits.get(one, ())
+
+    def _awaited_by(self, one: str | Owner) -> Iterable[str | Owner]:
+        if isinstance(one, str):
+            return (owner for claim in self._lines[one].waiting.values() for owner in claim.blocked)
+        return self._holds.get(one, ())
 
     def _stuck(self, names: Iterable[str]) -> dict[str, set[str]]:
         """Those of these semaphores and the ones behind them that no holder can release.  Spec: Semaphores!Stuck.

@@ -18,6 +18,7 @@ import asyncio
 import contextlib
 from collections import OrderedDict
 from collections.abc import AsyncIterator
+from itertools import chain
 from typing import Any, Final
 
 from vsync.errors import VsyncError
@@ -73,7 +74,7 @@ class _Holder:
 
     def __init__(self, session: Session) -> None:
         self.session = session
-        self.permits: dict[str, dict[int, list[_Permit]]] = {}  # by semaphore and owner
+        self.permits: dict[str, OrderedDict[int, list[_Permit]]] = {}  # by semaphore and owner
         self._detached: dict[str, OrderedDict[_Permit, None]] = {}  # those without a task, by semaphore
         self.heir: Address | None = None
         self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
@@ -118,7 +119,7 @@ class _Holder:
         permit.changed.set()
 
     def add(self, permit: _Permit) -> None:
-        self.permits.setdefault(permit.name, {}).setdefault(permit.owner, []).append(permit)
+        self.permits.setdefault(permit.name, OrderedDict()).setdefault(permit.owner, []).append(permit)
         if not permit.task:
             self._detached.setdefault(permit.name, OrderedDict())[permit] = None
         if self.heir and not permit.is_scoped:
@@ -126,7 +127,7 @@ class _Holder:
 
     def remove(self, permit: _Permit) -> None:
         self.session.caller.listeners.pop(permit.number, None)
-        if permit in (own := (owners := self.permits.get(permit.name, {})).get(permit.owner, [])):
+        if permit in (own := (owners := self.permits.get(permit.name, OrderedDict())).get(permit.owner, [])):
             own.remove(permit)
             if not permit.task:
                 del self._detached[permit.name][permit]
@@ -138,12 +139,14 @@ class _Holder:
 
     def releasable(self, name: str) -> _Permit | None:
         """Return a permit that the current task may release: its own, a detached one, or that of an ended task."""
-        owners = self.permits.get(name, {})
+        owners = self.permits.get(name, OrderedDict())
         if own := owners.get(self.owner(asyncio.current_task())):
             return own[0]
         if detached := self._detached.get(name):
             return next(iter(detached))
-        return next((own[0] for own in owners.values() if own[0].task and own[0].task.done()), None)
+        # The task that has ended is usually among the oldest holders, or among the newest.
+        from_both_ends = chain.from_iterable(zip(owners.values(), reversed(owners.values()), strict=True))
+        return next((own[0] for own in from_both_ends if own[0].task and own[0].task.done()), None)
 
     def release(self, permit: _Permit) -> None:
         self.remove(permit)
