@@ -102,6 +102,7 @@ class Node:
         self._stalled_checkpoints = StalledCheckpoints()
         self._timer: asyncio.TimerHandle | None = None
         self._sessions: Sessions | None = None
+        self._is_stopping: Callable[[], bool] = lambda: False  # whether its program has been told to stop
         self._untold: list[Excluded] = []  # losses of ephemeral keys, for the next call to raise
         self._restart_application: Callable[[Excluded], object] = self._untold.append  # ``vsync.run`` replaces this
 

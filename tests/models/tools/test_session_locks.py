@@ -180,7 +180,7 @@ async def test_the_end_of_a_session_interrupts_its_holders_and_then_releases_the
 
 @one_node
 async def test_a_holder_reclaims_its_lock_from_a_service_that_has_restarted(live: Live) -> None:
-    """Time without members does not count. Only a start after a run with sessions has a grace period."""
+    """Time without members does not count. Only a start after a run that has ended with claims has a grace period."""
     (a,), client = await services(live, tools.Semaphores, 1)
     holder, waiter = await Holder(client.node, 2).granted(), Holder(client.node, 1)
     for after in (3, 0):
@@ -191,10 +191,10 @@ async def test_a_holder_reclaims_its_lock_from_a_service_that_has_restarted(live
     holder.end.set()
     assert (await waiter.granted()).token > holder.token
     waiter.end.set()
-    for seconds in (2, 0):
-        a, began = await restarted(a, 0.1), now()
-        async with a.tool.hold("y"):
-            assert now() - began == pytest.approx(seconds, abs=0.2)
+    await asyncio.sleep(0.1)
+    a, began = await restarted(a, 0.1), now()
+    async with a.tool.hold("y"):
+        assert now() - began < 0.2
     assert (holder.error, waiter.error) == (None, None)
 
 

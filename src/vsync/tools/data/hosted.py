@@ -195,6 +195,12 @@ class Hosted(Generic[W]):
             pass  # the next round has a new default session, or raises for the given one
         return session
 
+    async def delete_keys_if_stopping(self) -> None:
+        """End the default session while this member can log that. When the node closes, there may be no member left."""
+        node = self.client.node
+        if node._is_stopping() and (session := NodeSessions.of(node).open.get((self.client.name, self.name))):
+            await session.close()
+
     def end_with_the_data(self, session: SessionKeeper, caller: Caller, watch: GroupWatch) -> None:
         """Let a session that holds something at these members end when they are all gone, unless they have a log."""
         is_member = self.service and not self.service._member.rejoins  # the block of such a member ends anyway

@@ -124,6 +124,7 @@ class Map(Generic[T]):
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
             alarm = service._member.share(SpaceAlarm)
+            service._member.before_leaving.append(hosted.delete_keys_if_stopping)
             service._member.background += (
                 lambda: keep_trimming(service, hosted, alarm),
                 lambda: keep_forgetting_readers(hosted),

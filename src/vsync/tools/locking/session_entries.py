@@ -19,8 +19,8 @@ from vsync.tools.data.hosted import POLL_SECONDS
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.attachments import Attachments
 from vsync.tools.locking.claims import Claim, Outcomes, Refusal, SemaphoresMachine
+from vsync.tools.locking.lowering import Lowering
 from vsync.tools.members.member import Member
-from vsync.tools.members.presence import timeout_of
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
 from vsync.tools.members.upgrades import UpgradedMembers
 from vsync.tools.rpc.envelopes import OWN
@@ -60,6 +60,7 @@ class SessionEntries:
     def __init__(self, member: Member, machine: SemaphoresMachine, tell: Callable[[Outcomes], None]) -> None:
         self._member, self._machine, self._tell = member, machine, tell
         self._upgraded, self._expiry = member.share(UpgradedMembers), member.share(SessionExpiry)
+        self._lowering = Lowering(member, machine)
         self._expiry.holdings[HOLDINGS] = Holdings(lambda: machine.of_session, lambda owner: self._ask(REAP, owner))
         for name, handler in ((CLAIM, self._claim), (UNCLAIM, self._unclaim), (HOLDER, self._holder)):
             member.share(Attachments).add_entry(name, handler)
@@ -92,13 +93,18 @@ class SessionEntries:
         outcomes = self._machine.claim(asked.name, claim)
         self._expiry.note(claim.session)
         self._tell([(each, refusal) for each, refusal in outcomes if each is not claim])
-        return next((refusal or claim.token for each, refusal in outcomes if each is claim), 0)
+        outcome = next((refusal or claim.token for each, refusal in outcomes if each is claim), 0)
+        if outcome and isinstance(outcome, int):
+            self._lowering.hold_back(request, outcome)
+        return outcome
 
     def _unclaim(self, request: Request[tuple[str, int]]) -> None:
         self._tell(self._machine.unclaim(*request.body))
+        self._lowering.released(request.body[0])
 
     def _reap(self, request: Request[str]) -> None:
         self._tell(self._machine.reap(request.body))
+        self._lowering.released(request.body)
 
     def _open(self, request: Request[None]) -> None:
         self._tell(self._machine.open())
@@ -130,8 +136,7 @@ class SessionEntries:
             await asyncio.sleep(seconds)
             await member.until(lambda: member.group.view.rank == 0)
             if machine.grace_mark:
-                lower = grace_period.mark_of(mark // grace_period.GENERATION + 1, *map(timeout_of, machine.of_session))
-                await grace_period.raise_mark(member.process, member.name, lower)
+                await grace_period.raise_mark(member.process, member.name, self._lowering.mark_after(mark))
                 member.caller.post(member.watch, OPEN, None, "abcast")
 
     async def _ask(self, entry: str, body: object) -> None:

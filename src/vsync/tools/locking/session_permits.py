@@ -154,10 +154,11 @@ class SessionPermit:
         """Spec: GracePeriod!Cover, Claim."""
         caller, watch, siblings = attachment.caller, attachment.watch, self._siblings
         await self._session.use(watch.name, HOLDINGS, lambda caller, owner: siblings.released())
+        self._sender = caller  # even if no claim follows, its release tells the members that the mark may be too high
         covered = await grace_period.cover(caller.process, watch.name, self._timeout)
         claim = replace(self.claim, number=-next(caller.tickets), task=number_of(self._actor, caller))
         self._listen(attachment, claim.number)
-        self._sender, self._granted = caller, claim.token
+        self._granted = claim.token
         try:
             outcome = (await caller.ask(watch, CLAIM, claim, "abcast", ALL, int | Refusal))[0].body
         except EntryFailed:  # an older member has joined, or this process has just been detached

@@ -95,6 +95,7 @@ class Member:
         self.on_copies: list[Callable[[Answer, Address], object]] = []
         self.on_hangs: list[Callable[[Hang, Address], object]] = []  # a daemon reports that a member hangs
         self.runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = {}  # serve many requests to an entry
+        self.before_leaving: list[Work] = []  # runs when its block has ended, while it still serves
         self.on_close: list[Callable[[], object]] = []  # runs when it is no longer a member
         self.on_rejoin: list[Callable[[], object]] = []  # drops what a tool knows of the last membership
         self.on_views: list[Callable[[View], object]] = []
@@ -286,6 +287,12 @@ class Member:
                 self.waiters.wake_all()
                 await self.entries.cancel()
                 self._count_stalled_checkpoint()
+
+    async def prepare_to_leave(self) -> None:
+        """Let the tools send their last requests, while the log is still being written."""
+        for finish in self.before_leaving:
+            if self.is_open and not self.is_excluded:
+                await finish()
 
     def _count_stalled_checkpoint(self) -> None:
         """Raise ``Refused`` if a joiner keeps being excluded for its checkpoint. Each attempt holds up the service."""

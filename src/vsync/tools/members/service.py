@@ -190,6 +190,7 @@ class Service(Client):
         if self._member.has_joined:
             raise Refused(f"this Service has joined {self.name!r} before, and its state is stale: make a new one")
         await self._block.enter_async_context(rejoining(self._member) if self._rejoin else self._member.enter())
+        self._block.push_async_callback(self._member.prepare_to_leave)
         return self
 
     async def __aexit__(self, *error: Any) -> None:
