@@ -455,6 +455,15 @@ async def clients_that_fail(kit, count: int) -> None:
     await asyncio.sleep(0.1)
 
 
+async def processes_that_crash(kit, count: int) -> None:
+    processes = [await kit.node.spawn().__aenter__() for _ in range(2 * count)]
+    for name, process in enumerate(processes):
+        await tools.Semaphores(tools.Client(process, "s")).acquire(f"{name}")
+    for process in processes:
+        process.abort()
+    await asyncio.sleep(0.1)
+
+
 @pytest.mark.parametrize(
     "work",
     [
@@ -470,6 +479,7 @@ async def clients_that_fail(kit, count: int) -> None:
         observers_of_elections,
         sessions_of_a_process,
         clients_that_fail,
+        processes_that_crash,
     ],
 )
 def test_no_function_does_quadratic_work(work) -> None:
