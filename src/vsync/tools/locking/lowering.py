@@ -27,6 +27,7 @@ from vsync.tools.members.upgrades import Upgrade, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.tools.rpc.request import Request
+from vsync.types import Address
 
 BEGIN, END = OWN + "begin lowering", OWN + "end lowering"
 PAUSE_SECONDS: Final = 1
@@ -46,11 +47,12 @@ class Lowering:
         self._held_back: list[tuple[Request, int]] = []  # claims, each with its token
         self._is_due = False  # whether the mark may have become too high since the last attempt
         self._has_seen_releases = False
+        self._members: set[Address] = set()
         member.add_member_entry(BEGIN.removeprefix(OWN), self._begin, "uniform")
         self._send_end = member.add_member_entry(END.removeprefix(OWN), self._end)
         member.rollout.guard("semaphores", BEGIN, END)
         member.transient["a change of the grace period, which needs a newer vsync"] = self
-        member.on_views.append(lambda view: self._look_again())
+        member.on_views.append(lambda view: self._view_changed())
         member.on_close.append(self.clear)
         member.background += self._keep_beginning, self._keep_spreading
         member.before_leaving.append(self._lower_before_leaving)
@@ -100,12 +102,19 @@ class Lowering:
 
     # -- Work -----------------------------------------------------------------------------------
 
+    def _view_changed(self) -> None:
+        """A member that has gone may have been the oldest, or the last of an earlier release."""
+        before, self._members = self._members, set(self._member.group.view.members)
+        if before - self._members:
+            self._look_again()
+
     def _look_again(self) -> None:
         self._is_due = True
         self._member.waiters.wake(self)
 
     async def _keep_beginning(self) -> None:
         member, machine = self._member, self._machine
+        self._is_due |= BEGIN in member.rollout.withheld  # it may have had semaphores before a restart
         await member.rollout.usable(BEGIN)
         while True:
             await member.until(lambda: self._is_due and self._is_oldest() and not machine.grace_mark, topic=self)
