@@ -271,7 +271,8 @@ class SemaphoresMachine:
 
     def _closes_cycle(self, name: str, claim: Claim) -> bool:
         """Whether a semaphore waits for a task that this claim of it blocks."""
-        return self._may_be_stuck(name) and is_behind(self._waits_for, self._awaited_by, name, claim.blocked)
+        blocked: Iterable[str | Owner] = claim.blocked
+        return self._may_be_stuck(name) and is_behind(self._waits_for, self._awaited_by, name, blocked)
 
     def _waits_for(self, one: str | Owner) -> Iterable[str | Owner]:
         """A task waits for semaphores, and a semaphore for its holders, unless one of them is known to be running."""
