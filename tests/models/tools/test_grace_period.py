@@ -30,9 +30,9 @@ async def grace_seconds(client: tools.Client) -> float:
 
 @contextlib.asynccontextmanager
 async def holding(client: tools.Client, name: str, timeout: float):
-    async with tools.Session(client.node, timeout=timeout) as session:
-        async with tools.Semaphores(client).hold(name, session=session):
-            yield
+    locks = tools.Semaphores(client)
+    async with tools.Session(client.node, timeout=timeout) as session, locks.hold(name, session=session):
+        yield
 
 
 async def joined(client: tools.Client, build=tools.Semaphores) -> tools.Service:
