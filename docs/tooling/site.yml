@@ -155,6 +155,7 @@ nav:
   - Operations:
       - operations/deploy.md
       - operations/monitoring.md
+      - operations/inspect.md
       - operations/change-nodes.md
       - operations/upgrade.md
       - operations/backups.md

@@ -33,6 +33,8 @@ class Terminal:
 
     def __init__(self, *, json: bool) -> None:
         self.json = json
+        self.has_json_lines = False  # whether the items of a list, and then the report, are each a line of their own
+        self._listed: int | None = None  # how many items the list of the report has, once it has begun
         self.results = _Console(sys.stdout)
         self.messages = _Console(sys.stderr)
 
@@ -45,6 +47,21 @@ class Terminal:
         if not self.json:
             for result in results:
                 self.results.show(result)
+
+    def show_lines(self, lines: Iterable[str]) -> None:
+        """Like `show`, for any number of plain lines, which are not wrapped."""
+        if not self.json:
+            self._write("".join(f"{visible(line)}\n" for line in lines))
+
+    def add_to_list(self, field: str, items: Iterable[Mapping[str, Any]]) -> None:
+        """With `--json`, write items of the report's first field at once, since there may be too many to keep."""
+        if self.json and self.has_json_lines:
+            self._write("".join(f"{json.dumps(item)}\n" for item in items))
+        elif self.json:
+            parts, before = [f"{{\n  {json.dumps(field)}: ["] * (self._listed is None), self._listed or 0
+            added = [f"{',' * bool(index)}\n    {json.dumps(item)}" for index, item in enumerate(items, before)]
+            self._listed = before + len(added)
+            self._write("".join(parts + added))
 
     def say(self, message: str, style: str = "") -> None:
         """Print a message that is not part of the result."""
@@ -63,7 +80,11 @@ class Terminal:
     def finish(self, fields: Mapping[str, Any]) -> None:
         """Write the JSON object of the command, if `--json` was given."""
         if self.json:
-            print(json.dumps(fields, indent=2), file=self.results.file)
+            text = json.dumps(fields, indent=None if self.has_json_lines else 2)
+            print(text if self._listed is None else f"\n  ],{text.removeprefix('{')}", file=self.results.file)
+
+    def _write(self, text: str) -> None:
+        print(text, end="", file=self.results.file, flush=True)
 
     @contextlib.contextmanager
     def progress(self, what: str, total: int | None) -> Iterator["Meter"]:

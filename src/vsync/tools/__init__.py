@@ -32,6 +32,7 @@ further protocol. A subpackage imports only those listed before it, and its docs
   restore.
 - ``locking``: semaphores, ``Store`` and its transactions, and the detection of deadlocks.
 - ``coordination``: elections, clocks, the scheduler, configuration, migration, monitors, news and the launcher.
+- ``inspection``: reads what a service holds, for ``vsync inspect``.
 - ``request_text``: the call that has made a request, for replays and reports.
 
 Begin with ``rpc/caller.py``, ``members/member.py`` and ``data/replicated.py``, which together carry one update. The

@@ -45,13 +45,21 @@ class UnixConnection(Connection):
         if self._transport:
             self._transport.set_write_buffer_limits(size)
 
-    def is_peer_stopped(self) -> bool:
-        """Return whether a signal or a debugger has stopped the peer process. This works on Linux only."""
+    def peer_pid(self) -> int:
+        """Return the id of the peer process in the operating system; 0 if that is unknown, as it is except on Linux."""
         end = self._transport.get_extra_info("socket") if self._transport else None
         if sys.platform != "linux" or end is None:
+            return 0
+        try:
+            return int(struct.unpack("3i", end.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[0])
+        except OSError:
+            return 0
+
+    def is_peer_stopped(self) -> bool:
+        """Return whether a signal or a debugger has stopped the peer process. This works on Linux only."""
+        if not (pid := self.peer_pid()):
             return False
         try:
-            pid, _, _ = struct.unpack("3i", end.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
             return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0] in (b"T", b"t")
         except (OSError, IndexError):
             return False

@@ -179,6 +179,7 @@ class ClientConnection:
     async def _start(self, version: int) -> None:
         try:
             self._proxy = await self.site.start(self, version)
+            self._proxy.pid = self.connection.peer_pid()
             self._timeouts = Timeouts(self._proxy)
         except VsyncError as error:
             self.connection.close(str(error))

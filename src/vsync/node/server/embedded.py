@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -75,7 +76,9 @@ class Embedded:
 
     async def start(self, listener: calls.NoticeListener, version: int = calls.VERSION) -> ProcessProxy:
         """Start a process that speaks this version of the calls, when the site is ready."""
-        return ProcessProxy(await self.supervisor.ready(), listener, version)
+        proxy = ProcessProxy(await self.supervisor.ready(), listener, version)
+        proxy.pid = os.getpid()
+        return proxy
 
     def another(self) -> calls.Access:
         """Return the access for another process."""

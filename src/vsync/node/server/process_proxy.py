@@ -39,6 +39,7 @@ class ProcessProxy:
         self.services = services
         self.driver = driver = services.driver
         self.version = version
+        self.pid = 0  # the id of the process in the operating system, if that is known
         self.site = driver.site
         self.listener = listener
         driver.processes_started += 1

@@ -70,6 +70,7 @@ class Client(Protocol):
     listener: NoticeListener
     calls: deque[Call]
     version: int
+    pid: int
 
     def process_calls(self) -> bool: ...
 

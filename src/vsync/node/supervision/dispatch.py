@@ -33,7 +33,9 @@ if TYPE_CHECKING:
 def dispatch(node: SiteSupervisor, connection: Connection, frame: Frame) -> None:
     """Serve a frame, or raise ``RemoteProtocolError`` if no request begins with it."""
     if isinstance(frame, Status):
-        connection.send(Status(node.status()))
+        # Processes are not told the pids: their journals would differ from run to run.
+        pids = {str(client.address): client.pid for client in node.clients() if client.pid}
+        connection.send(Status(node.status() | {"pids": pids}))
     elif isinstance(frame, ForceQuorum):
         node.handle(node.machine.quorum_forced)
         refusal = node.recovery.force_quorum(frame.sites) if node.recovery else "it is not in a cluster"

@@ -27,6 +27,7 @@ its transactions are in ``vsync.tools.locking``.
 - ``queue_claims``: a worker's messages: it waits in line, starts a job in its session, and reports the end.
 - ``queue_data``: the queue's state machine: which job goes to which worker, how attempts count, and where a failed job
   goes: back into the queue after a delay, or after its last attempt to the dead letters.
+- ``listings``, ``queue_listing``: the entry by which ``vsync inspect`` lists a tool, and what it shows of a queue.
 - ``counters``: ``Counter``.
 - ``boards``: ``Board``, and the table of values that boards and stores are made of.
 

@@ -9,7 +9,7 @@ effect gets a new kind (``members.upgrades``). ``Put``, ``Take``, ``Settle``, ``
 release 0.2.0. Only the others make delays, remembered keys and uncounted attempts. Without those, a checkpoint has
 the format of that release.
 
-The errors of failed jobs and the ``countdown`` of delays decide no change. They are stored and sent as further fields
+The errors of attempts and the ``countdown`` of delays decide no change. They are stored and sent as further fields
 at the end of a row, which earlier releases skip. So a member of release 0.3.0 can always load a checkpoint.
 
 Spec: Ownership (Take, Settle, Reap).
@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import OrderedDict
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterable
 from copy import copy
 from itertools import chain
 from typing import Any, Final, Literal, assert_never
@@ -91,11 +91,12 @@ class Claim(Struct, array_like=True, gc=False):
 
 
 class Delayed(Struct, frozen=True, array_like=True, gc=False):
-    """A job that becomes ready after so many seconds."""
+    """A job that becomes ready after so many seconds. It has an ``error`` if it waits after a failed attempt."""
 
     job: Stored
     seconds: float
     passed_ms: int | None = None  # as of the checkpoint that has this row
+    error: str = ""
 
 
 class Remembered(Struct, frozen=True, array_like=True, gc=False):
@@ -216,7 +217,7 @@ class QueueData:
 
     def __init__(self, signals: Signals, lifetimes: Lifetimes) -> None:
         self.ready: dict[int, Stored] = {}
-        self.delayed: dict[int, Delayed] = {}
+        self.delayed: dict[int, Delayed] = SortedDict()
         self.claims: dict[str, Claim] = {}
         self.failed: dict[int, Failed] = SortedDict()
         self.remembered: dict[str, Remembered] = {}
@@ -284,6 +285,11 @@ class QueueData:
         by_id: Any = self.failed
         return page_of((self.failed[id] for id in by_id.irange(query + 1)), _size)
 
+    def line_after(self, position: tuple[int, ...]) -> Iterable[tuple[int, int, int]]:
+        """The positions of the ready jobs behind this one, in order. Each ends with the id of its job."""
+        later: Iterable[tuple[int, int, int]] = self._line.irange(position, inclusive=(False, True))
+        return later
+
     def has_changed(self, topic: str, since: int) -> bool:
         return topic not in self._waiting
 
@@ -296,7 +302,7 @@ class QueueData:
         passed_ms = self.countdown.passed_ms
         delays = [replace(each, passed_ms=passed_ms(f"{JOB}{id}")) for id, each in self.delayed.items()]
         keys = [replace(each, passed_ms=passed_ms(KEY + key)) for key, each in self.remembered.items()]
-        delayed = chunks_of("delayed", delays, lambda each: _size(each.job))
+        delayed = chunks_of("delayed", delays, lambda each: _size(each.job) + len(each.error.encode()))
         remembered = chunks_of("remembered", keys, lambda each: len(each.key.encode()))
         uncounted = chunks_of("uncounted", list(self.uncounted.items()), lambda _: 0)
         return Snapshot(chain([encoded((FORMAT, self._last))], ready, claims, failed, delayed, remembered, uncounted))
@@ -385,7 +391,7 @@ class QueueData:
         if 0 < job.attempts_max <= job.attempts:
             self.failed[job.id] = replace(Failed(*astuple(job)), error=error)
         else:
-            self._add(job, delay)
+            self._add(job, delay, error)
 
     def _retry(self, failed: Failed, *, is_afresh: bool) -> None:
         self._last += 1
@@ -424,9 +430,9 @@ class QueueData:
             self._last += 1
             self._make_ready(replace(delayed.job, place=self._last))
 
-    def _add(self, job: Stored, delay: float) -> None:
+    def _add(self, job: Stored, delay: float, error: str = "") -> None:
         if delay:
-            self._delay(Delayed(job, delay))
+            self._delay(Delayed(job, delay, error=error))
         else:
             self._make_ready(job)
 

@@ -17,6 +17,7 @@ from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
 from vsync.tools.data.countdown import keep_recording, resume
 from vsync.tools.data.hosted import Hosted, new_deadlines, update_if_upgraded
+from vsync.tools.data.listings import Listings
 from vsync.tools.data.queue_claims import End, WorkerClaim, returns_of
 from vsync.tools.data.queue_data import (
     Cancel,
@@ -38,6 +39,7 @@ from vsync.tools.data.queue_data import (
     Taken,
     TimedPut,
 )
+from vsync.tools.data.queue_listing import QueueListing
 from vsync.tools.data.queue_outcomes import end_after_error, end_after_loss
 from vsync.tools.data.values import check_encoded, checked_value, decoded
 from vsync.tools.members.reconnecting import reconnecting
@@ -144,6 +146,7 @@ class Queue(Generic[T]):
         hosted.reap(lambda data: data.owners, Reap, before_expiry=self._fail_lost_jobs)
         if service := hosted.service:
             service._member.background.append(lambda: self._keep_counting_down(service))
+            service._member.share(Listings).add(hosted.name, QueueListing(hosted), f"read {hosted.name}", 0)
 
     @overload
     async def put(

@@ -34,6 +34,7 @@ Both:
 
 - ``attachments``: attaching a client, detaching it when its process has failed, and telling it that its locks are lost
   when all members that knew of them are gone.
+- ``lock_listings``: what ``vsync inspect`` shows of them.
 - ``refusals``: ``Deadlock`` and ``Abandoned``.
 - ``wait_graph``: reachability in a graph of waits.
 

@@ -26,11 +26,13 @@ from vsync.node import Excluded, Refused
 from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.values.watermark_names import TOKENS
+from vsync.tools.data.listings import Listings
 from vsync.tools.locking import grace_period
 from vsync.tools.locking.actors import ActorNumbers, Releases, creators, current_actor, note_as_creator, number_of
-from vsync.tools.locking.attachments import Attachments, ClientSessions, Session
+from vsync.tools.locking.attachments import ATTACH, Attachments, ClientSessions, Session
 from vsync.tools.locking.blocked_holders import BLOCK, BlockedHolders
 from vsync.tools.locking.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
+from vsync.tools.locking.lock_listings import SemaphoresListing
 from vsync.tools.locking.refusals import Abandoned as Abandoned
 from vsync.tools.locking.refusals import Deadlock as Deadlock
 from vsync.tools.locking.refusals import error_of
@@ -172,6 +174,7 @@ class _Replica:
         member.warm_ups.append(self._inherit)
         member.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
+        member.share(Listings).add("semaphores", SemaphoresListing(self.machine), ATTACH, "")
         member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED, SKIP)
         member.rollout.starts["semaphores"] = Start(self._prepare, lambda last: setattr(self.machine, "tokens", last))
         SessionEntries(member, self.machine, self._tell)

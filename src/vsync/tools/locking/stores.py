@@ -17,8 +17,10 @@ from msgspec import Struct
 from vsync.node import Refused
 from vsync.node.values.bodies import decoder_of, encoded
 from vsync.tools.data.boards import Table, check_change, replicated_table
+from vsync.tools.data.listings import Listings
 from vsync.tools.data.replicated import Replicated
-from vsync.tools.locking.attachments import Attachments
+from vsync.tools.locking.attachments import ATTACH, Attachments
+from vsync.tools.locking.lock_listings import StoreListing, TransactionLocksListing
 from vsync.tools.locking.lock_table import Lock, Path
 from vsync.tools.locking.locks import LocksMachine, Outcomes
 from vsync.tools.members.member import Member
@@ -127,6 +129,8 @@ class Stores:
         self._attachments.add_entry(end_entry(name), end)
         service.states[f"locks {name}"] = _LocksOfStore(self._locks, name)
         self._member.rollout.guard(f"locks {name}", lock_entry(name), end_entry(name))
+        self._member.share(Listings).add(f"store {name}", StoreListing(table), ATTACH, "")
+        self._member.share(Listings).add(f"locks {name}", TransactionLocksListing(self._locks, name), ATTACH, "")
         return table
 
     def seen_under_lock(self, name: str) -> int:

@@ -1,0 +1,65 @@
+"""What an operator sees of a queue: its jobs by state, and how many workers wait for one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final, cast
+
+from vsync.tools.data.hosted import Hosted
+from vsync.tools.data.listings import Position, Row
+from vsync.tools.data.queue_data import JOB, Claim, QueueData, Stored
+from vsync.tools.members.service_clock import Deadlines
+
+STATES: Final = ("taken", "failed", "delayed", "waiting")
+"""In the order in which they are shown: a backlog may be long, and its cause is among the others."""
+
+
+class QueueListing:
+    """Waiting jobs are listed in the order in which workers will get them, and the others by id."""
+
+    def __init__(self, hosted: Hosted[QueueData]) -> None:
+        self._hosted = hosted
+
+    def counts(self) -> dict[str, int]:
+        data = self._hosted.data
+        taken = sum(claim.job is not None for claim in data.claims.values())
+        jobs = {"waiting": len(data.ready), "delayed": len(data.delayed), "taken": taken, "failed": len(data.failed)}
+        return jobs | {"idle_workers": len(data.claims) - taken}
+
+    def rows(self, part: str, after: Position) -> Iterator[tuple[Position, Row]]:
+        data = self._hosted.data
+        if part == "waiting":
+            for position in data.line_after(after):
+                yield position, job_row(data.ready[position[-1]], part)
+        elif part == "taken":
+            claims: dict[int, Claim] = {claim.job.id: claim for claim in data.claims.values() if claim.job}
+            for id in sorted(id for id in claims if (id,) > after):
+                yield (id,), job_row(cast(Stored, claims[id].job), part) | {"session": claims[id].owner}
+        elif part == "delayed":
+            for id in _ids_after(data.delayed, after):
+                delayed = data.delayed[id]
+                left = cast(Deadlines, data.lifetimes).seconds_left(f"{JOB}{id}", delayed.job.place) or 0
+                yield (id,), job_row(delayed.job, part, delayed.error) | {"delay": round(max(left, 0), 1)}
+        elif part == "failed":
+            for id in _ids_after(data.failed, after):
+                yield (id,), job_row(data.failed[id], part, data.failed[id].error)
+
+
+def job_row(job: Stored, state: str, error: str = "") -> Row:
+    """Return the fields that jobs have in every state."""
+    return {
+        "id": job.id,
+        "state": state,
+        "attempts": job.attempts,
+        "attempts_max": job.attempts_max or None,
+        "priority": job.priority,
+        "key": job.key or None,
+        "error": error or None,
+        "delay": None,
+        "value": job.body,
+    }
+
+
+def _ids_after(sorted_jobs: Any, after: Position) -> Iterator[int]:
+    ids: Iterator[int] = sorted_jobs.irange(after[0] + 1 if after else None)
+    return ids

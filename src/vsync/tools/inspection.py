@@ -1,0 +1,262 @@
+"""Inspection: reads what a service holds, as a client that has none of its types. ``vsync inspect`` prints the results.
+
+It sends only reads, and opens no session. Maps, boards, counters and configurations are read by the calls of their own
+handles, which members of every release answer. The rest comes from ``data.listings``. Results come in pages of rows, so
+that their size is not limited by memory. A row is a dict, whose ``value`` is still encoded.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
+from typing import Any, Final
+
+from msgspec import Raw
+
+from vsync.errors import InputError
+from vsync.node import Node
+from vsync.node.client.attached import Attached
+from vsync.node.host.environment import settings_of
+from vsync.node.net.network import Network
+from vsync.node.net.requests import status_of
+from vsync.node.server.tunnel import TunnelNetwork
+from vsync.node.values.bodies import encoded
+from vsync.node.values.events import LOBBY, OWN, T
+from vsync.tools.data import map_data
+from vsync.tools.data.boards import POSTING
+from vsync.tools.data.counters import Counter
+from vsync.tools.data.listings import Page, Position, Row, listed
+from vsync.tools.data.maps import Map
+from vsync.tools.data.queue_data import Failed
+from vsync.tools.data.queue_listing import job_row
+from vsync.tools.data.replicated import Item
+from vsync.tools.locking.semaphores import P
+from vsync.tools.locking.stores import lock_entry
+from vsync.tools.members.presence import PRESENCE, timeout_of
+from vsync.tools.members.reconnecting import reconnecting
+from vsync.tools.members.upgrades import NotUpgraded
+from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.envelopes import ENTRIES, LOGGED
+from vsync.types import Address
+
+_ENTRY_OF_KIND: Final = {
+    "map": "wait map ",
+    "queue": "wait queue ",
+    "counter": "read counter ",
+    "board": "read board ",
+    "store": lock_entry(""),
+    "configuration": "get configuration ",
+    "schedule": "wait schedule ",
+}
+"""A tool is recognized by an entry that has this prefix, and then its name."""
+
+Pages = AsyncGenerator[list[Row], None]
+
+
+def services_in(status: dict[str, Any]) -> dict[str, list[str]]:
+    """Return the members of the applications' groups, by name. A service that waits for its logs has none."""
+    groups = {name.removeprefix(LOBBY): list[str]() for name in status["groups"] if name.startswith(LOBBY)}
+    groups |= {name: view["members"] for name, view in status["groups"].items()}
+    return {name: groups[name] for name in sorted(groups) if not name.startswith(OWN)}
+
+
+@contextlib.asynccontextmanager
+async def inspecting(address: str, network: Network, service: str, seconds: float) -> AsyncIterator[Inspector]:
+    """Run a process at the node with this address, which waits so long for each answer. Raises ``InputError``."""
+    status = await status_of(address, network)
+    if "watermarks" not in status:
+        raise InputError(f"{address} runs an earlier release, which can only name its services: ask an upgraded node")
+    if not status["has_majority"]:
+        raise InputError(f"{address} cannot reach its services, because it waits for {status['waits_for']}")
+    if service not in (services := services_in(status)):
+        raise InputError(f"there is no service {service!r}. These run: {', '.join(map(repr, services)) or 'none'}")
+    if not services[service]:
+        raise InputError(f"{service!r} waits to restart from its logs: see `vsync status {address}`")
+    async with Node(settings_of({"socket": "tunnel"}, {}), Attached(address, TunnelNetwork(network))) as node:
+        inspector = Inspector(Client(node, service), network, seconds)
+        await inspector.find_tools()
+        yield inspector
+
+
+class Inspector:
+    """Reads one service. Its methods raise as calls do, and ``NotUpgraded`` for what the members cannot show."""
+
+    def __init__(self, client: Client, network: Network, seconds: float) -> None:
+        self.tools: list[tuple[str, str]] = []  # kinds and names
+        self.is_logged = False
+        self.revision: int | None = None  # of a map: a watch after this misses no change that was not shown
+        self._client, self._network, self._seconds = client, network, seconds
+        self._pids: dict[str, int | None] = {}  # by process
+        self._unreachable: set[str | None] = {None}  # the nodes that are not asked for pids
+
+    async def find_tools(self) -> None:
+        """Learn the tools from the names of the entries, which a service tells every client."""
+        _, watch, _ = await self._answer(lambda: self._client._resolve(ENTRIES))
+        for kind, prefix in _ENTRY_OF_KIND.items():
+            self.tools += [(kind, each.removeprefix(prefix)) for each in watch.entries if each.startswith(prefix)]
+        known = {name if kind in ("board", "store") else f"{kind} {name}" for kind, name in self.tools}
+        items = [each.removeprefix("update ") for each in watch.entries if each.startswith("update ")]
+        self.tools += [("item", name) for name in items if name not in known]
+        self.tools += [("semaphores", "")] * (P in watch.entries)
+        self.is_logged = LOGGED in watch.entries
+
+    async def members(self) -> list[Row]:
+        """Return the members, oldest first."""
+        return [await self._process(each) for each in await self._members_of(self._client.name)]
+
+    async def summary(self, kind: str, name: str) -> Row:
+        """Return what can be said of a tool in a few numbers, or its ``value`` if it has only one."""
+        client = self._client
+        match kind:
+            case "map":
+                return {"revision": (await self._read_map(name, map_data.Get(""))).revision}
+            case "counter":
+                return {"value": encoded(await self._answer(Counter(client, name).get))}
+            case "configuration":
+                return {"value": await self._answer(lambda: client.call(f"get configuration {name}", returns=bytes))}
+            case "queue" | "store" | "semaphores":
+                return (await self._listed(kind if kind == "semaphores" else f"{kind} {name}", None)).counts
+        return {}
+
+    async def keys(self, kind: str, name: str, prefix: str) -> Pages:
+        """List a map, a store or a board. Each page shows one moment, and a key that stays is in exactly one."""
+        if kind == "store":
+            async for rows in self._pages(f"store {name}", prefix):
+                yield rows
+        elif kind == "board":
+            yield await self._board(name, prefix)
+        else:
+            first = page = await self._read_map(name, map_data.Scan(prefix, None))
+            self.revision = first.revision
+            while found := page.rows:
+                yield await self._with_holders([_key_row(x.key, x.value, x.revision, x.ttl, x.owner) for x in found])
+                if page.is_last:
+                    break
+                page = await self._read_map(name, map_data.Scan(prefix, found[-1].key))
+                Map(self._client, name)._same_map(first, page)
+
+    async def changes(self, name: str, prefix: str, after: int | None) -> Pages:
+        """Follow a map, from now on or after a revision. This waits while the service or the node is away."""
+        now = (await self._read_map(name, map_data.Since(prefix, None))).revision
+        self.revision = now if after is None else after
+        async for each in Map(self._client, name, Raw).watch(prefix, after=self.revision):
+            row = _key_row(each.key, each._stored, each.revision, each.ttl, each.owner)
+            rows = await self._with_holders([row | {"ends_transaction": each.ends_transaction}])
+            self.revision = each.revision
+            yield rows
+
+    async def jobs(self, name: str, state: str) -> Pages:
+        """List the jobs of a queue that have this state."""
+        try:
+            async for rows in self._pages(f"queue {name}", state):
+                yield await self._with_holders(rows)
+        except NotUpgraded:
+            if state != "failed":
+                raise
+            after, is_last = 0, False
+            while not is_last:
+                failed, is_last = await self._read(f"queue {name}", after, tuple[list[Failed], bool])
+                yield await self._with_holders([job_row(job, state, job.error) for job in failed])
+                after = failed[-1].id if failed else after
+
+    async def coarse_counts(self, queue: str) -> Row:
+        """Count jobs as members of an earlier release do, for which both waiting and delayed ones are ``ready``."""
+        ready, taken, failed = await self._read(f"queue {queue}", None, tuple[int, int, int])
+        return {"ready": ready, "taken": taken, "failed": failed}
+
+    async def locks(self, prefix: str) -> Pages:
+        """List who holds or awaits the semaphores, and then the keys of the stores."""
+        tools = ["semaphores"] * (("semaphores", "") in self.tools)
+        for tool in tools + [f"locks {name}" for kind, name in self.tools if kind == "store"]:
+            async for rows in self._pages(tool, prefix):
+                yield await self._with_holders(rows)
+
+    # -- Who holds something --------------------------------------------------------------------
+
+    async def _with_holders(self, rows: list[Row]) -> list[Row]:
+        """Replace the ``process`` and the ``session`` of each row by its ``holder``."""
+        holders: dict[tuple[str, str], Row | None] = {("", ""): None}
+        for row in rows:
+            if (key := (row.pop("process", ""), row.pop("session", ""))) not in holders:
+                holders[key] = await self._holder(*key)
+            row["holder"] = holders[key]
+        return rows
+
+    async def _holder(self, process: str, session: str) -> Row:
+        """A session outlasts its process. Its group has the present one, and else its name has the first."""
+        if not session:
+            return await self._process(Address.parse(process)) | {"session": None, "timeout": None, "is_away": False}
+        holder: Row = {"process": None, "node": None, "pid": None}
+        if present := await self._members_of(PRESENCE + session):
+            holder = await self._process(present[0])
+        else:
+            with contextlib.suppress(InputError):  # a client may call a session anything
+                last = Address.parse(process or session.partition("/")[2].partition("~")[0])
+                holder |= {"process": str(last), "node": self._node_of(last)}
+        return holder | {"session": session, "timeout": timeout_of(session), "is_away": not present}
+
+    async def _process(self, process: Address) -> Row:
+        """Only its own node knows the id that a process has in the operating system."""
+        name, node = str(process), self._node_of(process)
+        if name not in self._pids and node not in self._unreachable:
+            try:
+                self._pids |= {name: None} | (await status_of(node or "", self._network)).get("pids", {})
+            except InputError:
+                self._unreachable.add(node)
+        return {"process": name, "node": node, "pid": self._pids.get(name)}
+
+    def _node_of(self, process: Address) -> str | None:
+        nodes = self._client.node.status()["nodes"]
+        return next((each["address"] for each in nodes if each["number"] == process.site), None)
+
+    # -- Requests -------------------------------------------------------------------------------
+
+    async def _board(self, name: str, prefix: str) -> list[Row]:
+        rows = []
+        for what in ("values", "postings"):
+            call = functools.partial(self._client.call, f"read board {name}", (what, prefix), returns=dict[str, bytes])
+            for key, value in (await self._answer(call)).items():
+                topic, _, posting = key.partition(POSTING)
+                if bool(posting) == (what == "postings"):
+                    rows.append({"key": topic, "posting": posting or None, "value": value})
+        return sorted(rows, key=lambda row: str(row["key"]))
+
+    async def _pages(self, tool: str, part: str) -> Pages:
+        page = Page(is_last=False)
+        while not page.is_last:
+            page = await self._listed(tool, part, page.rows[-1][0] if page.rows else ())
+            yield [row for _, row in page.rows]
+
+    async def _listed(self, tool: str, part: str | None, after: Position = ()) -> Page:
+        async def ask() -> Page:
+            return await listed(await self._client._caller(), self._client.name, tool, part, after)
+
+        return await self._answer(ask)
+
+    async def _read_map(self, name: str, query: object) -> map_data.Page:
+        return await self._read(f"map {name}", query, map_data.Page)
+
+    async def _read(self, item: str, query: object, returns: type[T]) -> T:
+        return await self._answer(lambda: Item(self._client, item).read(query, returns=returns, linearizable=True))
+
+    async def _members_of(self, group: str) -> tuple[Address, ...]:
+        return await self._answer(lambda: self._client.node.lookup(group))
+
+    async def _answer(self, request: Callable[[], Awaitable[T]]) -> T:
+        """Repeat a request if this process was excluded, as it may be while a pager blocks its output."""
+        try:
+            async with asyncio.timeout(self._seconds):
+                return await reconnecting(self._client, lambda caller: request())
+        except TimeoutError:
+            status = self._client.node.status()
+            cause = f"the node waits for {status['waits_for']}" if status["waits_for"] else "a member may hang"
+            raise InputError(
+                f"{self._client.name!r} has not answered within {self._seconds:g} s: {cause}. "
+                f"See `vsync status {status['address']}`, or raise --timeout"
+            ) from None
+
+
+def _key_row(key: str, value: bytes | None, revision: int, ttl: float | None, session: str) -> Row:
+    return {"key": key, "value": value, "revision": revision, "ttl": ttl or None, "session": session}
