@@ -10,12 +10,20 @@ import pytest
 from support.paths import ROOT
 
 
+def _git(*arguments: str) -> bytes:
+    result = shutil.which("git") and subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True)
+    if not result or result.returncode:
+        pytest.skip("needs git, and a clone with the history")
+    return result.stdout
+
+
+def text_of_previous_release(release: str, *patterns: str) -> str:
+    """Return the lines of a release's files whose paths match. Skip without history."""
+    return _git("grep", "-h", "", release, "--", *patterns).decode()
+
+
 def command_of_previous_release(folder: Path, script: str, release: str = "a663a14") -> list[str]:
     """Unpack a release into a folder, and return the command that runs a script on it. Skip without history."""
-    command = ["git", "archive", release, "src"]
-    archive = shutil.which("git") and subprocess.run(command, cwd=ROOT, capture_output=True)
-    if not archive or archive.returncode:
-        pytest.skip("needs git, and a clone with the history")
-    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+    subprocess.run(["tar", "-x", "-C", folder], input=_git("archive", release, "src"), check=True)
     start = f"import runpy, sys; sys.path.insert(0, {str(folder / 'src')!r}); "
     return [sys.executable, "-u", "-c", start + f"runpy.run_path({script!r}, run_name='__main__')"]

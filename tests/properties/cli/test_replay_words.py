@@ -133,10 +133,18 @@ def test_internal_groups_are_out_of_sight_unless_asked_for(vsync, logs):
     assert not any("vsync." in each for each in events(vsync.out))
     assert vsync("replay", logs, "--until", "installs view 2") == 0
     assert re.search(r"of group (shop|orders)$", events(vsync.out)[0])
-    assert vsync("replay", logs, "--until", "lobby") == 2
-    assert "add --internal" in vsync.err
-    assert vsync("replay", logs, "--until", "lobby", "--internal") == 0
-    assert "of group vsync.lobby shop" in vsync.out
+    assert "An earlier, internal event also contains 'installs view 2'" in vsync.err
+    for options in ([], ["--internal"]):
+        assert vsync("replay", logs, "--until", "lobby", *options) == 0
+        assert "of group vsync.lobby shop" in vsync.out
+        assert ("Only an internal event" in vsync.err) == (not options)
+
+
+def test_a_trace_whose_actions_lack_their_bodies_is_written_with_a_warning(vsync, logs, tmp_path):
+    """Release 0.3.0 wrote the bodies."""
+    for options in ([], ["--bodies"]):
+        assert vsync("replay", logs, "--actions", "--until", "delivers", "-o", tmp_path / "run.jsonl", *options) == 0
+        assert ("add --bodies" in vsync.err) == ('"..."' in (tmp_path / "run.jsonl").read_text()) == (not options)
 
 
 @pytest.mark.parametrize(

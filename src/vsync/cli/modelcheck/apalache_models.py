@@ -43,7 +43,7 @@ from vsync.modelcheck.apalache.symbolic_models import (
     symbolic_table,
     write_counterexample,
 )
-from vsync.modelcheck.catalog.models import refuse_removed
+from vsync.modelcheck.catalog.former_names import refuse_removed
 from vsync.modelcheck.catalog.results import find_results
 from vsync.modelcheck.tla.sources import Sources
 

@@ -40,7 +40,7 @@ class Target:
         self.words = words = words.strip()
         time = _TIME.fullmatch(words)
         self.at_ms = round(float(time[1]) * (1 if time[2] == "ms" else 1000)) if time else None
-        self._is_in_hidden_event = False  # whether only an internal event has matched so far
+        self.is_in_hidden_event = False  # whether an internal event has matched, and was passed
         self._latest_ms: int | None = None  # the time of the latest step so far
         # Whole words only: "view 4" is not in "view 42", nor "2.1" in "2.1.1", nor "job" in "job-7". A dot before a
         # letter does end a word, so that "stock" and "put" are both in "stock.put(...)".
@@ -67,7 +67,7 @@ class Target:
             return step
         if found and self._names_one_thing:  # whoever gives an address means that thing, internal or not
             return step.revealed()
-        self._is_in_hidden_event |= bool(found)
+        self.is_in_hidden_event |= bool(found)
         return None
 
     def why_not_found(self) -> str:
@@ -76,7 +76,7 @@ class Target:
             return f"nothing happens at {self.words} or later: the run ends at {seconds_text(self._latest_ms)}"
         if self.at_ms is not None:
             return "this run has no times: give --until the words of an event"
-        if self._is_in_hidden_event:
+        if self.is_in_hidden_event:
             return f"only an internal event contains {self.words!r}: add --internal"
         if self.words == "crash":
             return "nothing crashes in this run"

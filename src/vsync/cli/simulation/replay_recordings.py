@@ -43,6 +43,10 @@ def recordings_in(names: list[str]) -> list[Path]:
     return [*{path.resolve(): path for path in paths}.values()]
 
 
+class _OnlyInternalError(Exception):
+    """The words of ``--until`` are only in events that are hidden."""
+
+
 class _Walk:
     """One pass through the recordings, which ends at the first fault or at the target of ``--until``.
 
@@ -50,6 +54,7 @@ class _Walk:
         inputs: How many inputs have been repeated.
         lines: How many lines of a trace they gave.
         faulty: The first input that raised an exception or had other effects than recorded, if any.
+        has_omitted_bodies: Whether bodies have been left out of these lines.
         stop: The step that has reached the target, if any.
     """
 
@@ -65,6 +70,7 @@ class _Walk:
         self.target = Target(arguments.until) if arguments.until else None
         self.spans = SiteSpans(self.replay)
         self.inputs = self.lines = 0
+        self.has_omitted_bodies = False
         self.faulty: ToldStep | None = None
         self.stop: ToldStep | None = None
 
@@ -75,7 +81,9 @@ class _Walk:
             self.inputs += 1
             self.spans.note(replayed)
             if not self._arguments.bodies:
-                replayed.lines[:] = map(_without_bodies, replayed.lines)
+                bare = [*map(_without_bodies, replayed.lines)]
+                self.has_omitted_bodies |= bare != replayed.lines
+                replayed.lines[:] = bare
             first_line = self.lines + 2  # the header is line 1
             self.lines += len(replayed.lines)
             is_faulty = bool(replayed.error) or not replayed.is_as_recorded
@@ -103,6 +111,16 @@ class _Walk:
 def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_for_page: Path | None) -> Outcome:
     """Repeat the recordings that the arguments name. ``trace_for_page`` gets the events that ``--page`` draws."""
     paths = recordings_in([arguments.file, *arguments.program])
+    try:
+        return _replay(paths, arguments, terminal, trace_for_page)
+    except _OnlyInternalError:
+        terminal.say(f"Only an internal event contains {arguments.until!r}, so here is the run with --internal.")
+        return _replay(paths, argparse.Namespace(**vars(arguments) | {"internal": True}), terminal, trace_for_page)
+
+
+def _replay(
+    paths: list[Path], arguments: argparse.Namespace, terminal: Terminal, trace_for_page: Path | None
+) -> Outcome:
     walk = _Walk(paths, arguments)
     replay, is_whole = walk.replay, not arguments.until
     steps_as_json = []
@@ -118,9 +136,15 @@ def replay_recordings(arguments: argparse.Namespace, terminal: Terminal, trace_f
                     terminal.show(*(Text(line, "dim") for line in walk.teller.introduction(step.source)), Text())
                     terminal.show(step.text())
         if walk.target and not (walk.stop or walk.faulty):
+            if walk.target.is_in_hidden_event and not arguments.internal:
+                raise _OnlyInternalError
             raise InputError(walk.target.why_not_found())
         write(gaps := walk.gaps())
         write_page(gaps)
+    if walk.target and walk.target.is_in_hidden_event:
+        terminal.say(f"An earlier, internal event also contains {arguments.until!r}. To stop there, add --internal.")
+    if arguments.output and walk.has_omitted_bodies:
+        terminal.say(f"The actions in {arguments.output} lack the bodies of messages. To include them, add --bodies.")
     ends = replay.early_ends()
     unused = lost_events(ends)
     if paths != [Path(arguments.file)]:  # one file is replayed alone on purpose

@@ -58,6 +58,7 @@ import attrs
 from vsync.errors import InputError
 from vsync.modelcheck.catalog import bases
 from vsync.modelcheck.catalog.bases import Configurations, GeneratedConfig
+from vsync.modelcheck.catalog.former_names import RENAMED, refuse_removed
 from vsync.modelcheck.catalog.premises import Premises
 from vsync.modelcheck.catalog.results import MODELS, PREMISES, find_results, read_results
 from vsync.modelcheck.catalog.table_keys import TableKeys, one_of
@@ -81,26 +82,6 @@ HEAP_MB = 1024
 
 LENGTHS = ("brief", "medium", "long")
 """A brief model runs without the JVM's optimizing compiler. A long one of the full tier runs alone on all cores."""
-
-MERGED_MODULES = {
-    "MajorityRestart": "Lifecycle",
-    "NodeListRestart": "Lifecycle",
-    "MulticastService": "Service",
-    "VirtualSynchrony": "Service",
-}
-"""The released modules whose names now select the models of another."""
-
-REMOVED_MODELS: dict[str, str] = {
-    f"{prefix}{name}": f"Apalache cannot finish bounded models of whole protocols. Use {instead}"
-    for prefix in ("AP", "MCAP")
-    for name, instead in {
-        "Flush": "vsync models MCFlushCascade",
-        "Flush_InstallsAfterFlush": "vsync models MCFlush_InstallsAfterFlush",
-        "SiteViews": "vsync models MCSiteViews",
-        "SiteViews_MinorityCommits": "vsync models MCSiteViews_MinorityCommits",
-    }.items()
-}
-"""The released models that no longer exist, each with the reason and what replaces it."""
 
 
 @attrs.frozen(kw_only=True)
@@ -218,8 +199,8 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
     longer models, unless they are named themselves. Raises InputError for an unknown name, with similar ones, and for a
     module that has only longer models.
     """
-    wanted = tuple(MERGED_MODULES.get(name, name) for name in names)
     known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
+    wanted = tuple(name if name in known else RENAMED.get(name, name) for name in names)
     for name in wanted:
         if name not in known:
             refuse_removed(name)
@@ -249,12 +230,6 @@ def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
             near = difflib.get_close_matches(name, words, n=1)
             hint = f"did you mean {near[0]}?" if near else "correct or remove it"
             raise InputError(f"CONSTANTS sets {name}, but {model.module.stem} has no such constant: {hint}")
-
-
-def refuse_removed(name: str) -> None:
-    """Raises InputError, with what to use instead, if a release had a model of this name that was removed."""
-    if name in REMOVED_MODELS:
-        raise InputError(f"the model {name} was removed: {REMOVED_MODELS[name]}")
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
