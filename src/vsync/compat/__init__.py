@@ -4,9 +4,9 @@ Whatever a release offered keeps working after it is moved or renamed. The code 
 ``import vsync`` installs an import hook (`finder`), which answers for old module names, and adds the old members to a
 module just after the module has run (`members`). So no other module imports this package, except `vsync.public`.
 
-The other modules are tables. `layout` has the moves into subpackages, and `check`, `cli`, `dev`, `node`, `sim`, `site`,
-`testing`, `tools` and `values` each have one part of the tree. `batch_effects` keeps two classes that nothing uses any
-more. Module names in the tables have no prefix ``vsync.``.
+The other modules are tables. `modules` has ``MODULES``, and `check`, `dev`, `layout`, `node`, `sim`, `site`, `testing`,
+`tools` and `values` each have the members of one part of the tree. `batch_effects` keeps two classes that nothing uses
+any more. Module names in the tables have no prefix ``vsync.``.
 
 - ``MODULES`` maps the old name of a module or package to its next name, which may be an old name in its turn.
   Importing the old name gives the same module object, so there is one copy of each class.
@@ -20,9 +20,9 @@ more. Module names in the tables have no prefix ``vsync.``.
 
 from __future__ import annotations
 
-from vsync.compat import check, cli, dev, layout, node, sim, site, testing, tools, values
+from vsync.compat import check, dev, layout, modules, node, sim, site, testing, tools, values
 
-_TABLES = (check, cli, dev, layout, node, sim, site, testing, tools, values)
+_TABLES = (check, dev, layout, node, sim, site, testing, tools, values)
 
 
 def full_name(module: str) -> str:
@@ -39,7 +39,7 @@ def _old_members() -> dict[str, dict[str, object]]:
     return merged
 
 
-MODULES = {full_name(old): full_name(new) for table in _TABLES for old, new in table.MODULES.items()}
+MODULES = {full_name(old): full_name(new) for old, new in modules.MODULES.items()}
 NAMES = _old_members()
 SIGNATURES = {full_name(module): each for table in (sim, site, values) for module, each in table.SIGNATURES.items()}
 EXPORTS = {"vsync.testing": testing.CALLBACK_NAMES}

@@ -25,12 +25,8 @@ else:
 
 COMMANDS: Final = {"runtime.fuzz": ("dev", "fuzz")}
 """Modules that were programs and are commands now: `python -m` runs the command."""
-DISSOLVED: Final = frozenset({"vsync.engines", "vsync.runtime"})
-"""Packages that exist only as prefixes of old names.
-
-`vsync.engines` cannot stand for `vsync.modelcheck`: importing its module `tlc` would replace the subpackage `tlc`
-there.
-"""
+DISSOLVED: Final = frozenset({"vsync.runtime"})
+"""Packages that exist only as prefixes of old names."""
 
 
 class OldNames:

@@ -1,17 +1,5 @@
 """Old names of nodes."""
 
-MODULES: dict[str, str] = {
-    "node.attendant": "node.process_proxy",
-    "node.duties": "node.site_services",
-    "node.lives": "node.supervisor",
-    "node.memory": "node.persistent_state",
-    "node.orders": "node.operator_commands",
-    "node.rescue": "node.quorum_recovery",
-    "node.seats": "node.memberships",
-    "node.tape": "node.append_file",
-    "node.write_off": "node.force_quorum",
-}
-
 NAMES: dict[str, dict[str, object]] = {
     "node.client.group": {"Group.came": "_event_count", "Group.process": "_process"},
     "node.client.journal": {name: f"node.client.journal_format:{name}" for name in ("HEAD", "entries_of")},

@@ -10,18 +10,6 @@ if TYPE_CHECKING:
 
     from vsync.compat.values import Method
 
-MODULES: dict[str, str] = {
-    "cli.steps": "cli.replay_steps",
-    "cli.story": "cli.scenario_timeline",
-    "sim.midst": "sim.crash_points",
-    "sim.outset": "sim.initial_world",
-    "sim.rest": "sim.quiescence",
-    "sim.seen": "sim.observations",
-    "sim.sentences": "sim.scenario_steps",
-    "sim.stage": "sim.scenario_runner",
-    "sim.storm": "sim.fault_phase",
-}
-
 NAMES: dict[str, dict[str, object]] = {
     "sim.environment.moves": {"Found": "Bootstrap", "StartFounder": "StartInitialSite"},
     "sim.environment.network": {"Datagram.__attrs_attrs__": ATTRS_FIELDS},

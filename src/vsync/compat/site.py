@@ -56,23 +56,6 @@ def with_old_arguments(self: Any, *arguments: Any, **named: Any) -> Any:
     return self.multicast_batch((MessageId(old["p"], old["n"]),), old["to"], old["kind"], (old["payload"],))
 
 
-MODULES: dict[str, str] = {
-    "abcast": "protocols.abcast",
-    "cbcast": "protocols.cbcast",
-    "cbcast_lists": "protocols.cbcast_lists",
-    "directory": "protocols.groups.directory",
-    "flush": "protocols.flush",
-    "gbcast": "protocols.gbcast",
-    "groups": "protocols.groups",
-    "layers": "site.layers",
-    "linked_site": "site.linked_site",
-    "monitors": "site.monitors",
-    "protocols.directory": "protocols.groups.directory",
-    "protocols.flush_calls": "site.flush_calls",
-    "protocols.monitors": "site.monitors",
-    "protocols.newcomers": "protocols.groups.newcomers",
-}
-
 NAMES: dict[str, dict[str, object]] = {
     "requests": {"Multicasting.__attrs_attrs__": ATTRS_FIELDS},
     "protocols.cbcast_lists": {"CbcastListsMachine.settle": "take_due_actions"},

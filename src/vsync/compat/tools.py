@@ -23,8 +23,6 @@ def _restore(self: Any, chunks: list[bytes], changes: Any = ()) -> None:
     run_synchronously(self._replica.load_chunks(paced(chunks), changes))
 
 
-MODULES: dict[str, str] = {"tools.locking.sessions": "tools.locking.attachments"}
-
 NAMES: dict[str, dict[str, object]] = {
     "tools.rpc.caller": {
         "Reach": "tools.rpc.group_watches:WatchedDestinations",

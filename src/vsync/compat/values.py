@@ -13,21 +13,6 @@ if TYPE_CHECKING:
 
     Method = Callable[..., Any]
 
-MODULES: dict[str, str] = {
-    "failure_detector": "protocols.failure_detector",
-    "link": "protocols.link",
-    "site_views": "protocols.site_views",
-    "state_transfer": "protocols.state_transfer",
-    "link_format": "wire.link_format",
-    "runtime.codec": "wire.codec",
-    "dev.mutants.site_views": "learn.mutants.site_views",
-    "dev.mutants.state_transfer": "learn.mutants.state_transfer",
-    "protocols.state_blocks": "protocols.state_transfer.blocks",
-    "protocols.state_inbox": "protocols.state_transfer.inbox",
-    "protocols.state_member": "protocols.state_transfer.member",
-    "protocols.witness": "protocols.site_views.witness",
-}
-
 
 # -- Classes that were released as attrs classes --------------------------------------------------
 

@@ -6,11 +6,11 @@ import contextlib
 import pytest
 
 from vsync import InputError
+from vsync.node.durability.marks import Mark
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.disk_space import disk_space
 from vsync.testing import simulate
 from vsync.tools.logs.log import CHANGES, LogFile
-from vsync.tools.logs.marks import Mark
 
 
 def on_one_node(faults):

@@ -53,5 +53,5 @@ def test_old_members_do_what_they_did() -> None:
 
 def test_classes_that_left_the_caller_keep_their_names() -> None:
     """The old name in the old module gives the same class."""
-    caller = import_module("vsync.tools.caller")
+    caller = import_module("vsync.tools.rpc.caller")
     assert (caller.Watch, caller.Reach) == (group_watches.GroupWatch, group_watches.WatchedDestinations)

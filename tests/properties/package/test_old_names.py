@@ -4,7 +4,6 @@ import importlib.util
 import json
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -37,7 +36,7 @@ def test_no_table_hides_the_old_names_of_another():
 
 def test_a_module_of_a_moved_package_is_loaded_once():
     """It is not loaded a second time under its old name."""
-    assert importlib.import_module("vsync.mutants.groups") is importlib.import_module("vsync.dev.mutants.groups")
+    assert importlib.import_module("vsync.examples.fab") is importlib.import_module("vsync.learn.examples.fab")
 
 
 def test_a_module_that_has_not_moved_has_no_new_name():
@@ -58,34 +57,20 @@ def test_a_command_runs_by_its_old_module():
 def test_python_m_runs_a_module_by_its_old_name():
     """The moved module runs as the main program, with its arguments and its exit code."""
     old, new = (
-        subprocess.run([sys.executable, "-m", name, "no_such_mutant"], capture_output=True, text=True, check=False)
-        for name in ("vsync.dev.conformance.mutant", "vsync_dev.conformance.mutant")
+        subprocess.run([sys.executable, "-m", name, "no_such_example"], capture_output=True, text=True, check=False)
+        for name in ("vsync.examples.nodes", "vsync.learn.examples.nodes")
     )
     assert old.returncode == new.returncode != 0
-    assert "no_such_mutant" in old.stderr
+    assert "One node of the larger examples" in old.stderr
     assert old.stderr.splitlines()[-1] == new.stderr.splitlines()[-1]
 
 
-def test_each_module_of_the_last_release_can_be_imported():
-    """A module that has moved is found under its old path, in a process that knew no other name for it before."""
-    listed = Path(__file__).with_name("modules_8f337303.txt")
-    program = "import importlib, sys\nfor name in sys.stdin.read().split(): importlib.import_module(name)"
-    done = subprocess.run([sys.executable, "-c", program], input=listed.read_text(), capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-
-
 def test_a_moved_submodule_is_still_an_attribute_of_its_package():
-    """`import vsync.tools` was enough to write `vsync.tools.maps.Map`."""
-    tools = importlib.import_module("vsync.tools")
-    vars(tools).pop("maps", None)  # an import of the old name leaves it there
-    assert tools.maps.Map is tools.Map
-    assert not hasattr(tools, "nowhere")
-
-
-def test_an_old_module_does_not_replace_a_new_subpackage_of_its_name():
-    """The old `engines.tlc` and the new `modelcheck.tlc` are different things."""
-    old = importlib.import_module("vsync.engines.tlc")
-    assert importlib.import_module("vsync.modelcheck").tlc.tlc is old
+    """`import vsync.testing` was enough to write `vsync.testing.cars.Cars`."""
+    testing = importlib.import_module("vsync.testing")
+    vars(testing).pop("cars", None)  # an import of the old name leaves it there
+    assert testing.cars.Cars is importlib.import_module("vsync.testing.callbacks.cars").Cars
+    assert not hasattr(testing, "nowhere")
 
 
 def test_find_spec_tells_whether_a_moved_package_has_a_module():

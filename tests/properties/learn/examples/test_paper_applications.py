@@ -45,7 +45,7 @@ def test_twenty_questions_is_shorter_than_the_paper_s() -> None:
 @pytest.mark.sockets
 def test_the_page_of_the_floor_is_live() -> None:
     """Real processes ship the wafers, and the page comes to show that."""
-    code = "from vsync.cli import main, demo_applications as d; d.MOTION_SECONDS = 0.1\n"
+    code = "from vsync.cli import main\nfrom vsync.cli.start import demo_applications as d\nd.MOTION_SECONDS = 0.1\n"
     code += "exit(main(['demo', 'fab', '--live']))"
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with subprocess.Popen([sys.executable, "-uc", code], stdout=subprocess.PIPE, text=True) as demo:
