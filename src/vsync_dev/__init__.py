@@ -11,8 +11,8 @@ Does the code do what the specification says?
 - `machines` has the Hypothesis state machines, which search for a run that breaks a rule, and their oracles.
 - `recorded` makes the sample traces that TLC must accept, and those that it must reject.
 - `coverage` finds what no run exercises, with `exercised` for the specification and `statements` for the code.
-- `tools` runs the toolkit under simulated faults, `live` runs real processes under real ones, and `fuzz` feeds damaged
-  input to the decoders.
+- `tools` runs the campaign's scripts on the toolkit, `live` runs its workloads on real processes, and `fuzz` feeds
+  damaged input to the decoders.
 
 Would the checks notice a bug?
 

@@ -1,4 +1,4 @@
-"""Workloads on the paper's two applications: each step of twenty questions under its crash, and the chip factory.
+"""Scripts on the paper's two applications: each step of twenty questions under its crash, and the chip factory.
 
 Paper: Birman and Joseph 1987, sections 1 and 5.
 """
@@ -14,17 +14,15 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from vsync.learn.examples.demo_cluster import crash_nodes, simulated_cluster
 from vsync.learn.examples.fab import floor
 from vsync.learn.examples.fab.plant import WAFERS, Plant
 from vsync.learn.examples.nodes import STEPS
 from vsync.learn.examples.twenty.front_end import ask
 from vsync.learn.examples.twenty.relation import NAME, Query
 from vsync.node import Node
-from vsync.testing import Cluster
+from vsync.testing.campaign.script import ScriptedRun, Strike, require, wait_for_members
 from vsync.tools import Client, Item, Launcher, Unanswered
 from vsync.tools.rpc.background import in_background
-from vsync_dev.tools.scripting import InjectFaults, require, wait_for_members
 
 PAPER: Final = Query("*price >9000"), ["no", "sometimes", "sometimes", "sometimes", "yes"]
 
@@ -75,45 +73,40 @@ async def _overload(node: Node) -> None:
         await asyncio.sleep(0.4)
 
 
-def twenty(step: int, seed: int) -> Counter[str]:
+async def twenty(step: int, run: ScriptedRun) -> None:
     """Run one step of twenty questions under the simulator."""
 
-    async def script(node: Node, cluster: Cluster) -> Counter[str]:
-        async def kill(*numbers: int) -> None:
-            cluster.crash(*numbers)
+    async def kill(*numbers: int) -> None:
+        run.faults.kill(*numbers)
 
-        async def start(*numbers: int) -> None:
-            cluster.start(*numbers)
+    async def start(*numbers: int) -> None:
+        run.faults.start(*numbers)
 
-        return await survives(step, node, cluster.chance, kill, start)
-
-    return simulated_cluster(seed, STEPS[step].nodes, STEPS[step].main, script)
+    run.counts.update(await survives(step, run.start(STEPS[step].main), run.chance, kill, start))
 
 
-def fab(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
+async def fab(run: ScriptedRun, strike: Strike = ScriptedRun.crash) -> None:
     """Processes and nodes crash. Each wafer is coated once, and booked once."""
     launchers: dict[int, Launcher] = {}
-    counts = Counter[str]()
 
     async def serve(node: Node) -> None:
         launchers[node.number] = floor.launcher(plant, node)
         await launchers[node.number].serve()
 
-    async def script(node: Node, cluster: Cluster) -> None:
-        async def crash_processes() -> None:
-            for _ in range(3):
-                await asyncio.sleep(0.4 * cluster.chance.random())
-                if running := [each for launcher in launchers.values() for each in launcher.processes]:
-                    cluster.chance.choice(running).abort()
-                    counts["processes crashed"] += 1
+    async def crash_processes() -> None:
+        for _ in range(3):
+            await asyncio.sleep(0.4 * run.chance.random())
+            if running := [each for launcher in launchers.values() for each in launcher.processes]:
+                run.chance.choice(running).abort()
+                run.counts["processes crashed"] += 1
 
-        await wait_for_members(node, "scheduler", 3)
-        async with in_background(crash_processes, lambda: inject(cluster, (1, 2, 3), 1, 0.6)):
-            await observer.observe(node)
-
+    node = run.start(serve)
     with tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:
         plant, observer = Plant(Path(scratch), 0.1), floor.Floor()
-        simulated_cluster(seed, 3, serve, script)
+        await wait_for_members(node, "scheduler", 3)
+        async with in_background(crash_processes, lambda: strike(run, 1, 0.6)):
+            await observer.observe(node)
+        run.faults.kill(*run.servers)  # they use the folder
         coats, shipped = list(map(plant.coats, WAFERS)), observer.stages["shipped"]
     require(set(coats) == {1} and shipped == len(WAFERS), f"the wafers have {coats} coats, and {shipped} are booked")
-    return counts + Counter(wafers=shipped)
+    run.counts["wafers"] = shipped

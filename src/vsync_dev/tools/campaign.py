@@ -6,7 +6,7 @@ import contextlib
 import json
 import logging
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from functools import partial
 from typing import Final
 
@@ -14,21 +14,21 @@ from attrs import frozen
 
 from vsync.learn.examples.nodes import STEPS
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
-from vsync.testing.campaign.node_logs import listening
-from vsync_dev.tools import applications, live, steps, workloads
-from vsync_dev.tools.scripting import partition_nodes
+from vsync.sim.campaign import KIND
+from vsync.testing.campaign.configuration import scripted
+from vsync.testing.campaign.node_logs import has_entry_raised, listening
+from vsync.testing.campaign.run import run_nodes
+from vsync.testing.campaign.script import Script, ScriptedRun
+from vsync.testing.campaign.tool_scripts import SCRIPTS
+from vsync_dev.tools import applications, live, steps
 
-SIMULATED: Final[dict[str, Callable[[int], Counter[str]]]] = {
-    "cohorts": workloads.cohorts,
-    "semaphores": workloads.semaphores,
-    "bank": workloads.bank,
-    "migration": workloads.migration,
-    "fab": applications.fab,
-    "cohorts-cut": partial(workloads.cohorts, inject=partition_nodes),
-    "bank-cut": partial(workloads.bank, inject=partition_nodes),
-    "fab-cut": partial(applications.fab, inject=partition_nodes),
-    **{f"twenty{step}": partial(applications.twenty, step) for step in STEPS},
+SIMULATED: Final[dict[str, tuple[Script, int]]] = {
+    **{name: (script, 3) for name, script in SCRIPTS.items()},
+    "fab": (applications.fab, 3),
+    "fab-cut": (partial(applications.fab, strike=ScriptedRun.partition), 3),
+    **{f"twenty{step}": (partial(applications.twenty, step), server.nodes) for step, server in STEPS.items()},
 }
+"""The scripts, each with its number of servers."""
 LIVE: Final = {f"live{step}": partial(live.twenty, step) for step in STEPS}
 """Twenty questions on real processes."""
 
@@ -45,23 +45,28 @@ class WorkloadRun:
 
 
 def run_workload(name_and_seed: tuple[str, int], *, record_steps: bool = False) -> WorkloadRun:
-    """Run a workload with a seed. It fails if it raises, if a node logs an error, or if an entry raises."""
+    """Run a workload with a seed."""
     name, seed = name_and_seed
-    errors: list[str] = []
-    counts = Counter[str]()
+    with steps.recorded() if record_steps else contextlib.nullcontext(set[str]()) as taken:
+        counts, failure = _run_live(name, seed) if name in LIVE else _simulate(name, seed)
+    return WorkloadRun(name=name, seed=seed, counts=counts, failure=failure, steps=taken)
 
-    def collect(record: logging.LogRecord) -> None:
-        entry_has_raised = {"entry", "traceback"} <= set(getattr(record, "fields", ()))
-        if record.levelno >= logging.ERROR or entry_has_raised:
-            errors.append(record.getMessage())
 
-    recording = steps.recorded() if record_steps else contextlib.nullcontext(set[str]())
-    with listening(collect, logging.WARNING), recording as taken:
+def _simulate(name: str, seed: int) -> tuple[Counter[str], str]:
+    script, servers = SIMULATED[name]
+    run = run_nodes(scripted(servers), seed, script).run
+    return Counter({what: n for what, n in run.counts.items() if not what.startswith(("event ", KIND))}), run.failure
+
+
+def _run_live(name: str, seed: int) -> tuple[Counter[str], str]:
+    records: list[logging.LogRecord] = []
+    with listening(records.append, logging.WARNING):
         try:
-            counts = (SIMULATED | LIVE)[name](seed)
+            counts = LIVE[name](seed)
         except Exception as error:
-            errors.append(repr(error))
-    return WorkloadRun(name=name, seed=seed, counts=counts, failure="".join(errors[:1]), steps=taken)
+            return Counter(), repr(error)
+    errors = (each.getMessage() for each in records if each.levelno >= logging.ERROR or has_entry_raised(each))
+    return counts, next(errors, "")
 
 
 def forbidden(taken: Collection[str]) -> list[str]:

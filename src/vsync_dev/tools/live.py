@@ -18,12 +18,12 @@ from vsync.learn.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_clu
 from vsync.learn.examples.nodes import STEPS
 from vsync.learn.examples.twenty import front_end, relation
 from vsync.node import Group, Message, Node, run
+from vsync.testing.campaign.script import wait_for_members
 from vsync.tools.data.boards import Table
 from vsync.tools.rpc.background import in_background
 from vsync_dev.live.commands import end_with_the_parent
 from vsync_dev.live.table_member import rate
 from vsync_dev.tools.applications import survives
-from vsync_dev.tools.scripting import wait_for_members
 
 NODES: Final = 4
 AT_ONCE: Final = 32

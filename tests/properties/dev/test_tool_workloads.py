@@ -2,20 +2,29 @@
 
 import asyncio
 import contextlib
+import itertools
 import json
 import re
 from functools import partial
 
 import pytest
 
+from support.effort import runs, sample, seed
 from vsync import tools
 from vsync.cli import main
 from vsync.jobs.runner import first_failure
 from vsync.locate import spec_file
 from vsync.testing import simulate
+from vsync.testing.campaign.configuration import scripted
+from vsync.testing.campaign.run import run_nodes
+from vsync.testing.campaign.script import wait_for_members
+from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS as MUTANTS
 from vsync_dev.tools.campaign import SIMULATED, forbidden, run_workload
-from vsync_dev.tools.mutants import MUTANTS
 from vsync_dev.tools.steps import recorded
+
+
+def runs_for(mutant: str) -> list[tuple[str, int]]:
+    return [(MUTANTS[mutant].search, number) for number in range(400)]
 
 
 def test_the_command_reports_counts_and_refuses_unknown_workloads(capsys) -> None:
@@ -28,19 +37,25 @@ def test_the_command_reports_counts_and_refuses_unknown_workloads(capsys) -> Non
     assert "unknown workload 'semaphore'" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("name", [*SIMULATED, pytest.param("live6", marks=pytest.mark.sockets)])
+@pytest.mark.parametrize(
+    "name",
+    [
+        *SIMULATED,
+        pytest.param("live6", marks=[pytest.mark.sockets, pytest.mark.long]),
+        pytest.param("live1", marks=pytest.mark.sockets),
+    ],
+)
 def test_a_short_campaign_passes(name: str) -> None:
     """No run fails."""
-    assert main(["dev", "tools", name, "--runs", "2" if name in SIMULATED else "1"]) == 0
+    assert main(["dev", "tools", name, f"--seed={seed()}", f"--runs={runs(1, 3) if name in SIMULATED else 1}"]) == 0
 
 
-@pytest.mark.parametrize("name", MUTANTS)
+@pytest.mark.parametrize("name", sample(MUTANTS, "the_oldest_coordinates"))
 def test_a_campaign_finds_each_planted_bug(name: str) -> None:
-    """The failure says what is wrong."""
+    """The failure says what is wrong. The seeds are fixed, so that no search can miss its bug by chance."""
     mutant = MUTANTS[name]
-    runs = [(mutant.search, seed) for seed in range(400)]
     with mutant.applied():
-        assert first_failure(run_workload, runs, lambda run: mutant.killer in run.failure)
+        assert first_failure(run_workload, runs_for(name), lambda run: mutant.killer in run.failure)
 
 
 async def withdraws_a_request(node) -> None:
@@ -57,24 +72,69 @@ async def withdraws_a_request(node) -> None:
         await asyncio.gather(use(False, 2), use(True, 1), use(False, 2))
 
 
+def test_a_script_is_a_workload_of_the_campaign(tmp_path, capsys) -> None:
+    """Its failing run is kept, and can be repeated from the trace. It takes no other faults than its own."""
+    words = ["--nodes", "--workload", "cohorts", "--mutant", "the_oldest_coordinates"]
+    assert main(["dev", "campaign", *words, "--runs", "50", "--cores", "1", "--keep", str(tmp_path), "--json"]) == 1
+    (failure,) = json.loads(capsys.readouterr().out)["campaigns"][0]["failures"]
+    assert main(["replay", failure["trace"], "--json"]) == 1
+    assert "out of turn" in json.loads(capsys.readouterr().out)["failure"]["sentence"]
+    assert main(["simulate", *words, "--fault", "pause"]) == 2
+    assert "its own faults" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("bug", "words"), [("raises", "a node logs"), ("diverges", "different results")])
+def test_a_script_fails_for_what_an_application_could_ignore(bug: str, words: str) -> None:
+    """An entry raises, or an update has different results at the members."""
+
+    class Rank:
+        def update(self, change: None) -> int:
+            return next(numbers)
+
+        read, checkpoint, restore = update, lambda self: [], lambda self, chunks: None
+
+    async def serve(node) -> None:
+        service = tools.Service(node, "s")
+        service.entry(lambda request: 1 / 0, name="raises")
+        item = tools.Replicated(service, "item", Rank)
+        async with service:
+            await wait_for_members(node, "s", 3)
+            with contextlib.suppress(Exception):
+                await (service.call("raises") if bug == "raises" else item.update(None))
+            await asyncio.Event().wait()
+
+    async def script(run) -> None:
+        run.start(serve)
+        await asyncio.sleep(1)
+
+    numbers = itertools.count()
+    assert words in run_nodes(scripted(), 0, script).run.failure
+
+
 @pytest.mark.java
+def test_the_command_lets_tlc_check_the_steps(capsys) -> None:
+    assert main(["dev", "tools", "semaphores", "--runs", "1", "--spec", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["steps"] > 3
+
+
+@pytest.mark.java
+@pytest.mark.long
 def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones() -> None:
     """Each action of TraceTools is taken, and each of four bugs takes a step that TLC rejects."""
     record = partial(run_workload, record_steps=True)
     actions = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text()))
     with recorded() as right:
         simulate(withdraws_a_request, nodes=1)
-    for seed in range(200):
-        right.update(*(record((name, seed)).steps for name in ("cohorts", "semaphores", "bank", "migration")))
-        if (taken := {json.loads(step)["action"] for step in right}) == actions and seed >= 3:
+    for number in range(200):
+        right.update(*(record((name, number)).steps for name in ("cohorts", "semaphores", "bank", "migration")))
+        if (taken := {json.loads(step)["action"] for step in right}) == actions and number >= 3:
             break
     assert taken == actions
 
     def steps_until_a_failure(name: str) -> set[str]:
         steps = set[str]()
         with MUTANTS[name].applied():
-            runs = [(MUTANTS[name].search, seed) for seed in range(400)]
-            first_failure(record, runs, lambda run: steps.update(run.steps) or run.failure)
+            first_failure(record, runs_for(name), lambda run: steps.update(run.steps) or run.failure)
         return steps
 
     names = "gives_up_at_the_first_failure last_come_first_served a_child_frees_its_locks a_successor_joins_as_usual"

@@ -13,7 +13,8 @@ The load:
 
 - ``workloads/`` has applications on the tools, each with checks of its client history. ``histories`` runs one of them,
   tells it of the faults, and collects its verdicts.
-- ``group_calls`` is the one workload outside that package: random calls of the group interface.
+- ``group_calls`` makes random calls of the group interface.
+- ``tool_scripts`` has workloads that look inside the tools, and time their own faults. ``script`` runs one of them.
 
 The faults:
 
@@ -27,7 +28,7 @@ The checks, beyond the safety guarantees of ``vsync.check``:
 - ``progress`` checks the liveness guarantees while the cluster runs, and ``premises`` tracks when they apply.
 - ``node_logs`` hands a run what its nodes log. An error there fails the run.
 - ``site_memory`` measures the tables of a site, to find leaks, and takes snapshots of its state.
-- ``mutants`` plants bugs in nodes and tools, which the campaign has to notice.
+- ``mutants`` and ``script_mutants`` plant bugs in nodes and tools, which the campaign has to notice.
 
 Liveness holds only under premises. Suppose that two of three nodes without data directories crash and restart. They
 have lost their votes, so the third has no majority and is right to wait; a bare deadline would report that as a bug.

@@ -11,6 +11,7 @@ from vsync.errors import InputError
 from vsync.testing.campaign.faults import DAEMON_FAULTS, DISK_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.testing.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
 from vsync.testing.campaign.scenarios import NEED_FIVE_NODES, SCENARIOS
+from vsync.testing.campaign.tool_scripts import SCRIPTS
 from vsync.testing.campaign.workloads import WORKLOADS
 
 GROUPS: Final = "groups"
@@ -41,7 +42,7 @@ class NodeConfiguration:
     """What a run consists of.
 
     - ``sites``: how many nodes; with ``daemons``, each is a daemon; with ``directories``, each has a data directory;
-    - ``workload``: the name of the application;
+    - ``workload``: the name of the application, or of a script, which has its own faults;
     - ``faults``: rounds of methods of ``Faults``. Those of one round overlap; after each, the cluster has to recover;
     - ``older``: whether the nodes begin with the oldest wire version, until a ``renewal`` upgrades them;
     - ``steadfast``: whether the faults of a round hit the same minority of the nodes;
@@ -69,14 +70,23 @@ class NodeConfiguration:
     mutant: str = ""
 
     def __attrs_post_init__(self) -> None:
-        known = {GROUPS, *WORKLOADS, "", *SCENARIOS, *FAULTS}
+        known = {GROUPS, *WORKLOADS, *SCRIPTS, "", *SCENARIOS, *FAULTS}
         for name in (self.workload, self.scenario, *(name for names in self.faults for name in names)):
             if name not in known:
                 raise InputError(f"there is no workload, fault or scenario {name!r}")
 
 
+def scripted(servers: int = 3) -> NodeConfiguration:
+    """The configuration for a script with so many servers. Its client has one more node."""
+    return NodeConfiguration(sites=servers + 1, directories=True, workload="", unread_seconds_max=30)
+
+
 def node_configuration_for(seed: int, workload: str = "", fault: str = "") -> NodeConfiguration:
     """The configuration of the run with this seed; for this workload, and with only this fault, if they are given."""
+    if workload in SCRIPTS:
+        if fault:
+            raise InputError(f"the workload {workload!r} is a script with its own faults: leave out the fault")
+        return evolve(scripted(), workload=workload)
     drawn = _drawn(seed, workload)
     if not fault:
         return drawn
@@ -100,7 +110,7 @@ def node_configuration_for(seed: int, workload: str = "", fault: str = "") -> No
 def _drawn(seed: int, workload: str) -> NodeConfiguration:
     chance = Random(f"nodes {seed}")
     if workload not in ("", GROUPS, *WORKLOADS):
-        raise InputError(f"unknown workload {workload!r}: choose one of {', '.join([GROUPS, *WORKLOADS])}")
+        raise InputError(f"unknown workload {workload!r}: choose one of {', '.join([GROUPS, *WORKLOADS, *SCRIPTS])}")
     drawn = GROUPS if chance.random() < 0.25 else chance.choice([*WORKLOADS])
     workload = workload or drawn
     scenario = chance.choice(SCENARIOS) if chance.random() < 0.2 else ""

@@ -25,6 +25,7 @@ from vsync.node.site.flow import FlowControl
 from vsync.node.site.holders import Holders
 from vsync.sim.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.testing import virtual_loop
+from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS
 from vsync.tools.data import boards
 from vsync.tools.data.counters import Counter
 from vsync.tools.data.map_data import MapData
@@ -40,8 +41,8 @@ from vsync.tools.rpc import caller
 from vsync.tools.rpc.client import Client
 from vsync.tools.rpc.envelopes import Ask
 
-MUTANTS: dict[str, Mutant] = {}
-"""By name. ``machine`` is the kind of fault, and ``killer`` has the checks that find it, separated by ``|``."""
+MUTANTS: dict[str, Mutant] = dict(SCRIPT_MUTANTS)
+"""All by name. Of those below, ``machine`` is the kind of fault, and ``killer`` has its checks, separated by ``|``."""
 
 
 def planted(name: str) -> contextlib.AbstractContextManager[object]:

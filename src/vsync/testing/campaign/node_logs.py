@@ -22,3 +22,8 @@ def listening(on_record: Callable[[logging.LogRecord], object], level: int) -> I
     finally:
         logger.removeFilter(take)
         logger.setLevel(level_before)
+
+
+def has_entry_raised(record: logging.LogRecord) -> bool:
+    """Whether the record says that an entry of a service has raised. That is only a warning, since some may."""
+    return {"entry", "traceback"} <= set(getattr(record, "fields", ()))

@@ -26,18 +26,23 @@ from vsync.node.values.frames import VERSIONS
 from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, GuaranteeVerdict, Run
 from vsync.sim.replaying.replay import describe_error
 from vsync.sim.simulation import Outcome
-from vsync.testing.campaign.configuration import GROUPS, NodeConfiguration
+from vsync.testing.campaign.configuration import EXACTLY_ONCE, GROUPS, NodeConfiguration
 from vsync.testing.campaign.faults import Faults
 from vsync.testing.campaign.group_calls import GroupCalls
 from vsync.testing.campaign.histories import RecordedClients
 from vsync.testing.campaign.node_changes import OLD_KEY
-from vsync.testing.campaign.node_logs import listening
+from vsync.testing.campaign.node_logs import has_entry_raised, listening
 from vsync.testing.campaign.progress import Progress, Stuck
 from vsync.testing.campaign.scenarios import Scenarios
+from vsync.testing.campaign.script import Script, ScriptedRun
+from vsync.testing.campaign.tool_scripts import SCRIPTS
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.cluster import Cluster, joined_by_run
+from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
+from vsync.tools.rpc.replies import Replies
+from vsync.tools.rpc.updates import ON_DIFFERENT_RESULTS
 from vsync.traces.format import open_trace
 from vsync.traces.writer import encoded, header_fields
 
@@ -75,19 +80,24 @@ class Recorded:
     traces: tuple[bytes, ...]
 
 
-def run_nodes(configuration: NodeConfiguration, seed: int) -> Recorded:
-    """Make one run, and check it. An exception in a node or in the workload is part of the result."""
+def run_nodes(configuration: NodeConfiguration, seed: int, script: Script | None = None) -> Recorded:
+    """Make one run, and check it. An exception in a node or in the workload is part of the result.
+
+    A ``script`` takes the place of the configuration's workload.
+    """
     parent = MEMORY_FOLDER if MEMORY_FOLDER.is_dir() else None
     with tempfile.TemporaryDirectory(prefix="vsync-nodes-", dir=parent) as scratch:
-        return _NodeRun(configuration, seed, Path(scratch)).record()
+        return _NodeRun(configuration, seed, Path(scratch), script or SCRIPTS.get(configuration.workload)).record()
 
 
 class _NodeRun:
-    def __init__(self, configuration: NodeConfiguration, seed: int, folder: Path) -> None:
-        self.configuration, self.seed, self.folder = configuration, seed, folder
+    def __init__(self, configuration: NodeConfiguration, seed: int, folder: Path, script: Script | None) -> None:
+        self.configuration, self.seed, self.folder, self.script = configuration, seed, folder, script
         self.timeline: list[str] = []
         self.errors: list[str] = []
         self.is_over = False
+        # Other workloads make entries raise, or replicas diverge, on purpose.
+        self.is_strict = bool(script) or configuration.workload == EXACTLY_ONCE
         self.loop = VirtualLoop()
         wires = Wires(Random(seed), (0.0002, configuration.latency_ms_max / 1000))
         self.cluster = Cluster(
@@ -101,16 +111,20 @@ class _NodeRun:
         self.faults = Faults(self.progress, same_victims=configuration.steadfast, note=self._note)
         self.faults.may_skew_clocks = not configuration.all_steps  # the wall clock orders the recorded steps
         name, turns = configuration.workload, 2 if configuration.older else 1  # half the load for the longest runs
-        self.workload: Workload = (
-            GroupCalls(self.progress) if name == GROUPS else RecordedClients(name, self.faults, turns=turns)
-        )
+        self.workload: Workload
+        if script:
+            self.workload = ScriptedRun(script, self.faults)
+        elif name == GROUPS:
+            self.workload = GroupCalls(self.progress)
+        else:
+            self.workload = RecordedClients(name, self.faults, turns=turns)
 
     def record(self) -> Recorded:
         stuck, error = "", ""
         self.loop.set_exception_handler(self._callback_failed)
         with listening(self._logged, logging.INFO), asyncio.Runner(loop_factory=lambda: self.loop) as runner:
             try:
-                runner.run(self.cluster.run(self._direct, SECONDS_MAX))
+                runner.run(self._run())
             except Stuck as raised:
                 stuck = str(raised)
             except Exception as raised:
@@ -148,11 +162,25 @@ class _NodeRun:
         )
         return Recorded(run=run, trace=trace, timeline=tuple(self.timeline), traces=tuple(traces))
 
+    async def _run(self) -> None:
+        def compare(item: str, change: object, replies: Replies) -> None:
+            if error := different_results(item, change, replies):
+                self.cluster._fail(error)
+
+        if self.is_strict:
+            ON_DIFFERENT_RESULTS.set(compare)
+        await self.cluster.run(self._direct, SECONDS_MAX)
+
     async def _direct(self, cluster: Cluster) -> None:
-        configuration, faults, scenarios = self.configuration, self.faults, Scenarios(self.faults)
-        if configuration.apart_ms:
+        if self.configuration.apart_ms:
             await self._start_apart()
-        await faults.recover()
+        await self.faults.recover()
+        await (self.workload.finish() if self.script else self._inject_and_check())
+        self.progress.note_exclusions()
+        cluster.crash(*cluster.numbers)
+
+    async def _inject_and_check(self) -> None:
+        configuration, faults, scenarios = self.configuration, self.faults, Scenarios(self.faults)
         await asyncio.sleep(WARM_UP_SECONDS)
         for names in configuration.faults:
             await faults.inject(names)
@@ -164,10 +192,8 @@ class _NodeRun:
             await scenarios.run(configuration.scenario)
             await scenarios.check_all_nodes_work()
         await self.progress.check_memory()
-        datagrams = sum(site.supervisor.counts["datagrams"] for site in cluster.sites.values())
+        datagrams = sum(site.supervisor.counts["datagrams"] for site in self.cluster.sites.values())
         self.progress.check("NoWrongRefusal", cases=datagrams)
-        self.progress.note_exclusions()
-        cluster.crash(*cluster.numbers)
 
     async def _start_apart(self) -> None:
         _, *others = self.cluster.chance.sample(self.faults.numbers, self.configuration.sites)
@@ -184,7 +210,7 @@ class _NodeRun:
     def _settings(self) -> dict[str, Any]:
         configuration = self.configuration
         settings: dict[str, Any] = {"unread_seconds_max": configuration.unread_seconds_max}
-        settings |= WORKLOADS[configuration.workload].settings if configuration.workload != GROUPS else {}
+        settings |= WORKLOADS[configuration.workload].settings if configuration.workload in WORKLOADS else {}
         settings["steps"] = configuration.all_steps
         if any({"firewall", "connection_resets"}.intersection(names) for names in configuration.faults):
             settings["trust_refusals"] = False
@@ -217,7 +243,7 @@ class _NodeRun:
 
     def _logged(self, record: logging.LogRecord) -> None:
         self._note(f"    {record.getMessage()}")
-        if record.levelno >= logging.ERROR and not self.is_over:
+        if (record.levelno >= logging.ERROR or (self.is_strict and has_entry_raised(record))) and not self.is_over:
             fields = getattr(record, "fields", {})
             last = str(fields.get("traceback", "")).strip().rpartition("\n")[2]
             if "RemoteProtocolError" in last:

@@ -1,4 +1,4 @@
-"""Planted bugs of the tools, each with the workload that finds it, and words of that failure.
+"""Planted bugs for the scripts. ``search`` is the script that finds each, and ``killer`` has words of that failure.
 
 Spec: the planted bugs of CoordinatorCohort, Semaphores, Recovery, Transactions and Migration.
 """
@@ -16,8 +16,8 @@ from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.members import cohorts
 from vsync.tools.rpc import replies
 
-MUTANTS: dict[str, Mutant] = {}
-_mutant = partial(mutant, catalogue=MUTANTS)
+SCRIPT_MUTANTS: dict[str, Mutant] = {}
+_mutant = partial(mutant, catalogue=SCRIPT_MUTANTS)
 
 
 @_mutant("CoordinatorCohort", "cohorts", "out of turn")
