@@ -9,6 +9,7 @@ from random import Random
 
 import pytest
 
+from support.effort import sample, seed
 from vsync.cli import main
 from vsync.errors import EngineError
 from vsync.testing.campaign.workloads import WORKLOADS
@@ -19,26 +20,36 @@ from vsync_dev.live.proxies import ProxiedLoop, Proxies
 
 pytestmark = pytest.mark.sockets
 
+FEW_KINDS = ("SIGKILL",), ("deaf",)
+FLIPPED_BIT = "bit flipped", ["--daemons"]
 
-def test_every_kind_of_fault_hits_all_workloads(monkeypatch, capsys):
+
+@pytest.mark.parametrize(
+    ("kinds", "network_kinds"),
+    sample([FEW_KINDS, (faults.KINDS, faults.NETWORK_KINDS)], FEW_KINDS),
+    ids=["few", "all"],
+)
+def test_faults_hit_all_workloads(kinds, network_kinds, monkeypatch, capsys):
     """All nodes come back, and nothing is violated. How soon depends on the host, and is not tested.
 
     The partitions go through proxies, so this needs neither root nor nftables, and is never skipped.
     """
     monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
     monkeypatch.setattr(faults, "RECOVERY_SECONDS", 240)  # beside other tests, a single call can take seconds
-    kinds = faults.KINDS + faults.NETWORK_KINDS
-    code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), "--json"])
+    monkeypatch.setattr(faults, "KINDS", kinds)
+    monkeypatch.setattr(faults, "NETWORK_KINDS", network_kinds)
+    kinds += network_kinds
+    code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), f"--seed={seed()}", "--json"])
     report = json.loads(capsys.readouterr().out)
     assert report["wrong"] == []
     assert report["gaps"].keys() == set(kinds)
     assert report["events"] > 1000
     assert all(any(map(report["operations"][name].get, WORKLOADS[name].PROGRESS)) for name in WORKLOADS)
     assert (code, report["network"]) == (1, "proxies")  # every gap is too long for this test
-    assert sum("read nothing" in each for each in report["slow"]) == len(kinds) - 1  # all but the total failure
+    assert sum("read nothing" in each for each in report["slow"]) == len(kinds) - (faults.TOTAL_FAILURE in kinds)
 
 
-@pytest.mark.parametrize(("kind", "flags"), [("all stopped, two back", []), ("bit flipped", ["--daemons"])])
+@pytest.mark.parametrize(("kind", "flags"), sample([("all stopped, two back", []), FLIPPED_BIT], FLIPPED_BIT))
 def test_the_promise_of_durability_holds(kind, flags, monkeypatch, capsys):
     """Two intact disks serve, with every update, and the third node rejoins."""
     monkeypatch.setattr(faults, "DURABILITY_KINDS", (kind,))
@@ -86,12 +97,14 @@ def plant(bug, tmp_path, monkeypatch):
     monkeypatch.setattr(faults, "KINDS", ("SIGKILL",))
 
 
+@pytest.mark.long
 def test_a_wrong_state_is_reported(tmp_path, monkeypatch):
     """The planted bug loads the count, and not the checksum."""
     plant("Chain.load = lambda self, data: setattr(self, 'count', json.loads(data)[0])", tmp_path, monkeypatch)
     assert "a different state" in faults.inject_faults(1, 0, tmp_path, workloads=()).wrong[0]
 
 
+@pytest.mark.long
 def test_a_wrong_history_is_reported(tmp_path, monkeypatch):
     """With the planted bug, each caller is told that it came first. The traces of the sites cannot show that."""
     bug = (

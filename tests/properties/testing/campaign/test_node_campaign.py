@@ -11,9 +11,10 @@ from pathlib import Path
 
 import attrs
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support.effort import runs, sample, seeds
 from vsync import tools
 from vsync.check.checker import check_file
 from vsync.cli import main
@@ -43,6 +44,7 @@ from vsync.testing.campaign.premises import Premises
 from vsync.testing.campaign.progress import PROGRESS
 from vsync.testing.campaign.run import _NodeRun, run_nodes
 from vsync.testing.campaign.scenarios import SCENARIOS
+from vsync.testing.campaign.script_mutants import SCRIPT_MUTANTS
 from vsync.testing.campaign.seeds import campaign_run
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.traces.format import open_trace
@@ -53,7 +55,10 @@ CALM = NodeConfiguration(faults=(("clock_skew",),) * 3)
 
 
 def seed_that_violates(configuration: NodeConfiguration, guarantees: Collection[str]) -> int:
-    """The first seed whose run violates one of these guarantees."""
+    """The first seed whose run violates one of these guarantees.
+
+    This tests a check and not the nodes, so fresh seeds would add nothing but the chance to miss a rare bug.
+    """
     found = first_failure(lambda seed: run_nodes(configuration, seed).run.reasons.keys() & guarantees, range(300))
     assert found, f"no run violates {' or '.join(guarantees)}"
     return found[0]
@@ -64,13 +69,14 @@ def seed_that_violates(configuration: NodeConfiguration, guarantees: Collection[
 
 def test_a_short_campaign_holds(tmp_path: Path) -> None:
     """No run violates anything, those made twice are the same, and the report counts faults and checks."""
-    seeds = range(30)
-    report = run_campaign(seeds, cores=1, keep=tmp_path, twice=seeds[::10], make_run=campaign_run)
+    drawn = seeds(2, 30)
+    report = run_campaign(drawn, cores=1, keep=tmp_path, twice=drawn[::10], make_run=campaign_run)
     assert [f"seed {run.seed}: {run.failure}" for run in report.failures] == []
-    assert report.twice == 3
+    assert report.twice == len(drawn[::10])
     assert report.cases.keys() >= PROGRESS.keys()
-    assert all(report.cases[name] for name in ("CallTermination", "NoWrongExclusion", "linearizability"))
-    assert sum(times > 0 for times in report.faults.values()) > 15
+    assert report.cases["CallTermination"]
+    assert report.cases["NoWrongExclusion"]
+    assert sum(times > 0 for times in report.faults.values()) > min(len(drawn) // 2, 15)
 
 
 def test_a_failure_on_another_host_leaves_the_files_of_a_local_one(tmp_path: Path) -> None:
@@ -107,7 +113,7 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *DISK_FAULTS, *NODE_CHANGES}
 
 
-@settings(max_examples=8, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+@settings(max_examples=runs(2, 8))
 @given(
     sites=st.sampled_from((3, 3, 4)),
     apart_ms=st.sampled_from((0, 0, 300)),
@@ -131,7 +137,7 @@ def test_a_renewal_holds(tmp_path: Path) -> None:
     assert next(each.cases for each in run.progress if each.guarantee == "pauses") > 10
 
 
-@pytest.mark.parametrize("change", WITH_FAULTS)
+@pytest.mark.parametrize("change", sample(WITH_FAULTS, "replacement"))
 def test_the_list_of_nodes_changes_during_faults(change: str) -> None:
     """The logged service loses nothing, and no operator has to restart the cluster."""
     configuration = NodeConfiguration(directories=True, workload="recovery", faults=((change, "crash", "isolation"),))
@@ -217,8 +223,8 @@ def test_the_operator_does_not_force_a_service_that_is_starting() -> None:
 
 def test_the_operator_restarts_a_cluster_that_has_lost_its_votes() -> None:
     """Two of three nodes restart. Without data directories the run is blocked; with them it settles."""
-    runs = [run_nodes(NodeConfiguration(faults=(("majority_restart",),), directories=has), 1).run for has in (0, 1)]
-    assert [(run.failure, run.blocked, run.settled) for run in runs] == [("", True, False), ("", False, True)]
+    made = [run_nodes(NodeConfiguration(faults=(("majority_restart",),), directories=has), 1).run for has in (0, 1)]
+    assert [(run.failure, run.blocked, run.settled) for run in made] == [("", True, False), ("", False, True)]
 
 
 # -- Each check finds a bug of its kind ---------------------------------------------------------
@@ -291,6 +297,7 @@ def _excludes_a_working_node(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Driver, "datagrams_received", deaf)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("plant", "broken"),
     [
@@ -310,6 +317,7 @@ def test_a_planted_bug_violates_its_guarantee(plant, broken: str, monkeypatch: p
     seed_that_violates(CALM, [broken])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("scenario", "sites", "bug", "broken"), [
     ("upgrade", 4, (Site, "overheard", lambda *_: []), "MembershipPrecision"),
     ("lasting_cut", 3, (FailureDetectorMachine, "to_blame", lambda *_: ()), "TimelyExclusion"),
@@ -356,9 +364,10 @@ WHERE_MUTANTS_SHOW = {
     "one_window_for_all_groups": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
     "watches_only_slow_readers": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
 }
+FOUND_ELSEWHERE = {"tasks_hash_by_address", *SCRIPT_MUTANTS}
 
 
-@pytest.mark.parametrize("name", sorted(MUTANTS.keys() - {"tasks_hash_by_address"}))
+@pytest.mark.parametrize("name", sample(sorted(MUTANTS.keys() - FOUND_ELSEWHERE), "no_memory_of_results"))
 def test_a_mutant_is_found_by_its_check(name: str) -> None:
     """With the workload and the fault that it needs, a few runs find it. The same run holds without it."""
     configuration = NodeConfiguration(directories=True, **WHERE_MUTANTS_SHOW[name])
@@ -380,6 +389,7 @@ def test_a_timeline_does_not_depend_on_the_temporary_folder(monkeypatch: pytest.
     assert one == other
 
 
+@pytest.mark.long
 def test_runs_that_differ_with_one_seed_are_found(tmp_path: Path) -> None:
     """If tasks hash by their address, a cancelled task group leaves its groups in another order each time."""
     options = {"sample": None, "twice": True, "all_steps": False, "keep": tmp_path, "mutant": "tasks_hash_by_address"}

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 
+from support.effort import sample
 from vsync.testing import History, simulate
 from vsync.testing.campaign.workloads import WORKLOADS
 
@@ -37,8 +38,10 @@ def _quiet(caplog):
     caplog.set_level(logging.CRITICAL, "vsync")
 
 
-@pytest.mark.parametrize("name", WORKLOADS)
-@pytest.mark.parametrize("daemons", [False, True], ids=["embedded", "daemons"])
+EMBEDDED, AT_DAEMONS = ([(name, daemons) for name in WORKLOADS] for daemons in (False, True))
+
+
+@pytest.mark.parametrize(("name", "daemons"), EMBEDDED + sample(AT_DAEMONS, ("isolation", True), ("locks", True)))
 def test_a_workload_passes_its_checks(name, daemons):
     """Through a partition and a crash, nothing is violated, and the clients work again afterwards."""
     workload = run(name, seed=int(daemons), daemons=daemons)
