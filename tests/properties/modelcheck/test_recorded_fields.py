@@ -31,6 +31,10 @@ def reasons(table: str) -> dict[str, str]:
     return {name: entry["reason"] for entry in entries for name in entry["names"]}
 
 
+def steps_of_script(name, seed):
+    return [json.loads(step) for step in sorted(run_workload((name, seed), record_steps=True).steps)]
+
+
 def steps_of_nodes(scenario, *, is_logged=True):
     with without_site_steps(), members.Scripted(is_logged=is_logged) as state:
         state.wait(2)
@@ -46,8 +50,10 @@ def runs():
     yield from nodes.recorded(nodes.many_faults)[:2]
     yield from map(steps_of_nodes, (members.the_list_changes, members.quorum_is_forced))
     yield steps_of_nodes(members.logs_are_added, is_logged=False)
-    for name in ("cohorts", "semaphores", "bank", "migration"):
-        yield from ([json.loads(step)] for step in sorted(run_workload((name, 0), record_steps=True).steps))
+    yield from ([step] for name in ("cohorts", "bank", "migration") for step in steps_of_script(name, 0))
+    semaphores = (steps_of_script("semaphores", seed) for seed in range(100))
+    with_failed_owner = next(steps for steps in semaphores if any(step["arguments"].get("Q") for step in steps))
+    yield from ([step] for step in with_failed_owner)
 
 
 @pytest.mark.java
