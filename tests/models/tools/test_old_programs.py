@@ -106,6 +106,18 @@ async def test_a_job_is_given_back_while_a_member_cannot_postpone_it(live: Live)
     assert [(await interrupted(queue, SystemExit)).body for _ in range(7)] == ["long"] * 7
 
 
+def test_the_tools_take_the_id_of_a_job_with_a_key_as_a_number():
+    async def main(node):
+        queue, last = build(service := tools.Service(node, "s")), tools.Counter(service, "last")
+        async with service:
+            id = await queue.put("first", key="k")
+            await queue.put("urgent", priority=id)
+            assert await last.compare_and_set(0, id)
+            return await last.add(id), (await finish(queue)).body
+
+    assert simulate(main, nodes=1).results[1] == (2, "urgent")
+
+
 @pytest.mark.parametrize("settings", [{}, {"hang_seconds_max": 3}])
 def test_a_busy_member_at_a_daemon_is_excluded_only_on_request(settings, caplog):
     starts = []

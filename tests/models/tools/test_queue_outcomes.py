@@ -169,14 +169,15 @@ def test_a_delay_continues_after_restarts_and_never_ends_early(log_bytes: int) -
     assert added[0]
 
 
-def test_a_long_lifetime_continues_after_a_restart_but_leaves_a_minute_for_a_renewal() -> None:
+@pytest.mark.parametrize("resume_ttl", [True, None])
+def test_a_long_lifetime_continues_after_a_restart_on_request_but_leaves_a_minute(resume_ttl, caplog) -> None:
     """Both keys have had 40 seconds when the only member stops."""
     ended = {}
 
     async def main(node: vsync.Node) -> None:
         for is_first in (True, False):
             async with node.spawn() as process:
-                map = tools.Map(service := tools.Service(process, "s"), "m", int)
+                map = tools.Map(service := tools.Service(process, "s"), "m", int, resume_ttl=resume_ttl)
                 tools.Recovery(service, log_bytes=1)
                 with contextlib.suppress(TimeoutError):
                     async with service, asyncio.timeout(40 if is_first else 90):
@@ -188,4 +189,5 @@ def test_a_long_lifetime_continues_after_a_restart_but_leaves_a_minute_for_a_ren
 
     simulate(main, nodes=1, directories=True, seconds=140)
     assert 99 < ended["short"] < 102
-    assert 110 <= ended["long"] < 125
+    assert 110 <= ended["long"] < 125 if resume_ttl else "long" not in ended
+    assert caplog.text.count("pass resume_ttl=True") == (0 if resume_ttl else 1)

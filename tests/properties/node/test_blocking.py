@@ -609,9 +609,10 @@ def test_a_worker_that_exits_has_given_its_job_back(socket: str, monkeypatch) ->
         with pytest.raises(SystemExit), worker.take():
             sys.exit()
         assert producer.counts() == (1, 0, 0)
-        with pytest.raises(BaseException, match="too slow"), worker.take():
-            raise BaseException("too slow")  # as gevent.Timeout is no Exception
-        assert [job.error for job in worker.failed()] == ["BaseException: too slow"]
+        for counts, errors in ((False, []), (True, ["BaseException: too slow"])):
+            with pytest.raises(BaseException, match="too slow"), worker.take(count_interruptions=counts):
+                raise BaseException("too slow")  # as gevent.Timeout is no Exception
+            assert [job.error for job in worker.failed()] == errors
         assert (id := producer.put("later", key="k", delay=60)).added
         assert producer.cancel(id)
 

@@ -97,6 +97,7 @@ class Counter:
 
 
 def _checked(number: int) -> int:
-    if type(number) is not int or not INTEGER_MIN <= number <= INTEGER_MAX:
+    # A subclass will do, such as the id of a job.
+    if isinstance(number, bool) or not isinstance(number, int) or not INTEGER_MIN <= number <= INTEGER_MAX:
         raise Refused(f"{number!r} is not a signed 64-bit integer, which is all that a counter takes")
-    return number
+    return int(number)

@@ -42,8 +42,19 @@ async def keep_forgetting_readers(hosted: Hosted[MapData]) -> None:
         hosted.data.history.backlogs.end_period(hosted.data.revision, hosted.signals.is_awaited)
 
 
-async def keep_counting_down(service: Service, hosted: Hosted[MapData]) -> None:
-    """Let long lifetimes continue where they were when the service stopped."""
+async def keep_counting_down(service: Service, hosted: Hosted[MapData], resume_ttl: bool | None) -> None:
+    """Record how much of long lifetimes has passed. On request, let them continue where the service has stopped."""
     data = hosted.data
-    resume(cast(Deadlines, data.lifetimes), data.countdown, RENEWAL_SECONDS)
+    if resume_ttl:
+        resume(cast(Deadlines, data.lifetimes), data.countdown, RENEWAL_SECONDS)
+    elif (
+        resume_ttl is None
+        and service.group.brought_state
+        and any(map(data.countdown.passed_ms, data.countdown.seconds))
+    ):
+        service._member.log.warn_of_change(
+            "the ttl of each key has begun again with the restart of its service, where in 0.4.0 it continued",
+            "pass resume_ttl=True to the Map of each member to let it continue, and otherwise False",
+            item=hosted.name,
+        )
     await keep_recording(service, data.countdown, lambda ms: hosted.item.update(Expire([], ms)))

@@ -103,12 +103,23 @@ class Map(Generic[T]):
         values: The type of the values that this handle writes and reads. An encoded value may have 512 KiB.
         history: How many changes this member keeps for watches that begin in the past, or have been away; but at most
             32 MiB of them, and those that are over five minutes old only within 2 MiB.
+        resume_ttl: For members. If True, a ``ttl`` continues after a restart of the service, but leaves a minute for
+            a renewal, or the whole ``ttl`` if that is shorter. If False, it begins again. The default is like False,
+            but logs a warning the first time that this makes a difference.
 
     Raises:
         Refused: The name is taken, the service has joined, or ``history`` is not positive.
     """
 
-    def __init__(self, client: Client, name: str, values: TypeForm[T] = ANY, *, history: int = 10_000) -> None:
+    def __init__(
+        self,
+        client: Client,
+        name: str,
+        values: TypeForm[T] = ANY,
+        *,
+        history: int = 10_000,
+        resume_ttl: bool | None = None,
+    ) -> None:
         if type(history) is not int or history < 1:
             raise Refused(f"history={history!r} is invalid: pass a number of changes, at least 1")
         self.name = name
@@ -128,7 +139,7 @@ class Map(Generic[T]):
             service._member.background += (
                 lambda: keep_trimming(service, hosted, alarm),
                 lambda: keep_forgetting_readers(hosted),
-                lambda: keep_counting_down(service, hosted),
+                lambda: keep_counting_down(service, hosted, resume_ttl),
             )
 
     async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool | Session = False) -> int:
@@ -138,8 +149,8 @@ class Map(Generic[T]):
             key: The key, of at most 1,024 characters.
             value: The value.
             ttl: The key is deleted after so many seconds, and never earlier, unless it is set again. Time does not
-                count while the service cannot complete a write. After a restart of the service, the count continues,
-                but leaves a minute for a renewal, or the whole ``ttl`` if that is shorter.
+                count while the service cannot complete a write. After a restart of the service, the count begins
+                again, unless the members have ``resume_ttl``.
             ephemeral: The key is deleted when this ``Session`` ends. True stands for one with a timeout of 10 seconds,
                 which lasts as long as the node. If that one is lost, ``vsync.run`` restarts the application.
 

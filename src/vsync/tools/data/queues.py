@@ -201,9 +201,9 @@ class Queue(Generic[T]):
             Refused: Nothing was sent: an argument is invalid, the service has no such queue, or there is a ``delay``
                 and a member's release of vsync lacks that.
         """
-        if type(priority) is not int or not (attempts is None or (type(attempts) is int and attempts > 0)):
+        if type(priority) not in (int, JobId) or not (attempts is None or (type(attempts) is int and attempts > 0)):
             raise Refused(f"priority={priority!r} or attempts={attempts!r} is invalid: pass integers, attempts from 1")
-        fields = checked_value("the job", job, self._decode), priority, attempts or 0, "" if key is None else key
+        fields = checked_value("the job", job, self._decode), int(priority), attempts or 0, "" if key is None else key
         _check(timed := TimedPut(*fields, delay, remember if key else 0))
         await self._after_settling()
         if key:
