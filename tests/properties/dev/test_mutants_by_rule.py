@@ -419,6 +419,18 @@ def test_each_guard_comparison_and_update_has_a_mutant_and_a_probe(tmp_path):
     }
 
 
+def test_a_condition_that_raises_affects_its_mutant(tmp_path):
+    """An access check may be such a condition, and the mutant skips it."""
+    (tmp_path / "door.py").write_text("def enter(check):\n    if check():\n        is_open = 1\n")
+    (mutant,) = code_mutants(tmp_path)
+    exec(probed(mutant.path, {7: mutant}), names := {"probes_": (probes := Probes())})
+    names["enter"](lambda: True)
+    assert probes.affected == set()
+    with pytest.raises(ZeroDivisionError):
+        names["enter"](lambda: 1 / 0)
+    assert probes.affected == {7}
+
+
 def test_a_target_has_mutants_in_async_code_and_in_loops(tmp_path):
     path = tmp_path / TARGETS["ReadGate"].files[0]
     path.parent.mkdir(parents=True)

@@ -17,6 +17,7 @@ force one operand of a guard, and Cosmic Ray starts the tests again for each mut
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import accumulate
 from pathlib import Path
@@ -65,7 +66,7 @@ def probed(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
         if mutant.rule == "drop":
             before, after = f"probes_.reached({number}); ", ""
         elif mutant.rule in ("always", "never"):
-            before, after = f"probes_.condition({number}, {mutant.rule == 'always'}, (", "))"
+            before, after = f"probes_.condition(probes_.begun({number}), {mutant.rule == 'always'}, (", "))"
         elif mutant.rule == "one":
             before, after = f"probes_.several({number}, (", "))"
         elif mutant.rule == "swap" or any(part in mutant.replacement for part in (":=", "await ", "next(")):
@@ -81,23 +82,34 @@ class Probes:
     """Collects the numbers of the mutants that would have changed a value, or skipped a statement."""
 
     def __init__(self) -> None:
-        self.affected: set[int] = set()
-        self.reached = self.affected.add
+        self._changed: set[int] = set()
+        self._unfinished: Counter[int] = Counter()
+        self.reached = self._changed.add
+
+    @property
+    def affected(self) -> set[int]:
+        """The numbers. A condition that has raised counts too, since its mutant does not evaluate it."""
+        return self._changed.union(+self._unfinished)
+
+    def begun(self, number: int) -> int:
+        self._unfinished[number] += 1
+        return number
 
     def condition(self, number: int, forced: bool, value: object) -> object:
+        self._unfinished[number] -= 1
         if bool(value) is not forced:
-            self.affected.add(number)
+            self.reached(number)
         return value
 
     def several(self, number: int, items: Iterable[object]) -> Iterator[object]:
         for index, item in enumerate(items):
             if index > 0:
-                self.affected.add(number)
+                self.reached(number)
             yield item
 
     def compared(self, value: object, number: int, mutated: Callable[[], object]) -> object:
-        if number not in self.affected and mutated() != value:
-            self.affected.add(number)
+        if number not in self._changed and mutated() != value:
+            self.reached(number)
         return value
 
 

@@ -97,7 +97,23 @@ TARGETS: Final = {
             "models/tools/test_sessions.py",
             "models/tools/test_frozen_holders.py",
             "models/tools/test_session_calls.py",
+            "models/tools/test_session_deadline.py",
         ),
+    ),
+    "SessionWrites": Target(
+        files=("tools/members/results.py", "tools/members/session_calls.py"),
+        tests=(
+            "models/node/test_forced_quorum.py",
+            "models/tools/test_rejoining.py",
+            "models/tools/test_remembered_results.py",
+            "models/tools/test_session_calls.py",
+            "models/tools/test_session_deadline.py",
+            "models/tools/test_session_transactions.py",
+        ),
+    ),
+    "QuorumRecovery": Target(
+        files=("node/site/quorum_recovery.py",),
+        tests=("models/node/test_forced_quorum.py", "models/node/test_quorum_loss.py"),
     ),
     "GracePeriod": Target(
         files=("tools/locking/grace_period.py", "tools/locking/session_*.py"),

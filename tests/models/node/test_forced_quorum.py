@@ -1,0 +1,271 @@
+"""What a forced quorum leaves behind, which orders the nodes refuse, and when stored votes make an order needless."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import VIRTUAL, Live, cluster_test, until
+from support.services import logged_services
+from vsync import tools
+from vsync.errors import InputError
+from vsync.node.net.requests import answer_of
+from vsync.node.operations.force_quorum import find_quorum_loss
+from vsync.node.site.quorum_recovery import FORCE_SECONDS
+from vsync.node.values.frames import NODES_VERSION, ForceQuorum
+from vsync.testing import Cluster, simulate
+from vsync.testing.virtual_network import Plug
+from vsync.types import Address
+
+
+def counter(client: tools.Client) -> tools.Counter:
+    return tools.Counter(client, "c")
+
+
+def roles(node: vsync.Node) -> list[str]:
+    return [each["role"] for each in node.status()["nodes"]]
+
+
+async def lose(live: Live, *numbers: int) -> None:
+    """Crash these nodes together, and wait until the others miss them all."""
+    live.cut(*numbers)  # a closed connection would be noticed at once, and a view proposed for each node
+    live.crash(*numbers)
+    await until(lambda: all(len(node.status()["suspected"]) >= len(numbers) for node in live.nodes.values()))
+    live.cuts.clear()
+
+
+async def order(live: Live, number: int, sites) -> str:
+    """Send one node the order that the command sends to each survivor, and return its refusal."""
+    frame = ForceQuorum(tuple(map(Address.parse, sites)))
+    return (await answer_of(live.addresses[number - 1], Plug(live.wires, "operator"), frame)).refusal
+
+
+def sites_of(live: Live, *numbers: int) -> list[str]:
+    return [live.nodes[number].status()["site"] for number in numbers]
+
+
+async def logged_service(node: vsync.Node) -> None:
+    tools.Recovery(service := tools.Service(node, "s"))
+    await service.serve()
+
+
+# -- With a logged service --------------------------------------------------------------------------------
+
+
+@cluster_test(worlds=VIRTUAL, remember=True, seconds=30)
+async def test_the_survivor_serves_alone_in_one_new_era_in_which_sessions_work(live: Live) -> None:
+    """A second order changes nothing."""
+    _, client = await logged_services(live, counter)
+    node, lost, network = client.node, sites_of(live, 1, 2), Plug(live.wires, "operator")
+    await counter(client).add()
+    await lose(live, 1, 2)
+    assert await (await find_quorum_loss(live.addresses[2], network)).force_quorum(network)
+    await asyncio.sleep(0.3)
+    era = node.status()["era"]
+    assert (roles(node), era > 0) == (["learner", "learner", "voter"], True)
+    async with tools.Session(node):
+        assert [await counter(client).get(), await counter(client).add(), await counter(client).add()] == [1, 2, 3]
+    assert [await order(live, 3, lost), await order(live, 3, [])] == ["", ""]
+    await asyncio.sleep(1.2)
+    assert node.status()["era"] == era
+
+
+def test_tokens_exceed_those_that_the_evicted_nodes_have_issued_without_the_survivor() -> None:
+    """It is partitioned while they elect a leader, and then they are destroyed."""
+    tokens = []
+
+    async def lead(node: vsync.Node) -> None:
+        async with tools.Election(node, "e").lead() as token:
+            tokens.append(token)
+
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(1.5)
+        cluster.skew_clock(3, -1)
+        cluster.cut(3)
+        await asyncio.sleep(2)
+        await cluster.run_at(1, lead(cluster.nodes[1]))
+        cluster.crash(1, 2)
+        await asyncio.sleep(1.1)
+        assert await cluster.force_quorum(3)
+        await asyncio.sleep(0.5)
+        assert cluster.nodes[3].status()["watermarks"].get("tokens", 0) > tokens[0]
+        cluster.skew_clock(3, -60)
+        await cluster.run_at(3, lead(cluster.nodes[3]))
+
+    simulate(logged_service, faults=faults, directories=True, seconds=8)
+    assert tokens[0] < tokens[1]
+
+
+def test_the_new_era_follows_every_start_of_a_service_although_the_clock_is_behind() -> None:
+    """Otherwise the logs from before the order would win against those of the new era."""
+
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(1)
+        await (await cluster.nodes[1]._running()).raise_watermark("starts of other", starts := 10**6)
+        cluster.crash(2)
+        await asyncio.sleep(1.2)
+        assert await cluster.force_quorum(1)
+        await asyncio.sleep(0.3)
+        assert cluster.nodes[1].status()["era"] > starts
+
+    simulate(logged_service, nodes=2, faults=faults, directories=True, seconds=3)
+
+
+def test_voters_that_were_excluded_one_by_one_lose_their_votes() -> None:
+    """The survivor has a majority of its view, but not half of the list, so the order names no site."""
+
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(1.5)
+        for number in (2, 3):
+            await cluster.stop(number)
+            await asyncio.sleep(1)
+        assert not cluster.nodes[1].status()["ready"]
+        assert await cluster.force_quorum(1)
+        assert roles(cluster.nodes[1]) == ["voter", "learner", "learner"]
+
+    simulate(logged_service, faults=faults, directories=True, seconds=5)
+
+
+@pytest.mark.parametrize(
+    ("versions", "evicted"),
+    [({2: NODES_VERSION, 4: NODES_VERSION - 1}, "learner"), ({2: NODES_VERSION - 1}, "voter")],
+    ids=["an older node is lost", "an older node survives"],
+)
+def test_two_survivors_keep_their_votes_and_change_the_list_only_if_both_can_read_it(versions, evicted) -> None:
+    async def faults(cluster: Cluster) -> None:
+        await asyncio.sleep(1)
+        cluster.wire_versions |= versions
+        for number in versions:
+            await cluster.stop(number)
+            cluster.start(number)
+            await cluster.ready()
+        cluster.crash(3, 4)
+        await asyncio.sleep(1.2)
+        assert await cluster.force_quorum(1)
+        await asyncio.sleep(0.8)
+        assert [each["ready"] for each in (cluster.nodes[1].status(), cluster.nodes[2].status())] == [True, True]
+        assert roles(cluster.nodes[1]) == ["voter", "voter", evicted, evicted]
+
+    simulate(logged_service, nodes=4, faults=faults, directories=True, seconds=9)
+
+
+# -- Orders -----------------------------------------------------------------------------------------------
+
+
+def test_without_a_logged_service_the_list_stays_and_the_eviction_is_reported_once(caplog) -> None:
+    async def faults(cluster: Cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(0.3)
+        cluster.cut(1)  # they fall silent together, so one view evicts both
+        cluster.crash(2, 3)
+        await asyncio.sleep(2)
+        assert await cluster.force_quorum(1)
+        await asyncio.sleep(0.7)
+        assert (roles(cluster.nodes[1]), cluster.nodes[1].status()["era"]) == (["voter"] * 3, 0)
+
+    traces = simulate(lambda node: asyncio.sleep(0), faults=faults, directories=True).traces
+    warnings = [each.getMessage() for each in caplog.records if getattr(each, "event", "") == "forcing quorum"]
+    assert [("2.1" in each, "3.1" in each) for each in warnings] == [(True, True)]
+    assert b"".join(traces).count(b'"label": "writes off"') == 1
+
+
+def test_no_survivor_is_evicted_with_the_sites_of_a_view_that_was_being_agreed(caplog) -> None:
+    """The survivors notice one crash before the other, and vote for a view that still has the second node."""
+
+    async def faults(cluster: Cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(0.3)
+        cluster.crash(4, power=False)
+        cluster.crash(3)
+        await asyncio.sleep(1.5)
+        assert await cluster.force_quorum(1)
+
+    simulate(lambda node: asyncio.sleep(0), nodes=4, faults=faults)
+    warnings = " ".join(each.getMessage() for each in caplog.records if getattr(each, "event", "") == "forcing quorum")
+    assert [f'"{number}.1"' in warnings for number in (1, 2, 3, 4)] == [False, False, True, True]
+
+
+@cluster_test(4, worlds=VIRTUAL, seconds=30)
+async def test_an_order_is_refused_if_a_further_node_has_failed_since_the_operator_looked(live: Live) -> None:
+    await live.members(1)
+    network = Plug(live.wires, "operator")
+    await lose(live, 3, 4)
+    loss = await find_quorum_loss(live.addresses[0], network)
+    live.crash(2)
+    await asyncio.sleep(1.5)
+    with pytest.raises(InputError, match="cannot reach has changed"):
+        await loss.force_quorum(network)
+    await asyncio.sleep(1)
+    assert not live.nodes[1].status()["ready"]
+
+
+@cluster_test(4, worlds=VIRTUAL, seconds=30)
+async def test_an_order_that_could_not_be_carried_out_in_time_expires(live: Live) -> None:
+    """The other survivor is partitioned meanwhile. The operator was told of a failure, and may have restarted nodes."""
+    await live.members(1)
+    lost = sites_of(live, 3, 4)
+    await lose(live, 3, 4)
+    live.cut(2)
+    assert await order(live, 1, lost) == ""
+    await asyncio.sleep(FORCE_SECONDS + 0.5)
+    assert len(live.nodes[1].status()["sites"]) == 4
+    live.cuts.clear()
+    await until(lambda: len(live.nodes[1].status()["suspected"]) < 3)
+    await asyncio.sleep(2)
+    assert [(len(node.status()["sites"]), node.status()["ready"]) for node in live.nodes.values()] == [(4, False)] * 2
+
+
+@cluster_test(worlds=VIRTUAL, seconds=30)
+async def test_a_node_with_a_majority_takes_no_order(live: Live) -> None:
+    """It refuses to evict sites that run, and accepts an order of which a part is carried out already."""
+    await live.members(1)
+    second, third = sites_of(live, 2, 3)
+    assert "has changed" in await order(live, 1, [third])
+    live.crash(3)
+    await until(lambda: len(live.nodes[1].status()["sites"]) == 2)
+    assert await order(live, 1, [second, third]) == ""
+    await asyncio.sleep(0.3)
+    assert len(live.nodes[1].status()["sites"]) == 2
+
+
+# -- Stored votes -----------------------------------------------------------------------------------------
+
+
+@cluster_test(4, worlds=VIRTUAL, remember=True, seconds=30)
+async def test_a_survivor_continues_at_once_with_the_stored_votes_of_two_nodes(live: Live) -> None:
+    """Neither is enough alone."""
+    (survivor,) = await live.members(1)
+    await lose(live, 2, 3, 4)
+    await live.start(2, 3)
+    await asyncio.sleep(2)
+    assert (live.nodes[1].status()["ready"], survivor.task.done()) == (True, False)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True, seconds=30)
+async def test_a_partitioned_node_learns_of_its_exclusion_from_votes_of_sites_that_it_never_knew(live: Live) -> None:
+    """The others have each restarted since, so they remember no site of its view that it could ask."""
+    *_, excluded = await live.members()
+    live.cut(3)
+    await until(lambda: len(live.nodes[1].status()["sites"]) == 2)
+    for number in (1, 2):
+        live.crash(number)
+        await live.start(number)
+        await live.nodes[number].ready()
+        await asyncio.sleep(0.3)
+    live.crash(1, 2)
+    live.cuts.clear()
+    await live.start(1)
+    await asyncio.sleep(1.5)
+    assert excluded.task.done()
+    assert isinstance(excluded.task.exception(), vsync.Excluded)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True, seconds=30)
+async def test_the_use_of_stored_votes_is_in_the_trace(live: Live) -> None:
+    """It explains a view that has no majority of the one before."""
+    await live.members(1)
+    await lose(live, 2, 3)
+    await live.start(2)
+    await asyncio.sleep(1.5)
+    live.crash(1)
+    assert b"counts on witnesses" in (live.folder / "1.jsonl").read_bytes()
