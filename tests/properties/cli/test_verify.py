@@ -1,17 +1,24 @@
-"""`vsync verify`: reports on models, scenarios and simulated runs."""
+"""`vsync verify`: reports on models, scenarios, simulated runs, conformance tests, traces and lessons."""
 
+import shutil
+import sys
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
+import attrs
 import pytest
 from z3 import Not
 
 from support.command_line import CommandLine
 from support.promises import missing_keys
-from vsync.cli.modelcheck import verify, verify_proofs
+from vsync import conform
+from vsync.cli.modelcheck import verify, verify_proofs, verify_uses
 from vsync.cli.terminal import Terminal
-from vsync.locate import spec_directory, spec_file
+from vsync.conform import starters
+from vsync.learn.lesson import LESSONS, lessons_in
+from vsync.locate import spec_directory, spec_file, traces_directory
+from vsync.modelcheck.catalog.models import load_models, models_to_verify
 from vsync.modelcheck.proofs.induction import ProofVerdict
 from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
 from vsync.modelcheck.proofs.proofs import PROOFS
@@ -19,6 +26,61 @@ from vsync.modelcheck.proofs.tla import write
 from vsync.sim.world import World
 
 pytestmark = pytest.mark.java
+
+
+@pytest.mark.long
+def test_the_first_command_of_the_readme(vsync: CommandLine, tmp_path: Path) -> None:
+    """Without options, it checks the core and tries each use."""
+    assert vsync("verify", "--keep", tmp_path, "--json") == 0
+    assert {model["checks"] for model in vsync.json["models"]} == verify.CORE
+    assert [each["checks"] > 1 for each in vsync.json["uses"]] == [True] * 4
+
+
+def test_each_module_of_the_core_has_a_model_that_holds_and_a_planted_bug() -> None:
+    """So a renamed module does not drop out of the command."""
+    verdicts = {(model.checks, model.verdict) for model in models_to_verify(load_models(spec_directory()))}
+    assert {(module, verdict) for module in verify.CORE for verdict in ("holds", "violated")} <= verdicts
+
+
+def test_each_use_passes_a_sample_of_its_checks() -> None:
+    """In worker processes, and with both conformance tests."""
+    few = [attrs.evolve(use, checks=[use.checks[0], use.checks[-1]]) for use in verify_uses.uses()]
+    assert [each.problems for each in verify_uses.try_uses(few, Terminal(json=True), cores=2)] == [[]] * 4
+
+
+def test_a_fault_in_each_use_fails_the_command(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Programs of the wrong level, a wrong solution of a lab, a bad trace that claims to be good, a lossy recording."""
+    lesson = shutil.copytree(LESSONS / "04-causal", tmp_path / "04-causal")
+    (lesson / "teacher.md").write_text("# For teachers\n\n## The lab\n\n> win: settle\n")
+    (tmp_path / "good").mkdir()
+    bad = min((traces_directory() / "bad" / "fifo").iterdir())
+    (tmp_path / "good" / "run.jsonl").write_text(bad.read_text().replace('"breaks"', '"unused"'))
+    starter = [sys.executable, starters.write_starter("python", tmp_path)]
+    run_scenario, check_program = verify_uses.run_scenario, conform.check_program
+    scenarios = dict([min(verify_uses.bundled_scenarios().items())])
+
+    def at_another_level(_: Any, settings: conform.Settings, **__: Any) -> conform.Report:
+        return check_program(
+            starter, conform.Settings(level="fifo" if settings.level == "causal" else "causal"), runs=30
+        )
+
+    def without_deliveries(scenario: Any) -> Any:
+        result = run_scenario(scenario)
+        return attrs.evolve(result, lines=[line for line in result.lines if line.get("event") != "deliver"])
+
+    monkeypatch.setattr(conform, "check_program", at_another_level)
+    monkeypatch.setattr(verify_uses, "run_scenario", without_deliveries)
+    monkeypatch.setattr(verify_uses, "bundled_scenarios", lambda: scenarios)
+    monkeypatch.setattr(verify_uses, "traces_directory", lambda: tmp_path)
+    monkeypatch.setattr(verify_uses, "lessons_in", lambda: lessons_in(lesson))
+    monkeypatch.setattr(verify, "CORE", {"Lease"})
+    assert vsync("verify", "--runs", "1", "--sample", "0", "--cores", "1", "--json") == 1
+    assert {model["checks"] for model in vsync.json["models"]} == {"Lease"}
+    expected = ["should break Causal", "own node breaks Causal", "should win", "but violates FIFO", "replay differs"]
+    assert [words in problem for words, problem in zip(expected, vsync.json["problems"], strict=True)] == [True] * 5
+    assert [len(each["problems"]) for each in vsync.json["uses"]] == [2, 1, 1, 1]
 
 
 def test_verify_reports_models_scenarios_and_runs(vsync: CommandLine, spec: Path, tmp_path: Path) -> None:

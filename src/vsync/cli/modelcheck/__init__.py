@@ -9,6 +9,6 @@ have a module each:
 - `apalache_models`: `--engine apalache`;
 - `exported_models`: `--export`, which writes models into a folder for other tools.
 
-`verify` checks a selection of everything: models, scenarios and simulated runs. `verify_proofs` is the part of
-`vsync verify --full` that needs z3.
+`verify` checks a selection of everything: models, scenarios and simulated runs. `verify_uses` is its part for
+conformance tests, lessons and traces, and `verify_proofs` the part of `vsync verify --full` that needs z3.
 """

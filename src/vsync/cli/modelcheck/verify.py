@@ -1,7 +1,9 @@
 """`vsync verify`: checks a selection of the specification and the implementation.
 
 - Models: TLC checks those marked `verify`, some that hold and some with a planted bug. The results must be those in
-  `models.toml`. This is most of the time, because each model starts a JVM. `--full` checks all models.
+  `models.toml`. Of the bundled specification, only the core protocols are checked. `--full` checks all models.
+- Conformance tests, lessons, sample traces and replay are tried (`vsync.cli.modelcheck.verify_uses`). They do not
+  depend on the specification, so they are left out with `--spec-directory`.
 - Proofs, only with `--full`: z3 checks each, and refutes its planted mistakes (`vsync.cli.modelcheck.verify_proofs`).
 - Scenarios: each must hold, and must produce its golden trace.
 - A campaign: seeded runs with crashes, joins and false suspicions, each checked by the trace checker. TLC checks some
@@ -12,7 +14,8 @@ of objects: `name`, `first_seed`, `runs`, `settled`, `blocked`, `events`, `views
 `deliveries`, `joins`, `leaves`, `faults` (how often each happened), `cases` (how often each guarantee was exercised),
 `failures` (a list of `seed`, `configuration`, `guarantees`, `sentence`, `trace`), `spec`: `traces`, `accepted`,
 `steps`, `disagreements` (a list of `seed`, `sentence`, `trace`), `seconds`), `seconds`, `problems` (a list of
-sentences), `proofs` (a list of `proof`, `verdict`, `refuted`, `not_refuted`) and `skipped_models`, a number.
+sentences), `proofs` (a list of `proof`, `verdict`, `refuted`, `not_refuted`), `uses` (a list of `use`, `checks`, a
+number, and `problems`) and `skipped_models`, a number.
 """
 
 import argparse
@@ -27,7 +30,7 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from vsync.cli.layout import counted
-from vsync.cli.modelcheck import counterexamples, model_report, models, unread_files
+from vsync.cli.modelcheck import counterexamples, model_report, models, unread_files, verify_uses
 from vsync.cli.modelcheck.models import add_spec_directory
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.simulation import campaigns, scenario
@@ -49,16 +52,20 @@ from vsync.modelcheck.validation import service
 from vsync.sim.scenario import read_scenario
 
 DESCRIPTION = (
-    "Check the specification and the implementation together: check a selection of models with TLC, run all "
+    "Check the specification and the implementation together: check models of the core protocols with TLC, run all "
     "scenarios, simulate the protocols from many seeds, check every run, and validate some of the runs against the "
-    "specification. This takes a minute or two of CPU time, spread over all cores. The other models and the proofs "
-    "are left to --full. Needs Java."
+    "specification. Also try the conformance tests, the lessons, the sample traces and replay. This takes about a "
+    "minute on two cores. The other models and the proofs are left to --full. Needs Java."
 )
 EXIT_CODES = {
     0: "everything that was checked holds",
-    1: "a model, a proof, a scenario or a simulated run failed",
+    1: "a model, a proof, a scenario, a simulated run or another check failed",
     2: "something was not checked: invalid input, an edited file that was not read, no Java, or Ctrl-C",
 }
+CORE = frozenset(
+    {"Service", "System", "SiteViews", "Flush", "Cbcast", "CbcastLists", "Abcast", "Gbcast", "Groups", "StateTransfer"}
+)
+"""The service, the protocols that implement it, and their composition."""
 RUNS = 60
 SAMPLE = 2
 PROBLEMS_MAX = 6
@@ -82,19 +89,21 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     known = load_models(directory)
     library = _library_for_traces(directory) if arguments.sample else module_folders()
     prover = _prover() if arguments.full else None  # a missing z3 is reported before the models, not after them
-    selected = including_twins(known) if arguments.full else models_to_verify(known)
+    selected = _selected(known, arguments)
     if known and not selected:
         raise InputError(f"{directory} has no quick model: add --full, or set `verify = true` in some tables")
     results = models.check_models(selected, terminal, cores=arguments.cores, verbose=arguments.full)
+    uses = [] if arguments.spec_directory else verify_uses.try_uses(verify_uses.uses(), terminal, cores=arguments.cores)
     scenarios = _run_scenarios(terminal)
     with modules_from(library):
         campaign = campaigns.run_and_check(arguments, terminal)
     proofs = prover.check_proofs(directory, terminal) if prover else None
     problems = [*_problems(results, scenarios, campaign, arguments), *(proofs.problems if proofs else ())]
+    problems += [problem for each in uses for problem in each.problems]
     unread = [] if problems else _unread(arguments.spec_directory, known, results, campaign, library)
     problems += unread
     seconds = time.monotonic() - began
-    terminal.show(*_report(results, scenarios, campaign, proofs.line if proofs else None))
+    terminal.show(*_report(results, scenarios, campaign, uses, proofs.line if proofs else None))
     shown = problems[:PROBLEMS_MAX] if terminal.is_screen else problems
     terminal.show(*(Text(problem, style="bold red") for problem in shown))
     if len(problems) > len(shown):
@@ -106,6 +115,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(_last_line(results, scenarios, campaign, problems, seconds))
     ends = [models.exit_of(results), *(each.exit for each in scenarios), campaign.exit]
     ends += [Exit.NOT_CHECKED] if unread else []
+    ends += [Exit.VIOLATED for each in uses if each.problems]
     ends += [proofs.exit] if proofs else []
     fields = {
         "seed": arguments.seed,
@@ -115,9 +125,17 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "seconds": round(seconds, 1),
         "problems": problems,
         "proofs": list(proofs.proofs) if proofs else [],
+        "uses": [each.as_json() for each in uses],
         "skipped_models": skipped,
     }
     return Outcome(exit=Exit.worst(ends), fields=fields)
+
+
+def _selected(known: Sequence[Model], arguments: argparse.Namespace) -> Sequence[Model]:
+    """Return the models to check. In a directory of the author's, any module may be edited, not only the core."""
+    if arguments.full:
+        return including_twins(known)
+    return [model for model in models_to_verify(known) if arguments.spec_directory or model.checks in CORE]
 
 
 def _library_for_traces(directory: Path) -> tuple[Path, ...]:
@@ -183,9 +201,13 @@ def _problems(
 
 
 def _report(
-    results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport], campaign: Campaign, proofs: str | None
+    results: Sequence[ModelResult],
+    scenarios: Sequence[ScenarioReport],
+    campaign: Campaign,
+    uses: Sequence[verify_uses.UseReport],
+    proofs: str | None,
 ) -> Iterator[RenderableType]:
-    """Yield the report: a line for each module, one for the scenarios, three for the campaign, one for proofs."""
+    """Yield the report: a line for each module, and then those of the other checks."""
     yield from model_report.of_modules(results)
     yield Text()
     yield from model_report.in_columns(
@@ -194,6 +216,7 @@ def _report(
             ("Simulated runs", _of_runs(campaign)),
             ("Trace checker", _of_checker(campaign)),
             ("TLC on traces", _of_tlc(campaign)),
+            *((each.use.name, each.line) for each in uses),
             *([("Proofs", proofs)] if proofs else []),
         )
     )

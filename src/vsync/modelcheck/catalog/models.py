@@ -11,7 +11,7 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     verdict = "holds"                # holds, violated
     reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.modelcheck.tlc.reached`
     unreached = ["CausalPair"]       # premises that it need not reach: see `vsync.modelcheck.catalog.premises`
-    verify = true                    # whether `vsync verify` runs it; false if left out
+    verify = true                    # whether `vsync verify` may run it; false if left out
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
     deadlock = false                 # whether a state without successors is an error; false if left out
     note = "3 processes, 1 crash"    # the bounds, in words
@@ -233,7 +233,7 @@ def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
-    """Returns the models that `vsync verify` runs; if no model has the key `verify`, the quick ones."""
+    """Returns the models that `vsync verify` chooses from; if no model has the key `verify`, the quick ones."""
     return tuple(model for model in models if model.verify) or select(models, tier="quick")
 
 
