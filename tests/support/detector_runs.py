@@ -13,6 +13,7 @@ from random import Random
 from vsync.effects import SendToSite, SetTimer, Suspect, Trust
 from vsync.messages import Heartbeat, Unheard
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
+from vsync.protocols.failure_detector.records import Estimator
 from vsync.types import Address
 
 PERIOD, FLOOR, CAP, SLACK = 100, 400, 1000, 50
@@ -26,17 +27,9 @@ class Peer:
 
     def __init__(self, now):
         self.heard = self.since = self.back = now
-        self.timeout, self.longest, self.smoothed = FLOOR, 0, (8 * PERIOD, 2 * PERIOD)
+        self.timeout, self.longest, self.estimator = FLOOR, 0, Estimator.beginning(PERIOD)
         self.unanswered_ms = self.wrongly_suspected = 0
         self.report, self.reported = (), now
-
-    def learn(self, interval):
-        """The timeout is Jacobson's estimate, but longer than the longest silence so far, and within its bounds."""
-        eighths, quarters = self.smoothed
-        error = interval - eighths // 8
-        self.smoothed = eighths + error, quarters + abs(error) - quarters // 4
-        self.longest = max(self.longest, interval)
-        self.timeout = min(max(FLOOR, self.longest * 5 // 4 + 1, self.smoothed[0] // 8 + self.smoothed[1]), CAP)
 
 
 class DetectorRun:
@@ -143,7 +136,9 @@ class DetectorRun:
             trusted = [each for each in (site, *excused) if each in self.suspected - self.blamed]
             if not excused or excused != others:
                 peer.wrongly_suspected += bool(trusted) and site in self.suspected and self.is_late(site)
-                peer.learn(self.now - peer.since)
+                peer.estimator.learn(self.now - peer.since)
+                peer.longest = max(peer.longest, self.now - peer.since)
+                peer.timeout = self.machine.timeout_for(peer)
             peer.back = self.now if silence >= FLOOR else peer.back
             peer.heard = self.now
             for each in (site, *excused):

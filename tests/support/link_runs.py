@@ -11,7 +11,7 @@ from itertools import count
 from random import Random
 
 from vsync.effects import DeliverPayload, ResumeSending, SendDatagram, SetTimer
-from vsync.protocols.link import LinkMachine
+from vsync.protocols.link import LinkMachine, RoundTrip
 from vsync.types import Address
 from vsync.wire.link_format import FRAGMENT_BYTES_MAX, WIDE_BYTES_MAX, decode
 
@@ -19,23 +19,6 @@ SITES = Address.of_site(1), Address.of_site(2)
 STEPS_MAX = 5000
 BARE = 0  # the number of a datagram without a fragment
 LIGHT = WIDE_BYTES_MAX // 4
-
-
-class Timeout:
-    """Jacobson's estimate, between 100 ms and 8 s, with Karn's backoff."""
-
-    def __init__(self):
-        self.smoothed, self.base_ms, self.doublings = (0, 0), 1000, 0
-
-    @property
-    def ms(self):
-        return min(self.base_ms * 2**self.doublings, 8000)
-
-    def sample(self, ms):
-        eighths, quarters = self.smoothed
-        error = ms - eighths // 8
-        self.smoothed = (eighths + error, quarters + abs(error) - quarters // 4) if eighths else (8 * ms, 2 * ms)
-        self.base_ms, self.doublings = max(self.smoothed[0] // 8 + self.smoothed[1], 100), 0
 
 
 class End:
@@ -49,7 +32,7 @@ class End:
         self.sizes, self.sent, self.acknowledged = [], 0, 0
         self.arrived, self.taken, self.told = set(), 0, 0
         self.due_ms = {}  # when it has to "retransmit", and to "acknowledge"
-        self.timeout, self.sampled, self.duplicates = Timeout(), None, 0
+        self.round_trip, self.sampled, self.duplicates = RoundTrip(), None, 0
         self.loss_until = self.unanswered_until = 0  # the last fragment sent when it noticed a loss, or had no answer
 
     @property
@@ -72,11 +55,11 @@ class End:
         """A new acknowledgement restarts the timeout. If it shows a further gap after a loss, that is repaired."""
         self.acknowledged, self.duplicates = number, 0
         if self.sampled and self.sampled[0] <= number:
-            self.timeout.sample(now_ms - self.sampled[1])
+            self.round_trip.measure(now_ms - self.sampled[1])
             self.sampled = None
         else:
-            self.timeout.doublings -= self.timeout.doublings > 0
-        self.due_ms["retransmit"] = now_ms + self.timeout.ms
+            self.round_trip.undo_back_off()
+        self.due_ms["retransmit"] = now_ms + self.round_trip.timeout_ms
         if number == self.sent:
             del self.due_ms["retransmit"]
         return self.repair() if number < self.loss_until else []
@@ -92,7 +75,7 @@ class End:
     def expired(self):
         del self.due_ms["retransmit"]
         if self.repair():
-            self.timeout.doublings += self.timeout.ms < 8000
+            self.round_trip.back_off()
             self.loss_until = self.sent
         return self.repair()
 
@@ -101,9 +84,9 @@ class End:
         self.due_ms.pop("acknowledge", None)
         if number > self.sent:
             self.sent, self.sampled = number, self.sampled or (number, now_ms)
-            self.due_ms.setdefault("retransmit", now_ms + self.timeout.ms)
+            self.due_ms.setdefault("retransmit", now_ms + self.round_trip.timeout_ms)
         elif number != BARE:
-            self.sampled, self.due_ms["retransmit"] = None, now_ms + self.timeout.ms
+            self.sampled, self.due_ms["retransmit"] = None, now_ms + self.round_trip.timeout_ms
             self.unanswered_until = self.unanswered_until if self.acknowledged else self.sent
 
 

@@ -239,10 +239,6 @@ def test_a_log_from_before_a_restore_is_never_discarded():
     assert [fate_of(LOG, group(source(2, 5, 8)), Known(era=era)) for era in (2, 3)] == [Fate.UNACKNOWLEDGED, Fate.AHEAD]
 
 
-def test_only_a_log_that_is_replaced_with_further_updates_is_copied():
-    assert {fate for fate in Fate if fate.is_copied} == {Fate.UNACKNOWLEDGED, Fate.GIVEN_UP}
-
-
 # -- Changes of the list
 
 

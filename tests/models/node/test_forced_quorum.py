@@ -199,7 +199,7 @@ async def test_an_order_is_refused_if_a_further_node_has_failed_since_the_operat
     assert not live.nodes[1].status()["ready"]
 
 
-@cluster_test(4, worlds=VIRTUAL, seconds=30)
+@cluster_test(4, worlds=VIRTUAL, seconds=30, trace="")
 async def test_an_order_that_could_not_be_carried_out_in_time_expires(live: Live) -> None:
     """The other survivor is partitioned meanwhile. The operator was told of a failure, and may have restarted nodes."""
     await live.members(1)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.detector_runs import SITES, DetectorRun
+from support.detector_runs import SITES, DetectorRun, Peer
 from vsync.errors import LocalProtocolError
 from vsync.protocols.failure_detector import FailureDetectorMachine
 
@@ -22,3 +22,12 @@ def test_each_input_refuses_a_time_that_is_past(call):
     detector.watch(SITES, 10)
     with pytest.raises(LocalProtocolError, match="backwards"):
         getattr(detector, name)(*arguments, 9)
+
+
+def test_an_irregular_site_gets_more_time_than_a_steady_one_with_the_same_longest_silence():
+    detector, steady, irregular = FailureDetectorMachine(SITES[0]), Peer(0), Peer(0)
+    steady.longest = irregular.longest = 2000
+    for interval_ms in (100, 2000) * 20:
+        steady.estimator.learn(2000)
+        irregular.estimator.learn(interval_ms)
+    assert detector.timeout_for(irregular) > detector.timeout_for(steady) > 2000

@@ -50,7 +50,11 @@ TARGETS: Final = {
     ),
     "Durability": Target(
         files=("node/durability/*.py",),
-        tests=("models/node/test_durability_model.py", "models/node/test_durability_rules.py"),
+        tests=(
+            "models/node/test_durability_model.py",
+            "models/node/test_durability_rules.py",
+            "models/tools/test_entering.py",
+        ),
     ),
     "LogFile": Target(files=("tools/logs/log.py", "tools/logs/log_*.py"), tests=("models/tools/test_log_files.py",)),
     "FileThread": Target(
