@@ -106,7 +106,23 @@ def busy(calls: list[str], rounds: int) -> dict[str, Any]:
 @given(st.lists(st.sampled_from(sorted(CALLS)), max_size=6), st.integers(0, 4))
 def test_calls_have_one_result(calls: list[str], rounds: int) -> None:
     """What processes are told, and the groups in the end, do not depend on how busy the sites are."""
+    calls = until_a_dead_process_is_added(calls)
     assert busy(calls, rounds) == idle(calls)
+
+
+def until_a_dead_process_is_added(calls: list[str]) -> list[str]:
+    """Its site reports it only then. That is no part of the call, so a later call may come before or after it."""
+    for place, call in enumerate(calls):
+        if call == "add the other to g" and "kill h" in calls[:place]:
+            return calls[: place + 1]
+    return calls
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_a_dead_process_that_is_added_goes_again_whatever_call_follows(call: str) -> None:
+    """The call ends, too, which `result` checks."""
+    groups = busy(["kill h", "add the other to g", call], 0)["groups"]
+    assert [name for name, (view, _) in groups.items() if OTHER in view.members] == []
 
 
 @pytest.mark.parametrize("rounds", range(5))
