@@ -29,6 +29,7 @@ MODULES: dict[str, str] = {
     "protocols.witness": "protocols.site_views.witness",
     "runtime.codec": "wire.codec",
     "runtime.fuzz": "vsync_dev.fuzz.fuzzer",
+    "sim.moves": "sim.environment.moves",
     "sim.stage": "sim.scenario_runner",
     "tools.background": "tools.rpc.background",
     "tools.cohorts": "tools.members.cohorts",
