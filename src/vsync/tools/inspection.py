@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import functools
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from typing import Any, Final
 
@@ -37,7 +36,7 @@ from vsync.tools.locking.stores import lock_entry
 from vsync.tools.members.presence import PRESENCE, timeout_of
 from vsync.tools.members.reconnecting import reconnecting
 from vsync.tools.members.upgrades import NotUpgraded
-from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.client import Client, ClientOfProcess
 from vsync.tools.rpc.envelopes import ENTRIES, LOGGED
 from vsync.types import Address
 
@@ -93,7 +92,7 @@ class Inspector:
 
     async def find_tools(self) -> None:
         """Learn the tools from the names of the entries, which a service tells every client."""
-        _, watch, _ = await self._answer(lambda: self._client._resolve(ENTRIES))
+        _, watch, _ = await self._answer(lambda client: client._resolve(ENTRIES))
         for kind, prefix in _ENTRY_OF_KIND.items():
             self.tools += [(kind, each.removeprefix(prefix)) for each in watch.entries if each.startswith(prefix)]
         known = {name if kind in ("board", "store") else f"{kind} {name}" for kind, name in self.tools}
@@ -108,14 +107,13 @@ class Inspector:
 
     async def summary(self, kind: str, name: str) -> Row:
         """Return what can be said of a tool in a few numbers, or its ``value`` if it has only one."""
-        client = self._client
         match kind:
             case "map":
                 return {"revision": (await self._read_map(name, map_data.Get(""))).revision}
             case "counter":
-                return {"value": encoded(await self._answer(Counter(client, name).get))}
+                return {"value": encoded(await self._answer(lambda client: Counter(client, name).get()))}
             case "configuration":
-                return {"value": await self._answer(lambda: client.call(f"get configuration {name}", returns=bytes))}
+                return {"value": await self._call(f"get configuration {name}", None, bytes)}
             case "queue" | "store" | "semaphores":
                 return (await self._listed(kind if kind == "semaphores" else f"{kind} {name}", None)).counts
         return {}
@@ -216,8 +214,7 @@ class Inspector:
     async def _board(self, name: str, prefix: str) -> list[Row]:
         rows = []
         for what in ("values", "postings"):
-            call = functools.partial(self._client.call, f"read board {name}", (what, prefix), returns=dict[str, bytes])
-            for key, value in (await self._answer(call)).items():
+            for key, value in (await self._call(f"read board {name}", (what, prefix), dict[str, bytes])).items():
                 topic, _, posting = key.partition(POSTING)
                 if bool(posting) == (what == "postings"):
                     rows.append({"key": topic, "posting": posting or None, "value": value})
@@ -230,8 +227,8 @@ class Inspector:
             yield [row for _, row in page.rows]
 
     async def _listed(self, tool: str, part: str | None, after: Position = ()) -> Page:
-        async def ask() -> Page:
-            return await listed(await self._client._caller(), self._client.name, tool, part, after)
+        async def ask(client: Client) -> Page:
+            return await listed(await client._caller(), client.name, tool, part, after)
 
         return await self._answer(ask)
 
@@ -239,21 +236,25 @@ class Inspector:
         return await self._read(f"map {name}", query, map_data.Page)
 
     async def _read(self, item: str, query: object, returns: type[T]) -> T:
-        return await self._answer(lambda: Item(self._client, item).read(query, returns=returns, linearizable=True))
+        return await self._answer(lambda client: Item(client, item).read(query, returns=returns, linearizable=True))
+
+    async def _call(self, entry: str, body: object, returns: type[T]) -> T:
+        return await self._answer(lambda client: client.call(entry, body, returns=returns))
 
     async def _members_of(self, group: str) -> tuple[Address, ...]:
-        return await self._answer(lambda: self._client.node.lookup(group))
+        return await self._answer(lambda client: client.node.lookup(group))
 
-    async def _answer(self, request: Callable[[], Awaitable[T]]) -> T:
-        """Repeat a request if this process was excluded, as it may be while a pager blocks its output."""
+    async def _answer(self, request: Callable[[Client], Awaitable[T]]) -> T:
+        """Repeat a request if this process was excluded, as it may be while it is suspended."""
+        node, name = self._client.node, self._client.name
         try:
             async with asyncio.timeout(self._seconds):
-                return await reconnecting(self._client, lambda caller: request())
+                return await reconnecting(self._client, lambda caller: request(ClientOfProcess(node, name, caller)))
         except TimeoutError:
-            status = self._client.node.status()
+            status = node.status()
             cause = f"the node waits for {status['waits_for']}" if status["waits_for"] else "a member may hang"
             raise InputError(
-                f"{self._client.name!r} has not answered within {self._seconds:g} s: {cause}. "
+                f"{name!r} has not answered within {self._seconds:g} s: {cause}. "
                 f"See `vsync status {status['address']}`, or raise --timeout"
             ) from None
 

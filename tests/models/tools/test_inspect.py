@@ -16,7 +16,7 @@ from vsync.cli.cluster.inspect import Report
 from vsync.cli.parser import load_command
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.testing.virtual_network import Plug
+from vsync.node.net.network import Network
 from vsync.tools.data import hosted
 from vsync.tools.data.counters import CounterData
 from vsync.tools.data.listings import LIST
@@ -33,7 +33,7 @@ class Run:
         with contextlib.redirect_stdout(self.out), contextlib.redirect_stderr(self.err):
             self._terminal = Terminal(json="--json" in words)
         self._report = Report(load_command("inspect").parser.parse([live.addresses[1], *words]), self._terminal)
-        self.task = asyncio.create_task(self._report.show(Plug(live.wires, "an operator")))
+        self.task = asyncio.create_task(self._report.show(live.plug("an operator") or Network()))
 
     async def lines(self) -> list[str]:
         await self.task
@@ -329,3 +329,33 @@ async def test_what_cannot_be_shown_gets_its_reason(live: Live) -> None:
     with pytest.raises(InputError, match=r"not answered within 3 s: the node waits for more members of 's'"):
         await shown(live, "queue", "q", "--timeout", "3")
     putting.cancel()
+
+
+@cluster_test(worlds=PLAIN, trace="")
+async def test_a_listing_continues_after_its_process_is_excluded(live: Live) -> None:
+    """That happens to a command that is suspended for a while."""
+    live.patch.setattr(hosted, "PAGE_BYTES", 1)
+    _, client = await services(live, Tools, 1)
+    await Tools(client).map.transact({}, dict.fromkeys("abcde", 0))
+    run = Run(live, "s", "map", "m")
+    await until(lambda: "b = 0" in run.out.getvalue())
+    (process,) = live.supervisor(2).clients()
+    process.fail("it does not answer")
+    assert await run.lines() == [f"{key} = 0" for key in "abcde"]
+
+
+@cluster_test(2, worlds=("real daemons",), trace="")
+async def test_a_daemon_knows_the_pid_and_a_slow_reader_does_not_block_the_process(live: Live) -> None:
+    """A process whose event loop waited for a pager would be excluded, and its node would log that."""
+    _, client = await services(live, tools.Semaphores, 1)
+    await tools.Semaphores(client).acquire("x")
+    run, loop = Run(live, "s", "locks"), asyncio.get_running_loop()
+
+    def write_when_the_loop_runs(text: str) -> int:
+        if text:
+            asyncio.run_coroutine_threadsafe(asyncio.sleep(0), loop).result(20)
+        return io.StringIO.write(run.out, text)
+
+    run.out.write = write_when_the_loop_runs
+    (line,) = await run.lines()
+    assert f" at {live.addresses[1]}, pid {os.getpid()}, " in line

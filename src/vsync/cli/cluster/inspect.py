@@ -8,6 +8,7 @@ import argparse
 import asyncio
 import contextlib
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 from vsync.cli.cluster import inspect_text as text
@@ -21,6 +22,7 @@ from vsync.node.net.requests import status_of
 from vsync.tools.data.listings import Row
 from vsync.tools.data.queue_listing import STATES
 from vsync.tools.inspection import Inspector, Pages, inspecting, services_in
+from vsync.tools.logs.file_thread import off_loop
 from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.replies import EntryFailed
 
@@ -179,7 +181,8 @@ class Report:
         self._print(field, [], line)
         async with contextlib.aclosing(pages):
             while self._rows_left != 0 and (rows := await anext(pages, None)) is not None:
-                self._print(field, rows := rows[: self._rows_left], line)
+                rows = rows[: self._rows_left]
+                await off_loop(partial(self._print, field, rows, line))  # a node excludes a process that a pager blocks
                 if self._rows_left is not None:
                     self._rows_left -= len(rows)
 
