@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import vsync
-from support.node_clusters import VIRTUAL, Live, cluster_test, until
+from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from support.services import logged_services
 from vsync import tools
 from vsync.errors import InputError
@@ -128,7 +128,7 @@ def test_voters_that_were_excluded_one_by_one_lose_their_votes() -> None:
 
 @pytest.mark.parametrize(
     ("versions", "evicted"),
-    [({2: NODES_VERSION, 4: NODES_VERSION - 1}, "learner"), ({2: NODES_VERSION - 1}, "voter")],
+    [({4: NODES_VERSION, 2: NODES_VERSION - 1}, "learner"), ({4: NODES_VERSION - 1}, "voter")],
     ids=["an older node is lost", "an older node survives"],
 )
 def test_two_survivors_keep_their_votes_and_change_the_list_only_if_both_can_read_it(versions, evicted) -> None:
@@ -139,12 +139,12 @@ def test_two_survivors_keep_their_votes_and_change_the_list_only_if_both_can_rea
             await cluster.stop(number)
             cluster.start(number)
             await cluster.ready()
-        cluster.crash(3, 4)
+        cluster.crash(2, 3)
         await asyncio.sleep(1.2)
         assert await cluster.force_quorum(1)
         await asyncio.sleep(0.8)
-        assert [each["ready"] for each in (cluster.nodes[1].status(), cluster.nodes[2].status())] == [True, True]
-        assert roles(cluster.nodes[1]) == ["voter", "voter", evicted, evicted]
+        assert [each["ready"] for each in (cluster.nodes[1].status(), cluster.nodes[4].status())] == [True, True]
+        assert roles(cluster.nodes[1]) == ["voter", evicted, evicted, "voter"]
 
     simulate(logged_service, nodes=4, faults=faults, directories=True, seconds=9)
 
@@ -258,6 +258,42 @@ async def test_a_partitioned_node_learns_of_its_exclusion_from_votes_of_sites_th
     await asyncio.sleep(1.5)
     assert excluded.task.done()
     assert isinstance(excluded.task.exception(), vsync.Excluded)
+
+
+def test_a_survivor_keeps_its_state_if_the_stored_votes_show_a_later_view_with_it() -> None:
+    """It was partitioned for a moment, and the news of that view was lost with the power of the others."""
+
+    async def faults(cluster: Cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(0.3)
+        before = cluster.nodes[5].status()
+        cluster.cut(5)
+        cluster.crash(4)
+        await until(lambda: len(cluster.nodes[1].status()["sites"]) == 4)
+        cluster.crash(1, 2, 3, power=False)
+        cluster.start(2, 3)
+        await asyncio.sleep(1.2)
+        cluster.heal()
+        await asyncio.sleep(2.5)
+        after = cluster.nodes[5].status()
+        assert (after["system"], after["site"], after["ready"]) == (before["system"], before["site"], True)
+
+    simulate(lambda node: asyncio.sleep(0), nodes=5, faults=faults, directories=True, seconds=10)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True, seconds=30)
+async def test_a_survivor_keeps_its_state_if_the_stored_votes_show_an_earlier_view_without_it(live: Live) -> None:
+    """They are from before its own restart."""
+    await live.members(1)
+    live.crash(2)
+    await until(lambda: len(live.nodes[1].status()["sites"]) == 2)
+    live.crash(3)
+    survivor = Member(*await live.start(3))
+    await until(lambda: survivor.size == 2)
+    await lose(live, 1)
+    await live.start(2)
+    await asyncio.sleep(1)
+    assert not survivor.task.done()
 
 
 @cluster_test(worlds=VIRTUAL, remember=True, seconds=30)
