@@ -65,6 +65,15 @@ def tampered(lines: Lines, chance: Random) -> tuple[Lines, int]:
     return [*lines[:at], line, *lines[at + 1 :]], at + 2
 
 
+def with_unknown_view(action: str, argument: str) -> tuple[Lines, int]:
+    """A run that ends in a step whose argument names a view that never existed, and the number of that line."""
+    _, lines = read(traces_directory() / "good" / "site_views" / "coordinator_crashes.jsonl")
+    at = next(place for place, line in enumerate(lines) if line.get("action") == action)
+    arguments = lines[at]["arguments"]
+    arguments[argument] = 99 if argument == "k" else arguments[argument] | {"id": 99}
+    return lines[: at + 1], at + 2
+
+
 def interrupted(action: str) -> Lines:
     """A run in which a site crashes when it has taken this step, and has not carried out its effects."""
     lines = json.loads(json.dumps(killed.make()))
@@ -99,10 +108,13 @@ def test_tlc_accepts_good_traces() -> None:
 
 @pytest.mark.java
 def test_tlc_rejects_other_traces_at_their_line() -> None:
-    """Stored ones, and simulated ones in which a variable was changed."""
+    """Stored ones, simulated ones in which a variable was changed, and ones that name a view that never existed."""
     changed = [tampered(simulated(seed), Random(seed)) for seed in seeds(1, 8)]
-    verdicts = check_protocol_with_tlc([*(read(path)[1] for path in FORBIDDEN), *(lines for lines, _ in changed)])
-    of_stored, of_changed = verdicts[: len(FORBIDDEN)], verdicts[len(FORBIDDEN) :]
+    view_arguments = {"SiteViews!Install": "previous", "Flush!ReceiveFlush": "k", "Flush!ReceiveReady": "k"}
+    unknown = [with_unknown_view(action, argument) for action, argument in view_arguments.items()]
+    traces = [*(read(path)[1] for path in FORBIDDEN), *(lines for lines, _ in changed + unknown)]
+    verdicts = iter(check_protocol_with_tlc(traces))
+    of_stored, of_changed, of_unknown = (list(islice(verdicts, len(each))) for each in (FORBIDDEN, changed, unknown))
     kinds = {"site_views", "flush", "cbcast", "gbcast", "groups", "state_transfer", "link", "failure_detector"}
     assert {path.parent.name for path in FORBIDDEN} == {*kinds, "system"}
     for path, verdict in zip(FORBIDDEN, of_stored, strict=True):
@@ -110,6 +122,7 @@ def test_tlc_rejects_other_traces_at_their_line() -> None:
         assert {"line": verdict.line, "module": verdict.module} == read(path)[0]["forbidden"], path.name
     assert [verdict.line for verdict in of_changed] == [line for _, line in changed]
     assert all("leaves other values" in verdict.reason for verdict in of_changed)
+    assert [verdict.line for verdict in of_unknown] == [line for _, line in unknown]
 
 
 def test_the_good_traces_take_every_action_of_cbcast() -> None:
