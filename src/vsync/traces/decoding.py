@@ -23,6 +23,8 @@ PROBED_BYTES: Final = 64 * MIB
 """So much of a compressed file is expanded before it is parsed, because parsing up to the limit would take long."""
 _BLOCK_BYTES: Final = 1 << 16
 _COMPRESSED_BLOCK_BYTES: Final = 1 << 13
+_HEADER_BYTES: Final = 10
+"""The fewest bytes to hand out, since gzip expects no short read at the start of a member."""
 
 _ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 _MODULES: Final = {
@@ -110,9 +112,14 @@ class _Counted:
 
     def __init__(self, stream: BinaryIO) -> None:
         self._stream, self.consumed = stream, 0
+        self._capacity = 0
 
     def read(self, size: int) -> bytes:
-        data = self._stream.read(min(size, _COMPRESSED_BLOCK_BYTES))
+        # After each member of a file, gzip asks for as much as fills its buffer again. A whole block each time would
+        # pile up there, so what it still holds is deducted.
+        self._capacity = max(self._capacity, size)
+        held = self._capacity - size
+        data = self._stream.read(min(size, max(_COMPRESSED_BLOCK_BYTES - held, _HEADER_BYTES)))
         self.consumed += len(data)
         return data
 

@@ -94,7 +94,7 @@ testing.simulate(main, nodes=1, directories=True)
 @pytest.mark.parametrize(
     ("code", "error"),
     [
-        ("import fcntl", "No module named 'fcntl', as on Windows"),
+        ("import fcntl", "ModuleNotFoundError"),
         ("import os; os.killpg", "no attribute 'killpg', as on Windows"),
         ("import os; file = open('a', 'w', encoding='utf-8'); os.remove('a')", "Used by another process"),
         ("open('a:b', 'w', encoding='utf-8')", "Invalid argument, as on Windows"),

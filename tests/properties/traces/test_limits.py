@@ -66,6 +66,15 @@ def test_an_endless_line_is_refused(reader, tmp_path):
         read(path)
 
 
+@pytest.mark.parametrize("member_bytes", [MIB // 16, 4 * MIB])
+def test_what_gzip_reads_ahead_does_not_raise_the_limit(member_bytes, monkeypatch):
+    """Since Python 3.12 it reads ahead by 128 KiB or more, which would allow another 32 MiB."""
+    monkeypatch.setattr(io, "DEFAULT_BUFFER_SIZE", MIB // 4)  # how far it reads ahead in Python 3.11
+    members = gzip.compress(b"\n" * member_bytes) * (1024 * MIB // member_bytes)
+    with pytest.raises(InputError, match="expands past the limit"):
+        as_utf8(io.BytesIO(members), "input.gz")
+
+
 class Pipe(io.BytesIO):
     def seekable(self) -> bool:
         return False
