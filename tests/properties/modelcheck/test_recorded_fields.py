@@ -7,7 +7,6 @@ import pytest
 
 from properties.modelcheck import test_durability_steps as members
 from properties.modelcheck import test_lease_steps as nodes
-from support.effort import sample
 from vsync.actions import ARGUMENTS
 from vsync.locate import spec_file, traces_directory
 from vsync.sim.scenario import bundled_scenarios, read_scenario
@@ -57,8 +56,7 @@ def runs():
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("prefix", sample(["Lease", ""], "Lease"), ids=["leases", "all"])
-def test_tlc_rejects_each_field_when_it_is_falsified(prefix):
+def test_tlc_rejects_each_field_when_it_is_falsified():
     """A new argument of an action fails this test until its Trace module compares it, or fields.toml says why not."""
     fields, listed, untaken = Fields(runs()), reasons("not_compared"), reasons("not_taken")
     modules = spec_file("fields.toml").parent.glob("Trace*.tla")
@@ -66,5 +64,5 @@ def test_tlc_rejects_each_field_when_it_is_falsified(prefix):
     arguments = {f"{action}({name})" for action, names in ARGUMENTS.items() if action not in untaken for name in names}
     assert sorted(arguments - fields.places.keys()) == [], "add a run that takes these actions"
     assert sorted(listed.keys() - fields.places.keys()) == [], "fields.toml lists fields that are not recorded"
-    accepted = fields.not_compared(besides={*listed, *(name for name in fields.places if not name.startswith(prefix))})
+    accepted = fields.not_compared(besides=listed)
     assert not accepted, f"compare these, or list them in spec/checks/traces/fields.toml: {accepted}"
