@@ -14,6 +14,10 @@
 (* whose write is refused has lost its session. A service that begins again *)
 (* without a log is an era in which no write is left.                       *)
 (*                                                                          *)
+(* Attempts can be lost, or overtake each other. So the members serve a     *)
+(* write only after the one before it, unless the holder no longer waits    *)
+(* for that one. The holder sends the others again.                         *)
+(*                                                                          *)
 (* The data is a counter, whose results tell all orders apart. A read needs *)
 (* no rule: each attempt is a call of Store, and the last one is returned.  *)
 (*                                                                          *)
@@ -55,6 +59,7 @@ Floor           == CHOOSE n \in Waiting : \A m \in Waiting : n <= m
 FitsWindow(n)   == n < Floor + Window
 IsKnown(n)      == applied.isOpen /\ n >= applied.floor
 IsRemembered(n) == \E r \in applied.results : r[1] = n
+IsInOrder(m)    == m.number = m.floor \/ IsRemembered(m.number - 1)
 Kept(rs, floor) == {r \in rs : r[1] >= floor}
 IsDurable       == applied = logged
 Forgotten(s)    == [writes |-> s.writes, isOpen |-> FALSE, floor |-> 0, results |-> {}]
@@ -91,11 +96,16 @@ After(m) ==
 (* The members deliver the attempt m. They apply it, answer it from their   *)
 (* memory, or refuse it.                                                    *)
 Deliver(m) ==
-    /\ m \in attempts /\ attempts' = attempts \ {m}
+    /\ m \in attempts /\ (IsKnown(m.number) => IsInOrder(m)) /\ attempts' = attempts \ {m}
     /\ applied' = IF IsKnown(m.number) THEN After(m) ELSE applied
     /\ answers' = answers \cup {[number |-> m.number,
                                  result |-> IF IsKnown(m.number) THEN ResultOf(m.number) ELSE Refused]}
     /\ UNCHANGED <<holder, logged, forced>>
+
+(* The members turn the attempt m away, since an earlier write is missing.  *)
+TurnAway(m) ==
+    /\ m \in attempts /\ IsKnown(m.number) /\ ~ IsInOrder(m) /\ attempts' = attempts \ {m}
+    /\ UNCHANGED <<holder, answers, members>>
 
 (* The holder gets the answer a, and its write returns. A remembered result *)
 (* waits for the log like a new one, since it may not be logged yet.        *)
@@ -152,6 +162,10 @@ BeginEra(k) ==
 (* At Most Once. No write takes effect twice.                               *)
 AtMostOnceInv == \A i, j \in DOMAIN applied.writes : applied.writes[i] = applied.writes[j] => i = j
 
+(* Call Order. The writes that take effect do so in the order of their      *)
+(* calls. That includes one that was cancelled.                             *)
+CallOrderInv == \A i, j \in DOMAIN applied.writes : i < j => applied.writes[i] <= applied.writes[j]
+
 (* First Result. A write that has returned is in the logs, at the place     *)
 (* that its result says, unless an operator has given data up.              *)
 FirstResultInv ==
@@ -186,7 +200,7 @@ ForgettingProp == isOver ~> (~ logged.isOpen /\ logged.results = {})
 Fails == Restart \/ (\E left \in SUBSET attempts : Blip(left)) \/ \E k \in 0..Len(logged.writes) : BeginEra(k)
 
 Serves ==
-    \/ Write \/ Forget \/ End \/ \E m \in attempts : Deliver(m)
+    \/ Write \/ Forget \/ End \/ \E m \in attempts : Deliver(m) \/ TurnAway(m)
     \/ \E n \in Waiting : Send(n) \/ Cancel(n)
     \/ \E a \in answers : Return(a) \/ Lose(a)
 
@@ -195,6 +209,6 @@ SessionWritesNext == Call(Len(outcomes) + 1) \/ Serves \/ Fails
 SessionWritesSpec == SessionWritesInit /\ [][SessionWritesNext]_vars
 
 THEOREM SessionWritesSpec =>
-            /\ [](AtMostOnceInv /\ FirstResultInv /\ ContinuityInv /\ BoundedMemoryInv)
+            /\ [](AtMostOnceInv /\ CallOrderInv /\ FirstResultInv /\ ContinuityInv /\ BoundedMemoryInv)
             /\ NewEraProp /\ NoFalseSuccessProp
 =============================================================================

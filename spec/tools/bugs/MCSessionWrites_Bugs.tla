@@ -24,6 +24,9 @@ ReturnsUnlogged == TRUE
 (* The memory continues in a new era.                                       *)
 SurvivesEra(s) == s
 
+(* The members serve the attempts in the order in which they come.          *)
+ServesAnyOrder(m) == TRUE
+
 (* The members keep every result.                                           *)
 KeepsAll(rs, floor) == rs
 =============================================================================

@@ -15,11 +15,11 @@ FairSpec ==
     /\ Spec /\ SF_vars(Write) /\ SF_vars(Forget) /\ SF_vars(\E a \in answers : Return(a) \/ Lose(a))
     /\ \A n \in 1..WritesMax : SF_vars(Send(n)) /\ SF_vars(\E m \in attempts : m.number = n /\ Deliver(m))
 
-(* Nothing fails, nothing is cancelled, and the holder sends only when      *)
-(* nothing is in flight.                                                    *)
+(* Nothing fails, nothing is cancelled, and the holder sends its first      *)
+(* waiting write when nothing is in flight.                                 *)
 CalmNext ==
     \/ Len(outcomes) < WritesMax /\ Call(Len(outcomes) + 1)
-    \/ attempts = {} /\ answers = {} /\ \E n \in Waiting : Send(n)
+    \/ attempts = {} /\ answers = {} /\ Waiting # {} /\ Send(Floor)
     \/ Write \/ (\E m \in attempts : Deliver(m)) \/ \E a \in answers : Return(a)
 CalmSpec == SessionWritesInit /\ [][CalmNext]_vars /\ WF_vars(CalmNext)
 
