@@ -397,7 +397,7 @@ class InSessions(Actors):
     async def main(self, node: vsync.Node) -> None:
         own, serving = {}, asyncio.create_task(self._serve(node))
         try:
-            async with tools.Session(node, timeout=self.TIMEOUT) as session:
+            async with tools.Session(node, timeout=self.TIMEOUT, expire_if_frozen=True) as session:
                 tool = self.tool(client := tools.Client(node, "s", wait=True))
                 own = {name: Actor(tool, session) for name, number in NODE_OF.items() if number == node.number}
                 self.actors |= own

@@ -118,6 +118,7 @@ class Live:
     """Nodes by number. With ``wires`` they use a simulated network; with a folder for ``sockets``, daemons."""
 
     patch: pytest.MonkeyPatch
+    caplog: pytest.LogCaptureFixture
 
     def __init__(self, folder: Path, wires: Wires | None, size: int, settings: dict) -> None:
         self.folder, self.wires, self.settings = folder, wires, dict(settings)
@@ -200,6 +201,7 @@ def cluster_test(
         )
         def test(world: str, tmp_path: Path, caplog, monkeypatch) -> None:
             live = Live(tmp_path, Wires(Random(1), (0.0002, 0.005)) if "virtual" in world else None, size, settings)
+            live.caplog = caplog
 
             async def run() -> None:
                 try:

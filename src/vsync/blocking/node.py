@@ -128,7 +128,7 @@ class Node:
             if is_in_time.result():
                 async with asyncio.timeout_at(deadline) as limit, block(node) as value:
                     limit.reschedule(None)
-                    sessions = ENCLOSING.get()  # if the block is that of a session, the thread's calls belong to it
+                    sessions = ENCLOSING.get()  # the block of ``lead`` may be that of a session of its own
                     entered.set(value)
                     try:
                         await awaited(finished)

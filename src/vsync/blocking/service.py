@@ -15,6 +15,7 @@ from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
+from vsync.tools.members.session_calls import until_lost
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.background import in_background
 
@@ -112,7 +113,10 @@ class Service(Client):
         async def at(node: asynchronous.Node) -> tuple[T, Guard]:
             if not (member := self._member):
                 raise Refused(f"this service is not a member of {self._name!r}: make this call inside `with service`")
-            return await as_client(node) if member.is_inherited else ((await member.joined())[index], member.guard)
+            if member.is_inherited:
+                return await as_client(node)
+            async with until_lost(node):
+                return (await member.joined())[index], member.guard
 
         return at
 

@@ -103,8 +103,7 @@ class Node:
         self._timer: asyncio.TimerHandle | None = None
         self._sessions: Sessions | None = None
         self._is_stopping: Callable[[], bool] = lambda: False  # whether its program has been told to stop
-        self._untold: list[Excluded] = []  # losses of ephemeral keys, for the next call to raise
-        self._restart_application: Callable[[Excluded], object] = self._untold.append  # ``vsync.run`` replaces this
+        self._restart_application: Callable[[Excluded], object] | None = None  # ``vsync.run`` sets this
 
     @property
     def number(self) -> int:
@@ -444,7 +443,6 @@ class Node:
         """
         await self._running()
         self._lost = ""
-        self._untold.clear()
 
     async def stay_while_needed(self) -> None:
         """Announce that this node is done, and wait while nodes that are still working need it for their majority.
@@ -516,10 +514,8 @@ class Node:
         return before
 
     async def _sending_process(self) -> Process:
-        """Return the process for a multicast. Raise ``Excluded``, once, if earlier multicasts or keys are lost."""
+        """Return the process for a multicast. Raise ``Excluded``, once, if earlier multicasts may be lost."""
         process = await self._running()
-        if self._untold:
-            raise self._untold.pop(0)
         lost, self._lost = self._lost, ""
         if lost:
             raise Excluded(f"earlier multicasts may be lost, because {lost}")

@@ -1,4 +1,4 @@
-"""A process that freezes at a daemon, while its node runs on, loses its sessions after their timeouts, and is told."""
+"""A process freezes at a daemon, while its node runs on. It loses the sessions that have asked for that."""
 
 import asyncio
 import contextlib
@@ -51,7 +51,7 @@ def test_all_that_a_frozen_session_holds_or_is_offered_passes_on_after_its_timeo
     async def holder(node, map, queue, locks) -> None:
         processes.append(await node.ready())
         try:
-            async with tools.Session(node, timeout=timeout) as session:
+            async with tools.Session(node, timeout=timeout, expire_if_frozen=True) as session:
                 await map.put("k", 1, ephemeral=session)
                 async with locks.hold("held", session=session), queue.take(session=session):
                     waits = locks.hold("offered", session=session), queue.take(session=session)
@@ -98,7 +98,7 @@ def test_a_session_survives_pauses_that_are_each_shorter_than_its_timeout() -> N
         for pauses in ([2.5] * 3, [4.5]):
             await queue.put("job")
             with contextlib.suppress(tools.LockLost):
-                async with tools.Session(node, timeout=3) as session:
+                async with tools.Session(node, timeout=3, expire_if_frozen=True) as session:
                     async with queue.take(session=session):
                         for seconds in pauses:
                             await asyncio.sleep(0.001)
@@ -110,7 +110,30 @@ def test_a_session_survives_pauses_that_are_each_shorter_than_its_timeout() -> N
     assert outcomes == ["done", (0, 0, 0), (1, 0, 0)]
 
 
-def test_a_worker_that_was_frozen_while_it_waited_gets_in_line_again() -> None:
+@pytest.mark.parametrize("timeout", [None, 3])
+def test_by_default_a_long_job_that_blocks_the_event_loop_is_done_once(timeout, caplog) -> None:
+    """The worker is a member, too, and keeps its keys and its membership. It is warned that this has changed."""
+    outcomes = []
+
+    async def main(node: vsync.Node) -> None:
+        map, queue, _ = build(service := tools.Service(node, "s"))
+        async with service:
+            if node.number == 2:
+                async with tools.Session(node, timeout=timeout) if timeout else contextlib.nullcontext() as session:
+                    await map.put("k", 1, ephemeral=session or True)
+                    await queue.put("job", key="once")
+                    async with queue.take(session=session):
+                        block(12)
+                    await asyncio.sleep(1)
+                    outcomes.append((await queue.counts(), await map.get("k")))
+            await service.serve()
+
+    simulate(main, nodes=2, daemons=True, seconds=15)
+    assert outcomes == [((0, 0, 0), 1)]
+    assert caplog.text.count("outlasted a freeze") == 1
+
+
+def test_a_worker_that_was_frozen_while_it_waited_gets_its_job() -> None:
     """The job that it was offered meanwhile has lost no attempt."""
     jobs = []
 
@@ -133,7 +156,10 @@ def test_the_timeout_counts_from_the_freeze_if_the_process_is_excluded_earlier(f
 
     async def holder(node, map, queue, locks) -> None:
         try:
-            async with tools.Session(node, timeout=6) as first, tools.Session(node, timeout=6) as second:
+            async with (
+                tools.Session(node, timeout=6, expire_if_frozen=True) as first,
+                tools.Session(node, timeout=6, expire_if_frozen=True) as second,
+            ):
                 await map.put("a", 1, ephemeral=first)
                 await map.put("b", 1, ephemeral=second)
                 await asyncio.Event().wait()
@@ -161,7 +187,10 @@ def test_a_frozen_member_loses_its_lock_after_its_timeout_but_the_state_is_never
             states.append(await map.get("k"))
             await map.put("k", 1)
             with contextlib.suppress(tools.LockLost):
-                async with tools.Session(node, timeout=2) as session, locks.hold("lock", session=session):
+                async with (
+                    tools.Session(node, timeout=2, expire_if_frozen=True) as session,
+                    locks.hold("lock", session=session),
+                ):
                     granted.append(now())
                     await asyncio.Event().wait()
             await service.serve()

@@ -60,9 +60,6 @@ def test_an_owner_is_told_when_its_keys_are_lost_with_the_map(is_logged: bool) -
                 tools.Recovery(service)
             async with service:
                 hosts, _ = build(tools.Client(node, "s"))
-                if key == "y" and not is_logged:  # nothing restarts the code of this node, so its next call is told
-                    with pytest.raises(tools.LockLost):
-                        await hosts.put(key, 1, ephemeral=True)
                 await hosts.put(key, 1, ephemeral=True)
                 await asyncio.sleep(12 if key == "y" else 1)
                 keys = await map.scan()

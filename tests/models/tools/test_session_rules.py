@@ -434,7 +434,7 @@ async def test_only_a_daemon_is_asked_to_time_a_frozen_holder(live: Live) -> Non
 
     live.patch.setattr(sessions, "join", join_and_fail_once)
     live.patch.setattr(sessions, "_relieve_stand_in", lambda process, group: asyncio.sleep(0, relieved.append(process)))
-    session = SessionKeeper(await node._running(), node, 5)
+    session = SessionKeeper(await node._running(), node, 5, expire_if_frozen=True)
     assert await raised_by(session.ready()) is Caller
     assert (timeouts, relieved) == (([5, 5], [session.process]) if live.sockets else ([None, None], []))
     losses, left = [], session.process.memberships[presence.PRESENCE + session.name].on_left

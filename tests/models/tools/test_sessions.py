@@ -221,7 +221,10 @@ def test_the_keys_of_a_run_end_after_the_application_has_restarted() -> None:
 
 @cluster_test(1, worlds=("virtual",))
 async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs_and_keys(live: Live) -> None:
-    """In any session. Without vsync.run, the next call raises for the keys, once. A worker that waits continues."""
+    """A worker without a session of its own has the only copy of its job, and continues. So does one that waits.
+
+    That worker is told by a warning. So is the owner of keys that vsync.run does not restart.
+    """
     (old,), client = await services(live, build, 1)
     (map, queue), jobs = build(client), []
 
@@ -242,10 +245,11 @@ async def test_holders_are_told_when_a_service_without_a_log_has_lost_their_jobs
     await asyncio.sleep(0.1)
     new = serving(await client.node.spawn().__aenter__(), build)
     await asyncio.sleep(1.5)
-    assert [each.done() and type(each.exception()) for each in workers] == [tools.LockLost] * 3
-    with pytest.raises(tools.LockLost, match="ephemeral keys"):
-        await map.get("k")
+    assert [each.done() and type(each.exception()) for each in workers] == [False, tools.LockLost, tools.LockLost]
+    workers[0].cancel()
     assert await map.get("k") is None
+    keys, job = (each.fields["change"] for each in live.caplog.records if each.event == "behavior has changed")
+    assert ("ephemeral=True" in keys, "a job that its queue has lost" in job) == (True, True)
     await new.tool[1].put("next")
     await asyncio.sleep(1)
     assert (jobs[3:], waiting.done()) == (["next"], False)

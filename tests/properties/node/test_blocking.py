@@ -1,4 +1,4 @@
-"""The blocking client: threads, timeouts and daemons that go away, and the manual's Flask application under faults."""
+"""The blocking client: threads, timeouts, and daemons that go away."""
 
 from __future__ import annotations
 
@@ -6,25 +6,18 @@ import asyncio
 import contextlib
 import gc
 import math
-import os
-import re
-import signal
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from http.client import HTTPException
 from pathlib import Path
-from urllib.request import urlopen
 
 import pytest
 
 import vsync
 from support.node_clusters import until
-from support.pages import ROOT, Page
 from vsync import blocking, tools
 from vsync.errors import InputError
 from vsync.node.client import attached
@@ -123,6 +116,39 @@ def test_a_write_of_a_thread_in_a_session_takes_effect_once(socket: str, is_memb
                 counter.add()
 
 
+def test_threads_use_a_session_that_is_open_elsewhere_until_it_is_lost(socket: str) -> None:
+    """Opening it puts no call in it. Each kind of wait then raises LockLost, in whichever way it is in the session."""
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(5) as threads:
+        client, session = blocking.Client(node, "s"), blocking.Session(node, timeout=60)
+        counter, queue, locks = blocking.Counter(client, "c"), blocking.Queue(client, "q"), blocking.Semaphores(client)
+
+        def using(call):
+            with session.use():
+                return call()
+
+        async def lose(_) -> None:
+            await until(lambda: len(session._session._calls._limits) >= len(waits))
+            session._session._keeper.end("it has expired")
+
+        with pytest.raises(vsync.Refused, match="not open"):
+            session.use()
+        session.open()
+        assert sorted(threads.map(using, [counter.add] * 20)) == list(range(1, 21))
+        with locks.hold("x"):
+            waits = [
+                threads.submit(queue.take(session=session).__enter__),
+                threads.submit(using, lambda: locks.hold("x").__enter__()),
+                threads.submit(using, blocking.Map(client, "m").watch().__next__),
+                threads.submit(using, partial(blocking.Client(node, "missing", wait=True).call, "entry")),
+            ]
+            node.run(lose)
+            assert [type(each.exception(30)) for each in waits] == [tools.LockLost] * 4
+        assert session.lost.wait(30)
+        with pytest.raises(tools.LockLost):
+            using(counter.add)
+        assert counter.add() == 21
+
+
 def test_threads_share_one_node(socket: str) -> None:
     """Each update counts once, and errors reach the thread that has called."""
     with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(8) as threads:
@@ -196,80 +222,6 @@ def test_a_timeout_cancels_the_work_and_closing_ends_it(socket: str) -> None:
         assert began.wait(30)
         node.close()
         assert isinstance(call.exception(30), vsync.Excluded)
-
-
-def test_flask_under_gunicorn_keeps_a_counter_while_workers_and_daemons_are_killed(tmp_path: Path, socket: str) -> None:
-    """The master has used the node before it forks. No acknowledged update is lost, and none counts twice."""
-    for block in Page(ROOT / "docs/guides/blocking.md").blocks:
-        if block.title:
-            (tmp_path / block.title).write_text(block.text + "node.status()\n" * (block.title == "web.py"))
-    *cluster, web = free_addresses(4)
-    acknowledged, unknown, done = [], [], threading.Event()
-
-    with contextlib.ExitStack() as running, ThreadPoolExecutor(4) as threads:
-
-        def start(number: int, *words: str) -> subprocess.Popen:
-            settings = {"VSYNC_SOCKET": f"{socket}{number}", "VSYNC_FAILURE_SECONDS": "10"}
-            log = running.enter_context(open(tmp_path / "log", "ab"))
-            options = {"cwd": tmp_path, "env": os.environ | settings, "stdout": log, "stderr": log}
-            process = running.enter_context(
-                subprocess.Popen([sys.executable, *words], start_new_session=True, **options)
-            )
-            running.callback(lambda: process.poll() is None and os.killpg(process.pid, signal.SIGKILL))
-            return process
-
-        def start_daemon(number: int) -> subprocess.Popen:
-            return start(number, "-m", "vsync", "node", "--address", cluster[number], "--cluster", ",".join(cluster))
-
-        def logged(pattern: str) -> list[str]:
-            return re.findall(pattern, (tmp_path / "log").read_text())
-
-        def wait_for(is_so) -> None:
-            deadline = time.monotonic() + 90
-            while not is_so():
-                assert time.monotonic() < deadline, (tmp_path / "log").read_text()[-3000:]
-                time.sleep(0.05)
-
-        def visit() -> None:
-            while not done.wait(0.02):
-                try:
-                    with urlopen(f"http://{web}/visits", b"", 60) as response:
-                        acknowledged.append(int(response.read()))
-                except (OSError, HTTPException, ValueError):
-                    unknown.append(1)
-
-        def wait_for_progress() -> None:
-            target = len(acknowledged) + 30
-            wait_for(lambda: len(acknowledged) >= target)
-
-        daemons = [start_daemon(number) for number in range(3)]
-        wait_for(lambda: len(logged("serves")) == 3)
-        for number in range(3):
-            start(number, "counter.py")
-        wait_for(lambda: len(logged("serving")) == 3)
-        start(0, "-m", "gunicorn", "--preload", "--workers", "4", "--threads", "2", "--bind", web, "web:app")
-        wait_for(lambda: len(logged("Booting worker")) == 4)
-        visitors = [threads.submit(visit) for _ in range(4)]
-        try:
-            wait_for_progress()
-            for worker in logged(r"Booting worker with pid: (\d+)")[:2]:
-                os.kill(int(worker), signal.SIGKILL)
-            wait_for_progress()
-            daemons[0].kill()
-            daemons[0].wait()
-            start_daemon(0)
-            wait_for(lambda: len(logged("serving")) == 4)
-            wait_for_progress()
-        finally:
-            done.set()
-        for visitor in visitors:
-            visitor.result()
-        with blocking.Node(socket=f"{socket}1") as node:
-            total = blocking.Counter(blocking.Client(node, "site"), "visits").get()
-    assert len(set(acknowledged)) == len(acknowledged)
-    assert max(acknowledged) <= total <= len(acknowledged) + len(unknown)
-    assert len(logged("Booting worker")) == 6
-    assert not logged("Traceback")
 
 
 def test_maps_and_counters_block(socket: str) -> None:

@@ -39,8 +39,8 @@ class _Period:
 
 _PERIODS: Final[WeakKeyDictionary[asyncio.AbstractEventLoop, dict[tuple[str, str], _Period]]] = WeakKeyDictionary()
 """By node and event. Each loop has a clock of its own, which may be virtual."""
-_CHANGES_TOLD: Final[WeakKeyDictionary[asyncio.AbstractEventLoop, set[tuple[str, str]]]] = WeakKeyDictionary()
-"""By node and change."""
+_TOLD: Final[WeakKeyDictionary[asyncio.AbstractEventLoop, set[tuple[str, str, str]]]] = WeakKeyDictionary()
+"""By node, event and case."""
 
 
 class Log:
@@ -63,10 +63,14 @@ class Log:
         ``change`` is a fixed sentence that says what happens, and since when. ``remedy`` says how to get either
         behavior. Call it in the event loop, and only where the difference shows.
         """
-        told = _CHANGES_TOLD.setdefault(asyncio.get_running_loop(), set())
-        if (self.node, change) not in told:
-            told.add((self.node, change))
-            self.warning("behavior has changed", change=change, remedy=remedy, **given)
+        self.warn_once("behavior has changed", change, change=change, remedy=remedy, **given)
+
+    def warn_once(self, event: str, case: str = "", /, **given: object) -> None:
+        """Warn, unless the node has been told of this case of the event already. Call it in the event loop."""
+        told = _TOLD.setdefault(asyncio.get_running_loop(), set())
+        if (self.node, event, case) not in told:
+            told.add((self.node, event, case))
+            self.warning(event, **given)
 
     def _count(self, event: str) -> int | None:
         """Return None if this line is suppressed, and otherwise how many were since the last one."""

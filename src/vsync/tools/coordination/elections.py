@@ -14,8 +14,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Self, TypeVar
 
 from vsync.node import Excluded, Node, Refused
 from vsync.node.client.process import Process
@@ -27,8 +27,9 @@ from vsync.tools.data.values import checked_value, decoded
 from vsync.tools.locking.semaphores import Semaphores
 from vsync.tools.locking.session_permits import next_holder
 from vsync.tools.members.departure import LockLost
-from vsync.tools.members.reconnecting import reconnecting
+from vsync.tools.members.reconnecting import holding, reconnecting
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import block_of, warn_if_not_held
 from vsync.tools.members.sessions import Session, SessionKeeper
 from vsync.tools.members.tokens import last_token
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
 
 NAMESAKE_SECONDS: Final = 5
 """How often a leader on ``Semaphores`` looks for an election without a service that has the same name."""
+
+R = TypeVar("R")
 
 
 class Leader(NamedTuple, Generic[T]):
@@ -113,18 +116,37 @@ class Election(Generic[T]):
         """
         data = checked_value("the value", value, self._decode)
         if self._locks:
-            async with Session(self.node) if session is None else contextlib.nullcontext(session) as owner:
-                permit = await self._locks._permit_of(owner, self._group, value=data)
-                async with permit.hold(f"lead {self.name!r}") as token, in_background(self._warn_of_namesake):
-                    yield token
+            block = self._lead_with_lock(self._locks, data, session)
         elif session is None:
-            async with self._lead_group(data) as token:
-                yield token
+            block = self._lead_with_lease(data)
         else:
             raise Refused(
                 "an election without a service cannot wait for a session: let all its candidates and observers use "
                 f"Election(Semaphores(Client(node, service)), {self.name!r})"
             )
+        if session is None:
+            warn_if_not_held(self.node, "lead", "make the Election from Semaphores, and pass session=")
+        async with holding(self.node, session, block) as token:
+            yield token
+
+    @contextlib.asynccontextmanager
+    async def _lead_with_lock(self, locks: Semaphores, data: bytes, session: Session | None) -> AsyncIterator[int]:
+        async with Session(self.node) if session is None else contextlib.nullcontext(session) as owner:
+            permit = await locks._permit_of(owner, self._group, value=data)
+            async with permit.hold(f"lead {self.name!r}") as token, in_background(self._warn_of_namesake):
+                yield token
+
+    @contextlib.asynccontextmanager
+    async def _lead_with_lease(self, data: bytes) -> AsyncIterator[int]:
+        async with contextlib.AsyncExitStack() as stack:
+            yield await self._call(lambda client: stack.enter_async_context(self._lead_group(data)))
+
+    async def _call(self, attempt: Callable[[Client], Awaitable[R]]) -> R:
+        """Make a call of an election without a service. In a session, make it again after an exclusion."""
+        client = Client(self.node, self._group)
+        if not block_of(self.node):
+            return await attempt(client)
+        return await reconnecting(client, lambda caller: attempt(ClientOfProcess(self.node, self._group, caller)))
 
     async def _warn_of_namesake(self) -> None:
         """Only the leader on ``Semaphores`` can notice the other kind, whose candidates do not know the service."""
@@ -180,7 +202,7 @@ class Election(Generic[T]):
         """
         if self._locks:
             return await self._next_holder(self._locks, -1, persists=False)
-        return await self._other_than(0, Client(self.node, self._group))
+        return await self._call(lambda client: self._other_than(0, client))
 
     def observe(self) -> AsyncIterator[Leader[T] | None]:
         """Follow the leaders: ``async for leader in election.observe()``. One that leads only briefly may be missed.

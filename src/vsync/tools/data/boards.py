@@ -25,7 +25,7 @@ from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.presence import name_of
 from vsync.tools.members.replica import ITEM, Snapshot
 from vsync.tools.members.service import Service
-from vsync.tools.members.session_calls import repeated
+from vsync.tools.members.session_calls import in_order, repeated
 from vsync.tools.rpc.client import ANY, Client
 from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.request import Request
@@ -206,9 +206,10 @@ class Board(Generic[T]):
         """
         if (data := stored(topic, value, self._decode)) is None:
             raise Refused(f"the posting for {topic!r} is None: pass a value")
-        caller = await repeated(self._item.client, lambda client: client._caller())
-        id = f"{name_of(caller.process)}#{next(caller.tickets)}"
-        await self._item.send({topic + POSTING + id: data})
+        async with in_order(self._item.client, self._item._entry):
+            caller = await repeated(self._item.client, lambda client: client._caller())
+            id = f"{name_of(caller.process)}#{next(caller.tickets)}"
+            await self._item.send({topic + POSTING + id: data})
         return id
 
     async def postings(self, topic: str) -> dict[str, T]:

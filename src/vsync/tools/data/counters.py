@@ -39,7 +39,7 @@ class Counter:
     """A linearizable counter: a signed 64-bit integer that begins at 0. ``Recovery`` makes it durable.
 
     Each call takes effect at most once. After ``CallFailed``, ``Excluded`` or a cancellation, its outcome is unknown.
-    In the block of a ``Session``, each takes effect exactly once.
+    In a ``Session``, each takes effect exactly once.
 
     Args:
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.

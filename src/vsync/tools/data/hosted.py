@@ -11,7 +11,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Iterator
+from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, cast
 
 from vsync.node import Refused
@@ -20,19 +21,19 @@ from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.member import ENDING
-from vsync.tools.members.presence import timeout_of
+from vsync.tools.members.presence import ENCLOSING, timeout_of
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
-from vsync.tools.members.session_calls import CHECK_SECONDS, repeated
+from vsync.tools.members.session_calls import CHECK_SECONDS, in_order, repeated
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
-from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper
+from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper, naming
 from vsync.tools.members.upgrades import NotUpgraded, Upgrade, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client, ClientOfProcess
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.replies import EntryFailed, NoSpace, Unanswered
 from vsync.tools.rpc.request import Request
 
 if TYPE_CHECKING:
@@ -44,6 +45,7 @@ PAGE_BYTES: Final = 1 << 18
 """A reply has at most so many bytes and one more value, so that it fits into a message."""
 ROW_BYTES: Final = 64
 """What a row of a reply counts besides its key and value."""
+_OUTSIDE_SESSIONS: Final = contextlib.nullcontext()
 
 R = TypeVar("R")
 
@@ -174,6 +176,18 @@ class Hosted(Generic[W]):
             expiry.holdings[self.name] = Holdings(lambda: owners(self.data), release)
             self.signals.on_owner = expiry.note
 
+    def writing(self, named: object = None, *, may_repeat: bool = False) -> AbstractAsyncContextManager[None]:
+        """Return the block for a call that waits before it writes. It keeps the call's place in its session."""
+        if not isinstance(named, Session) and not ENCLOSING.get():
+            return _OUTSIDE_SESSIONS
+        return self._writing_in_session(named, may_repeat)
+
+    @contextlib.asynccontextmanager
+    async def _writing_in_session(self, named: object, may_repeat: bool) -> AsyncIterator[None]:
+        with naming(named):
+            async with in_order(self.client, self.item._entry, may_repeat=may_repeat):
+                yield
+
     async def session(self, given: Session | None, *, is_guarded: bool) -> SessionKeeper:
         """Return the given session or the default one, ready to hold something in this item."""
         service = self.client.name
@@ -282,7 +296,7 @@ async def update_if_upgraded(
         try:
             return await item.update(change, returns=returns)
         except EntryFailed as error:
-            if error.replies:  # it was applied
+            if error.replies or isinstance(error, NoSpace):  # it was applied, or refused for another reason
                 raise
             failed = watch, view, error
 

@@ -36,6 +36,7 @@ from vsync.tools.data.map_epochs import Epochs
 from vsync.tools.data.map_upkeep import keep_counting_down, keep_forgetting_readers, keep_trimming
 from vsync.tools.data.map_watches import Watch
 from vsync.tools.data.values import check_encoded, checked_value, decoded, is_plain, reads_as
+from vsync.tools.members.session_calls import warn_if_not_held
 from vsync.tools.members.sessions import Session
 from vsync.tools.members.space_alarm import SpaceAlarm
 from vsync.tools.members.upgrades import Upgrade
@@ -94,8 +95,8 @@ class Map(Generic[T]):
     """A linearizable map from strings to values of type ``T``, other than None. ``Recovery`` makes it durable.
 
     Each call takes effect at most once. Any call may raise ``CallFailed`` if the service has no members, and
-    ``Excluded``. After these, or a cancellation, its outcome is unknown. In the block of a ``Session``, a call waits
-    instead, and takes effect exactly once. Reading a value of another type than that of this handle raises ``Refused``.
+    ``Excluded``. After these, or a cancellation, its outcome is unknown. In a ``Session``, a call waits instead,
+    and takes effect exactly once. Reading a value of another type than that of this handle raises ``Refused``.
 
     Args:
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
@@ -164,7 +165,8 @@ class Map(Generic[T]):
         if value is None:
             raise Refused(f"the value for {key!r} is None, which stands for an absent key: call delete()")
         data, seconds = self._encoded(_checked_key(key), value), _checked_ttl(ttl)
-        revision = await self._put(key, data, await self._owner(ephemeral), seconds)
+        async with self._hosted.writing(ephemeral):
+            revision = await self._put(key, data, await self._owner(ephemeral), seconds)
         self._epochs.note_revision(key, revision)
         return revision
 
@@ -191,7 +193,8 @@ class Map(Generic[T]):
         Raises:
             Refused: Nothing was sent: the prefix is invalid, or a member's release of vsync lacks this call.
         """
-        return await update_if_upgraded(self._hosted.item, DeletePrefix(_checked_key(prefix)), int)
+        async with self._hosted.writing():
+            return await update_if_upgraded(self._hosted.item, DeletePrefix(_checked_key(prefix)), int)
 
     async def compare_and_set(
         self,
@@ -225,18 +228,20 @@ class Map(Generic[T]):
             Refused: As for ``put``.
         """
         condition, data = self._condition(key, expected), self._encoded(key, new)
-        if condition.revision == 0 and condition.value is None and data is None:
-            return await self._row(key) is None
-        lifetimes = await self._lifetimes({key: expected}, {key: data}, ttl, ephemeral, keep_lifetime)
-        if keep_lifetime and lifetimes:
-            owner, seconds = lifetimes[key]  # the condition makes sure that they still hold
-        else:
-            seconds = _checked_ttl(ttl)
-            owner = await self._owner(ephemeral)
-        is_set = await self._send_if([condition], lambda conditions: self._put(key, data, owner, seconds, *conditions))
-        if is_set and lifetimes and not keep_lifetime:
-            self._warn_of_permanent_key()
-        return is_set
+        may_differ = self._may_differ(expected, condition)
+        async with self._hosted.writing(ephemeral, may_repeat=may_differ):
+            if condition.revision == 0 and condition.value is None and data is None:
+                return await self._row(key) is None
+            lifetimes = await self._lifetimes({key: expected}, {key: data}, ttl, ephemeral, keep_lifetime)
+            if keep_lifetime and lifetimes:
+                owner, seconds = lifetimes[key]  # the condition makes sure that they still hold
+            else:
+                seconds = _checked_ttl(ttl)
+                owner = await self._owner(ephemeral)
+            is_set = await self._send_if([condition], lambda c: self._put(key, data, owner, seconds, *c), may_differ)
+            if is_set and lifetimes and not keep_lifetime:
+                self._warn_of_permanent_key()
+            return is_set
 
     async def transact(
         self,
@@ -270,19 +275,22 @@ class Map(Generic[T]):
             raise Refused("transact takes two dicts: what you expect by key, and the new values by key")
         conditions = [self._condition(key, each) for key, each in expected.items()]
         values = {_checked_key(key): self._encoded(key, value) for key, value in new.items()}
-        lifetimes = await self._lifetimes(expected, values, ttl, ephemeral, keep_lifetime)
+        may_differ = any(map(self._may_differ, expected.values(), conditions))
+        async with self._hosted.writing(ephemeral, may_repeat=may_differ):
+            lifetimes = await self._lifetimes(expected, values, ttl, ephemeral, keep_lifetime)
 
-        async def send(conditions: list[Condition]) -> int:
-            item, seconds, now = self._hosted.item, _checked_ttl(ttl), asyncio.get_running_loop().time()
-            fields = conditions, values, await self._owner(ephemeral), seconds, now
-            if keep_lifetime and lifetimes:
-                return await update_if_upgraded(item, EditingTransact(*fields, [*lifetimes]), int, Upgrade.AFTER_0_3)
-            return await update_if_upgraded(item, Transact(*fields), int)
+            async def send(conditions: list[Condition]) -> int:
+                item, seconds, now = self._hosted.item, _checked_ttl(ttl), asyncio.get_running_loop().time()
+                fields = conditions, values, await self._owner(ephemeral), seconds, now
+                if keep_lifetime and lifetimes:
+                    edit = EditingTransact(*fields, [*lifetimes])
+                    return await update_if_upgraded(item, edit, int, Upgrade.AFTER_0_3)
+                return await update_if_upgraded(item, Transact(*fields), int)
 
-        is_set = await self._send_if(conditions, send)
-        if is_set and lifetimes and not keep_lifetime:
-            self._warn_of_permanent_key()
-        return is_set
+            is_set = await self._send_if(conditions, send, may_differ)
+            if is_set and lifetimes and not keep_lifetime:
+                self._warn_of_permanent_key()
+            return is_set
 
     async def get(self, key: str, *, linearizable: bool = True) -> T | None:
         """Read the value of a key.
@@ -397,11 +405,19 @@ class Map(Generic[T]):
             return Condition(key, 0, None)
         return Condition(key, revision, checked_value(f"the expected value of {key!r}", value, self._decode))
 
-    async def _send_if(self, wanted: list[Condition], send: Callable[[list[Condition]], Awaitable[int]]) -> bool:
+    def _may_differ(self, expected: T | Record[T] | None, condition: Condition) -> bool:
+        """Whether the expected value may be stored in another encoding than that of its condition."""
+        if not condition.value or (isinstance(expected, Record) and expected._stored):
+            return False
+        return not is_plain(condition.value, self._decode)
+
+    async def _send_if(
+        self, wanted: list[Condition], send: Callable[[list[Condition]], Awaitable[int]], may_differ: bool
+    ) -> bool:
         """Members compare without a type. So if a value is stored in another encoding, expect that one instead."""
         conditions = wanted
         while not await send(conditions):
-            if all(is_plain(each.value, self._decode) for each in wanted if each.value):
+            if not may_differ:
                 return False
             conditions = []
             for each in wanted:
@@ -458,6 +474,9 @@ class Map(Generic[T]):
         if not ephemeral:
             return ""
         given = ephemeral if not isinstance(ephemeral, int) else None
+        if given is None:
+            remedy = "pass ephemeral=session, or the key outlasts the session and has a timeout of its own"
+            warn_if_not_held(self._hosted.client.node, "ephemeral=True", remedy)
         return (await self._hosted.session_for_keys(given)).name
 
     async def _row(self, key: str, linearizable: bool = True) -> Row | None:

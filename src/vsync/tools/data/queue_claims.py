@@ -1,8 +1,8 @@
 """A worker's side of one claim on a job: it waits in line, starts the job, and reports how that ended.
 
 The place in line belongs to the worker's process, so that no job is offered to a worker that has failed. The job passes
-to a session when it starts, and so survives an interruption. A process at a daemon can also freeze without failing, so
-there the place ends once it has been frozen for the timeout of that session.
+to a session when it starts, and so survives an interruption. A process at a daemon can also freeze without failing. If
+that would end the session, it ends the place, too.
 
 Spec: Ownership (Take, Begin, Settle).
 """
@@ -15,6 +15,7 @@ import math
 from collections import OrderedDict, defaultdict
 
 from vsync.node import Excluded, Refused
+from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.tools.data.hosted import Hosted, update_if_upgraded
 from vsync.tools.data.queue_data import Fail, GiveBack, Postpone, QueueData, Settle, Take, TakeInSession, Taken
@@ -24,6 +25,8 @@ from vsync.tools.members.upgrades import NotUpgraded, Upgrade
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY
+from vsync.tools.rpc.envelopes import LOGGED
+from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 
 End = Settle | GiveBack | Postpone | Fail
@@ -36,6 +39,7 @@ class WorkerClaim:
         self.ticket = f"{name_of(caller.process)}#{next(caller.tickets)}."
         self.session = self._of_process = SessionKeeper.of_process(caller.process)
         self._hosted, self._caller = hosted, caller
+        self._unlogged: GroupWatch | None = None  # the members that have the job, if its loss interrupts nobody
 
     async def wait(self, session: Session | None) -> Taken:
         """Wait for a job. The answer to an update comes when all members have logged it."""
@@ -54,6 +58,11 @@ class WorkerClaim:
         """Report the end. This persists as long as the claim may last, even if the task or its service has ended."""
         returns, outcome = returns_of(self._hosted, self._caller), isinstance(change, Settle) and change.outcome
         number = 0 if outcome == "done" else returns.begin()  # for a job that is done, its task waits
+        if self._unlogged and self._unlogged.is_gone:
+            Log(self._hosted.client.node.address).warn_of_change(
+                "a worker has continued with a job that its queue has lost, where it got LockLost in 0.4.0",
+                "give the service Recovery, or pass session= to take() to be interrupted",
+            )
 
         async def persist() -> None:
             while True:
@@ -92,15 +101,18 @@ class WorkerClaim:
             self.session = self._of_process
             return await item.update(Take(self.ticket, owner), returns=Taken | None)
         if job and not watch.is_gone:
-            hosted.end_with_the_data(self.session, self._caller, watch)
+            if session:
+                hosted.end_with_the_data(self.session, self._caller, watch)
+            elif LOGGED not in watch.entries:  # if the queue is lost, this worker has the only copy of the job
+                self._unlogged = watch
         return job
 
     async def _owner_of_place(self) -> str:
         """Return the name of a session that ends with the process, and also when ``session`` would end by a freeze."""
         process, places = self._caller.process, self._caller.share(_Places)
-        if not process.can_time_out:
+        if not process.can_time_out or self.session.frozen_seconds_max is None:
             return self._of_process.name
-        seconds = math.ceil(self.session.frozen_seconds_max or 0)
+        seconds = math.ceil(self.session.frozen_seconds_max)
         while True:
             if seconds not in places or places[seconds].ended:
                 places[seconds] = SessionKeeper(process, self._hosted.client.node)

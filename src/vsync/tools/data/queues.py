@@ -42,8 +42,9 @@ from vsync.tools.data.queue_data import (
 from vsync.tools.data.queue_listing import QueueListing
 from vsync.tools.data.queue_outcomes import end_after_error, end_after_loss
 from vsync.tools.data.values import check_encoded, checked_value, decoded
-from vsync.tools.members.reconnecting import reconnecting
+from vsync.tools.members.reconnecting import holding, reconnecting
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import warn_if_not_held
 from vsync.tools.members.sessions import Session
 from vsync.tools.members.upgrades import NotUpgraded, Upgrade
 from vsync.tools.rpc.caller import Caller
@@ -192,7 +193,8 @@ class Queue(Generic[T]):
             delay: No worker gets the job before so many seconds have passed. The count continues after a restart of
                 the service, but stands still while that cannot complete a write.
             remember: For so many seconds, a put of the same job with the same key adds nothing even if that has ended.
-                Only a key's last job is remembered. With 0, a key only keeps a job from being queued twice at a time.
+                Only a key's last job is remembered. With 0, a key only keeps a job from being added beside one that is
+                ready or taken.
 
         Returns:
             The id of the job, or of the one that has the key. With a key, it is a ``JobId``: see its ``added``.
@@ -205,13 +207,11 @@ class Queue(Generic[T]):
             raise Refused(f"priority={priority!r} or attempts={attempts!r} is invalid: pass integers, attempts from 1")
         fields = checked_value("the job", job, self._decode), int(priority), attempts or 0, "" if key is None else key
         _check(timed := TimedPut(*fields, delay, remember if key else 0))
-        await self._after_settling()
-        if key:
-            with contextlib.suppress(NotUpgraded):
-                reporting = ReportingPut(*fields, delay, remember)
-                id, added = await update_if_upgraded(self._hosted.item, reporting, tuple[int, bool], Upgrade.AFTER_0_3)
-                return JobId(id, added)
-        id = await self._put_without_report(timed)
+        async with self._writing():
+            if key:
+                with contextlib.suppress(NotUpgraded):
+                    return await self._put_with_report(ReportingPut(*fields, delay, remember))
+            id = await self._put_without_report(timed)
         if key is None:
             return id  # a plain int, since some encoders take no subclass
         return JobId(id, None if key else True)
@@ -246,13 +246,23 @@ class Queue(Generic[T]):
 
         Raises:
             LockLost: The node has been without a majority for the session's timeout. This interrupts the block at its
-                next ``await``, before another worker can get the job, unless this process is paused. Or the process
-                has been paused for the timeout, or a service without a log has begun again without the job.
+                next ``await``, before another worker can get the job, unless this process is paused. Or the session
+                that you have passed is lost in another way, as when a service without a log has lost the job.
             Refused: The service has no such queue, or the job has another type than this handle. That counts as a
                 failed attempt.
             Excluded: The session has ended, or this member is excluded. A job whose block had ended may be done.
         """
         _check_seconds("backoff", backoff)
+        node = self._hosted.client.node
+        if session is None:
+            warn_if_not_held(node, "take", "pass session=, or the job is lost after a partition of 10 seconds")
+        async with holding(node, session, self._working(backoff, session, count_interruptions)) as job:
+            yield job
+
+    @contextlib.asynccontextmanager
+    async def _working(
+        self, backoff: float, session: Session | None, count_interruptions: bool | None
+    ) -> AsyncIterator[Job[T]]:
         claim, stored = await reconnecting(self._hosted.client, lambda caller: self._claim(caller, session))
         end: End = Settle(claim.ticket, "unused")
         is_finished = False
@@ -315,8 +325,8 @@ class Queue(Generic[T]):
             Refused: The id is not an integer, or a member's release of vsync lacks this call.
         """
         change = Cancel(_checked_id(id))
-        await self._after_settling()
-        return await update_if_upgraded(self._hosted.item, change, ANY, Upgrade.AFTER_0_3) is not None
+        async with self._writing():
+            return await update_if_upgraded(self._hosted.item, change, ANY, Upgrade.AFTER_0_3) is not None
 
     async def retry(self, id: int) -> bool:
         """Put a job that has used up its attempts at the back of the queue. It keeps its id, and has all its attempts.
@@ -330,12 +340,12 @@ class Queue(Generic[T]):
         Raises:
             Refused: The id is not an integer, or a member's release of vsync lacks this call.
         """
-        await self._after_settling()
         item, id = self._hosted.item, _checked_id(id)
-        try:
-            return await update_if_upgraded(item, RetryAfresh(id), ANY, Upgrade.AFTER_0_3) is not None
-        except NotUpgraded:
-            return await update_if_upgraded(item, Retry(id), ANY) is not None
+        async with self._writing():
+            try:
+                return await update_if_upgraded(item, RetryAfresh(id), ANY, Upgrade.AFTER_0_3) is not None
+            except NotUpgraded:
+                return await update_if_upgraded(item, Retry(id), ANY) is not None
 
     async def discard(self, id: int) -> bool:
         """Forget a job that has used up its attempts.
@@ -349,8 +359,22 @@ class Queue(Generic[T]):
         Raises:
             Refused: The id is not an integer.
         """
-        await self._after_settling()
-        return await self._hosted.item.update(Discard(_checked_id(id))) is not None
+        async with self._writing():
+            return await self._hosted.item.update(Discard(_checked_id(id))) is not None
+
+    @contextlib.asynccontextmanager
+    async def _writing(self) -> AsyncIterator[None]:
+        async with self._hosted.writing():
+            await self._after_settling()
+            yield
+
+    async def _put_with_report(self, put: ReportingPut) -> JobId:
+        id, added = await update_if_upgraded(self._hosted.item, put, tuple[int, bool], Upgrade.AFTER_0_3)
+        if not added and not put.remember:
+            event = "a put with remember=0 has added nothing, even if the job with its key has begun"
+            remedy = "if the job must see a change that you have just made, put the change's revision into the key"
+            Log(self._hosted.client.node.address).warn_once(event, queue=self.name, remedy=remedy)
+        return JobId(id, added)
 
     async def _put_without_report(self, put: TimedPut) -> int:
         """Send the oldest kind of change that will do, so that members of earlier releases can apply it."""

@@ -25,6 +25,7 @@ from vsync.errors import VsyncError
 from vsync.node import Excluded, Refused
 from vsync.node.client.process import Process
 from vsync.node.host.log import Log
+from vsync.node.values.events import T
 from vsync.node.values.watermark_names import TOKENS
 from vsync.tools.data.listings import Listings
 from vsync.tools.locking import grace_period
@@ -41,8 +42,10 @@ from vsync.tools.locking.session_permits import SessionPermit, SessionPermits
 from vsync.tools.members import sessions
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.member import Member
+from vsync.tools.members.reconnecting import holding
 from vsync.tools.members.rollout import Start
 from vsync.tools.members.service import Service
+from vsync.tools.members.session_calls import Attempt, calls_of, warn_if_not_held
 from vsync.tools.members.sessions import NodeSessions, SessionKeeper
 from vsync.tools.members.tokens import era_of, last_token, last_token_before
 from vsync.tools.rpc.background import in_background
@@ -294,12 +297,26 @@ class Semaphores:
             CallFailed: The service has no members, or refuses this client.
             Excluded: This process has failed.
         """
+        node = self.service.node
         if session is None:
-            block = self._hold_in_process(name, permits, free_on_failure)
-        else:
-            block = (await self._permit_of(session, name, permits, free_on_failure)).hold(f"hold {name!r}")
-        async with block as token:
+            warn_if_not_held(node, "hold", "pass session=, or a partition of a second ends the lock")
+        async with holding(node, session, self._hold(name, permits, free_on_failure, session)) as token:
             yield token
+
+    @contextlib.asynccontextmanager
+    async def _hold(self, name: str, permits: int, frees: bool, session: sessions.Session | None) -> AsyncIterator[int]:
+        if session is None:
+            async with contextlib.AsyncExitStack() as stack:
+                enter = stack.enter_async_context
+                yield await self._call(lambda client: enter(self._hold_in_process(client, name, permits, frees)))
+        else:
+            async with (await self._permit_of(session, name, permits, frees)).hold(f"hold {name!r}") as token:
+                yield token
+
+    async def _call(self, attempt: Attempt[T]) -> T:
+        """Make a call whose effect ends with its process. In a session, make it again after an interruption."""
+        calls = calls_of(self.service)
+        return await (calls.wait(self.service, attempt) if calls else attempt(self.service))
 
     async def _permit_of(
         self, session: sessions.Session, name: str, permits: int = 1, frees: bool = True, value: bytes = b""
@@ -311,8 +328,8 @@ class Semaphores:
         return SessionPermit(self.service, keeper, claim, self._is_usable)
 
     @contextlib.asynccontextmanager
-    async def _hold_in_process(self, name: str, permits: int, free_on_failure: bool) -> AsyncIterator[int]:
-        holder = await self._holder()
+    async def _hold_in_process(self, client: Client, name: str, permits: int, frees: bool) -> AsyncIterator[int]:
+        holder = await self._holder(client)
         session, process, task = holder.session, holder.session.caller.process, asyncio.current_task()
         permit, cause = _Permit(name, task, holder.owner(current_actor()), is_scoped=True), ""
 
@@ -331,7 +348,7 @@ class Semaphores:
 
         is_held, owner = False, SessionKeeper.of_process(process)
         with owner.watching(lease_lost), session.watching_end(lambda: permit.changed.set()):
-            await self._take(holder, permit, permits, free_on_failure)
+            await self._take(holder, permit, permits, frees)
             is_held = True
             try:
                 async with in_background(interrupt):
@@ -368,11 +385,18 @@ class Semaphores:
             CallFailed: The service has no members, or refuses this client.
             Excluded: This process has failed.
         """
-        holder, task = await self._holder(), None if detached else asyncio.current_task()
-        permit = _Permit(name, task, holder.owner(task), is_scoped=False)
-        with holder.session.watching_end(lambda: permit.changed.set()):
-            await self._take(holder, permit, permits, free_on_failure)
-        return permit.token
+
+        async def attempt(client: Client) -> int:
+            # ``release`` at a member knows only the permits that it has taken as a member.
+            holder = await self._holder(self.service if self._replica else client)
+            task = None if detached else asyncio.current_task()
+            permit = _Permit(name, task, holder.owner(task), is_scoped=False)
+            with holder.session.watching_end(lambda: permit.changed.set()):
+                await self._take(holder, permit, permits, free_on_failure)
+            return permit.token
+
+        warn_if_not_held(self.service.node, "acquire", "use hold(session=), or a partition of a second ends the lock")
+        return await self._call(attempt)
 
     def release(self, name: str) -> None:
         """Release a permit (V), without waiting.
@@ -406,7 +430,7 @@ class Semaphores:
             token: What ``acquire`` has returned.
 
         Returns:
-            Whether the permit was still held.
+            Whether the permit was still held. If a session has had to repeat the call, that is as of the last attempt.
 
         Raises:
             Refused: The arguments are invalid.
@@ -415,10 +439,14 @@ class Semaphores:
         """
         if not isinstance(name, str) or type(token) is not int:
             raise Refused(f"cannot revoke {name!r} with the token {token!r}: pass a str, and what acquire() returned")
-        session = (await self._holder()).session
-        await session.attach()
-        was_held: bool = (await session.caller.ask(session.watch, REVOKE, (name, token), "abcast", 1, bool))[0].body
-        return was_held
+
+        async def attempt(client: Client) -> bool:
+            session = (await self._holder(client)).session
+            await session.attach()
+            was_held: bool = (await session.caller.ask(session.watch, REVOKE, (name, token), "abcast", 1, bool))[0].body
+            return was_held
+
+        return await self._call(attempt)
 
     def held(self) -> dict[str, list[int]]:
         """Return the tokens of the permits that this process holds, by semaphore; also those inherited by migration.
@@ -468,9 +496,9 @@ class Semaphores:
         if self._freeing and not self._freeing.done():
             await asyncio.wait([self._freeing])
 
-    async def _holder(self) -> _Holder:
+    async def _holder(self, client: Client) -> _Holder:
         await self._freed()
-        self._session = await Session.of(self.service, P)
+        self._session = await Session.of(client, P)
         return _Holder.of(self._session)
 
     def _current_holder(self) -> _Holder | None:

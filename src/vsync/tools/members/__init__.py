@@ -23,10 +23,11 @@ requests, so they can divide work by rank without a message. Begin with ``servic
   and how the holder is told of its loss.
 - ``session_expiry``: how the oldest member ends the session of a holder that stays away.
 - ``lineage``: how a holder learns that a service without a log has lost its state.
-- ``session_calls``: how a call in a session's block is repeated until the session is back or lost.
+- ``session_calls``: how a call in a session is repeated until that is back or lost, and keeps its order.
 - ``results``: what the members remember, so that a write that is repeated takes effect once.
 - ``rejoining``: a member that joins again after an exclusion, while the block of its service continues.
-- ``reconnecting``: how a client's wait for a change, a leader or a job continues after an exclusion.
+- ``reconnecting``: how a client's wait for a change, a job or a lock continues after an exclusion, and ends with
+  its session.
 - ``presence``: the names of sessions and of their groups, and which sessions enclose a task.
 - ``service_clock``: the clock of lifetimes and timeouts, which stands still while no renewal could be accepted.
 - ``tokens``: where the fencing tokens of semaphores and elections continue after a restart or a forced quorum.

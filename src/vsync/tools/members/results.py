@@ -9,6 +9,9 @@ below it, so they keep at most ``WINDOW`` for a session, and all are forgotten w
 below the floor, or of a session that they do not know, is refused, since it may have been applied before. That is why a
 session is *opened* before its first write, and why a lost state or a new era loses it.
 
+A write is served only after the one before it, unless that is below the floor. Otherwise it could overtake an attempt
+that was lost or refused. A member of release 0.4.0 lacks this rule, so it applies only in a view without one.
+
 The memory is a replica like that of an item. It changes in the same event as the item, so every log, checkpoint and
 joiner has either both a write and its result, or neither.
 
@@ -18,7 +21,7 @@ joiner, the members' memories differ. The confirmation finds that, and they all 
 
 ``session_calls`` has the holder's side.
 
-Spec: SessionWrites (IsKnown, IsRemembered, Kept, Deliver, Forget, BeginEra).
+Spec: SessionWrites (IsKnown, IsRemembered, IsInOrder, Kept, Deliver, TurnAway, Forget, BeginEra).
 """
 
 from __future__ import annotations
@@ -39,7 +42,7 @@ from vsync.tools.members.member import Member
 from vsync.tools.members.presence import is_at_site
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.session_expiry import Holdings, SessionExpiry
-from vsync.tools.members.upgrades import UpgradedMembers
+from vsync.tools.members.upgrades import Upgrade, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.entries import Entry, Handler, body_of, reason_of
 from vsync.tools.rpc.envelopes import NOTHING, OWN
 from vsync.tools.rpc.replies import ALL, CallFailed, EntryFailed
@@ -63,6 +66,7 @@ class Refusal(enum.Enum):
 
     UNCONFIRMED = "not all members are known to remember the results of sessions"
     FORGOTTEN = "the members do not remember the earlier writes of this session"
+    OUT_OF_ORDER = "an earlier write of this session has not arrived"
     OLDER_MEMBER = "a member runs a release that does not remember the results of sessions"
 
 
@@ -82,6 +86,7 @@ class Write(Struct, frozen=True, array_like=True, gc=False):
     floor: int
     entry: str
     body: Raw
+    is_ordered: bool = False  # a holder of release 0.4.0 would not understand ``OUT_OF_ORDER``
 
 
 class Outcome(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True):
@@ -129,6 +134,10 @@ class ResultsData:
         """Return the outcome of a known write if it has been applied.  Spec: SessionWrites!IsRemembered."""
         outcome: Outcome | None = self.outcomes[write.session].get(write.number)
         return outcome
+
+    def is_in_order(self, write: Write) -> bool:
+        """Whether a known write overtakes none that its holder waits for.  Spec: SessionWrites!IsInOrder."""
+        return write.number == write.floor or write.number - 1 in self.outcomes[write.session]
 
     def update(self, change: Open | Remember | Forget) -> None:
         self.is_used = True
@@ -195,7 +204,7 @@ class ResultMemory:
         member.add_entry(COMPARE, Entry(handler=self._compare, body=None), "abcast")
         self._send_confirmation = member.add_member_entry("confirm results", self._confirm)
         member.background.append(self._keep_confirming)
-        member.share(UpgradedMembers)  # without its entry, a holder would think that the members cannot wait for it
+        self._upgraded = member.share(UpgradedMembers)
         self._expiry = member.share(SessionExpiry)
         self._expiry.holdings[RESULTS] = Holdings(lambda: self.data.floors, self._release)
 
@@ -227,7 +236,7 @@ class ResultMemory:
             self._expiry.note(request.body.session)
 
     def _write(self, request: Request[Write]) -> None:
-        """Spec: SessionWrites!Deliver."""
+        """Spec: SessionWrites!Deliver, TurnAway."""
         write = request.body
         if not self._admits(request, write.session):
             return
@@ -236,6 +245,8 @@ class ResultMemory:
             raise Refused("this write of a session is malformed")
         if not self.data.is_known(write):
             raise Refused(Refusal.FORGOTTEN.value)
+        if write.is_ordered and not self.data.is_in_order(write) and self._upgraded.are_all(Upgrade.AFTER_0_4):
+            raise Refused(Refusal.OUT_OF_ORDER.value)
         if outcome := self.data.remembered(write):
             self._answer_again(request, outcome)
         elif write.entry == NO_ENTRY:
@@ -324,6 +335,8 @@ class ResultMemory:
         view = member.group.view.number
         with contextlib.suppress(CallFailed):  # an older release has no such entry
             replies = await member.caller.ask(member.watch, COMPARE, None, "abcast", ALL, int)
+            # Besides the rule of order, this spares a write the refusal after which it would be made anew, too late.
+            await upgraded_view(member.caller, member.watch, upgrade=Upgrade.AFTER_0_4, ask_again=True)
             self._send_confirmation((view, len(set(replies.bodies)) > 1))
             await member.drained()
 

@@ -1,8 +1,15 @@
-"""Calls of the data tools inside a session's block: each is repeated until the session is back or lost.
+"""The calls in a session: each is repeated until the session is back or lost.
+
+A call is in the innermost session of its node that encloses it (``presence.ENCLOSING``). The block of a ``Session``,
+that of ``Session.use``, and a call that names a session all just add the session there.
 
 An attempt fails when the node is excluded, or when all members of the service have failed. The next one is made by the
 node's next process, or to the next members. A read is simply made again. A write has a number, by which the members
 recognize a repetition (``results``), so it takes effect once and returns its first result.
+
+The writes of a tool get their numbers in the order of their calls, however long each takes to prepare, and the members
+serve them by number. When an attempt fails, the later ones are likely to be turned away. So all are sent again in
+order, before any new write.
 
 A session that has written to a service is lost if the members no longer know it: the service has lost its state, or has
 begun a new era. The holder asks after each change of the members, before it trusts another answer of theirs.
@@ -14,14 +21,17 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections import OrderedDict
+from collections import OrderedDict, defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import AbstractAsyncContextManager
+from itertools import count
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from msgspec.structs import replace
 
 from vsync.messages import Primitive
 from vsync.node import Excluded, Node, Refused
+from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
@@ -43,13 +53,14 @@ from vsync.tools.members.results import (
 )
 from vsync.tools.members.service import Service
 from vsync.tools.members.upgrades import NotUpgraded
-from vsync.tools.rpc.background import RETRY_SECONDS
+from vsync.tools.rpc.background import RETRY_SECONDS, Work
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, ClientOfProcess
 from vsync.tools.rpc.envelopes import NOTHING, raw
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
+from vsync.tools.rpc.turns import Turns
 from vsync.tools.rpc.updates import Subject, update_everywhere
 from vsync.types import Address
 
@@ -69,8 +80,12 @@ class Withdrawn(Exception):
     """A write has not taken effect, and never will: its condition had become false before it reached the members."""
 
 
+class _TooEarly(Exception):
+    """The members have not served a request, and will if it is sent again."""
+
+
 async def repeated(client: Client, attempt: Attempt[T]) -> T:
-    """Make a call that does no harm if it is made twice. Inside a session's block, repeat it until it is answered."""
+    """Make a call that does no harm if it is made twice. In a session, repeat it until it is answered."""
     if calls := calls_of(client):
         return await calls.read(client, attempt)
     if isinstance(client, Service) and client._member.is_away:
@@ -78,13 +93,39 @@ async def repeated(client: Client, attempt: Attempt[T]) -> T:
     return await attempt(client)
 
 
-def calls_of(client: Client) -> ServiceCalls | None:
-    """Return the calls to a client's service in the innermost enclosing session of its node, if there is one."""
-    if not isinstance(client, ClientOfProcess):  # whoever has chosen a process does its own repeating
-        for block in reversed(ENCLOSING.get()):
-            if block.covers(client.node):
-                return block.calls_to(client.name)
+def block_of(node: Node) -> SessionBlock | None:
+    """Return the session that a call of this node is in, if there is one."""
+    for block in reversed(ENCLOSING.get()):
+        if block.covers(node):
+            return block
     return None
+
+
+def calls_of(client: Client) -> ServiceCalls | None:
+    """Return the calls to a client's service in the session that this call is in, if there is one."""
+    if isinstance(client, ClientOfProcess):  # whoever has chosen a process does its own repeating
+        return None
+    block = block_of(client.node)
+    return block.calls_to(client.name) if block else None
+
+
+def until_lost(node: Node) -> AbstractAsyncContextManager[None]:
+    """Interrupt a wait with ``LockLost`` if it is in a session, and that is lost."""
+    block = block_of(node)
+    return block.until_lost() if block else contextlib.nullcontext()
+
+
+def warn_if_not_held(node: Node, call: str, remedy: str) -> None:
+    """Warn once of a call in a session that takes something without naming the session, and so may lose it earlier."""
+    if block_of(node):
+        event = "a session does not hold what a call in it has taken"
+        Log(node.settings.address or node.settings.socket).warn_once(event, call, call=call, remedy=remedy)
+
+
+def in_order(client: Client, entry: str, *, may_repeat: bool = False) -> AbstractAsyncContextManager[None]:
+    """Keep the place of a call among the writes to an entry while it prepares its own, if it is in a session."""
+    calls = calls_of(client)
+    return calls.in_order(entry, may_repeat=may_repeat) if calls else contextlib.nullcontext()
 
 
 def as_process(client: Client, caller: Caller) -> Client:
@@ -95,32 +136,32 @@ def as_process(client: Client, caller: Caller) -> Client:
 
 
 class SessionBlock:
-    """The block of one ``Session``, as the calls inside it see it."""
+    """One open ``Session``, as the calls in it see it. ``loss`` says why it is lost."""
 
     def __init__(self, session: SessionKeeper, node: Node) -> None:
         self.session = session
         self._site, self._loop = site_of(node), asyncio.get_running_loop()
         self._services: dict[str, ServiceCalls] = {}
         self._limits: dict[asyncio.Timeout, None] = {}  # of the calls in progress
-        self._loss = ""  # why the session is lost
-        self._has_ended = False
-        self._writes = 0  # how many are in progress
+        self.loss = ""
+        self.has_ended = False
+        self.writers: dict[object, Callable[[], None]] = {}  # by task: what lets the next write of its tool begin
         self._waiters = Waiters()
 
     @contextlib.contextmanager
-    def entered(self) -> Iterator[None]:
-        """Let the calls of this task, and of the tasks that it starts, belong to the session."""
+    def opened(self) -> Iterator[None]:
+        """Take calls during the block."""
         try:
-            with self.session.watching(self._note_loss), inside((*ENCLOSING.get(), self)):
+            with self.session.watching(self._note_loss):
                 yield
         finally:
-            self._has_ended = True
-            if self._writes:  # of other tasks; the members would refuse them once they have forgotten the session
-                self.session.start(self._waiters.until(lambda: not self._writes))
+            self.has_ended = True
+            if self.writers:  # the members would refuse their writes once they have forgotten the session
+                self.session.start(self._waiters.until(lambda: not self.writers))
 
     def covers(self, node: Node) -> bool:
         """Whether a call of this node belongs to the session. A task may outlast the block, or be in a forked child."""
-        if self._has_ended and not self._loss:
+        if self.has_ended and not self.loss and asyncio.current_task() not in self.writers:
             return False
         return site_of(node) == self._site and asyncio.get_running_loop() is self._loop
 
@@ -139,14 +180,14 @@ class SessionBlock:
         except Excluded:
             pass
 
-    @contextlib.asynccontextmanager
-    async def writing(self) -> AsyncIterator[None]:
-        """Keep the session from being released during a write."""
-        self._writes += 1
+    @contextlib.contextmanager
+    def writing(self, let_next_begin: Callable[[], None]) -> Iterator[None]:
+        """Keep the session from being released during a write of this task."""
+        self.writers[task := asyncio.current_task()] = let_next_begin
         try:
             yield
         finally:
-            self._writes -= 1
+            del self.writers[task]
             self._waiters.wake()
 
     def lose(self, reason: str) -> NoReturn:
@@ -157,7 +198,7 @@ class SessionBlock:
     @contextlib.asynccontextmanager
     async def until_lost(self) -> AsyncIterator[None]:
         """Interrupt a call with ``LockLost`` when the session is lost. The block's guard does that only in its task."""
-        if not self._loss:
+        if not self.loss:
             limit = asyncio.timeout(None)
             try:
                 async with limit:
@@ -169,11 +210,11 @@ class SessionBlock:
                     raise
             finally:
                 self._limits.pop(limit, None)
-        raise LockLost(f"this task may no longer rely on its session: {self._loss}") from None
+        raise LockLost(f"this task may no longer rely on its session: {self.loss}") from None
 
     def _note_loss(self) -> None:
-        if not self._loss:
-            self._loss = self.session.cause_of_doubt
+        if not self.loss:
+            self.loss = self.session.cause_of_doubt
             for limit in self._limits:
                 limit.reschedule(0)
 
@@ -184,6 +225,7 @@ class _Window:
     def __init__(self, first: int) -> None:
         self.next = first
         self._pending = OrderedDict[int, None]()
+        self._unsent = Turns()  # those without an attempt in flight that is likely to be served
         self._waiters = Waiters()
 
     @property
@@ -191,20 +233,31 @@ class _Window:
         """The first number whose write may still be repeated.  Spec: SessionWrites!Floor."""
         return next(iter(self._pending), self.next)
 
-    async def begin(self) -> int:
-        """Number a write, and wait until the members may remember it.  Spec: SessionWrites!Call, FitsWindow."""
+    def begin(self) -> int:
+        """Number a write.  Spec: SessionWrites!Call."""
         number, self.next = self.next, self.next + 1
         self._pending[number] = None
-        try:
-            await self._waiters.until(lambda: number < self.floor + WINDOW, queue=self)
-        except BaseException:
-            self.end(number)
-            raise
+        self._unsent.add([number])
         return number
+
+    async def wait_for_turn(self, number: int) -> None:
+        """Wait until the members may remember a write, and the earlier are sent.  Spec: SessionWrites!FitsWindow."""
+        await self._waiters.until(lambda: number < self.floor + WINDOW, queue=self)
+        await self._unsent.wait(number)
+
+    def note_sent(self, number: int) -> None:
+        """Let the next write be sent."""
+        self._unsent.finish(number)
+
+    def note_failure(self, number: int) -> None:
+        """Hold back each write until the earlier ones have been answered, or sent again."""
+        if number not in self._unsent:
+            self._unsent.add(self._pending)
 
     def end(self, number: int) -> None:
         """Note that nobody waits for a write any more.  Spec: SessionWrites!Return, Cancel."""
         del self._pending[number]
+        self._unsent.finish(number)
         self._waiters.wake()
 
 
@@ -220,6 +273,8 @@ class ServiceCalls:
         self._checked: Roster | None = None  # the last members that have known the session
         self._with_older: Roster | None = None  # the last members among which one was of an older release
         self._asking = asyncio.Lock()  # concurrent calls share one opening, and one check
+        self._preparing = defaultdict[str, Turns](Turns)  # by entry: the calls whose writes have no numbers yet
+        self._tickets = count()
 
     async def read(self, client: Client, attempt: Attempt[T]) -> T:
         """Repeat a call that changes nothing, until members answer it that have not lost the session."""
@@ -234,6 +289,35 @@ class ServiceCalls:
 
         async with self._block.until_lost():
             return await self._repeat(client, checked)
+
+    async def wait(self, client: Client, attempt: Attempt[T]) -> T:
+        """Repeat a call whose effect ends with its process or with the members, such as the wait for a plain lock."""
+
+        async def reached(own: Client) -> T:
+            await self._reach(own)
+            return await attempt(own)
+
+        async with self._block.until_lost():
+            return await self._repeat(client, reached)
+
+    @contextlib.asynccontextmanager
+    async def in_order(self, entry: str, *, may_repeat: bool = False) -> AsyncIterator[None]:
+        """Run a call that writes to an entry, once the writes of the earlier ones have their numbers.
+
+        If it ``may_repeat`` its write under a new number, the later calls wait for its end.
+        """
+        if asyncio.current_task() in self._block.writers:  # it has its turn
+            yield
+            return
+        turns, ticket = self._preparing[entry], next(self._tickets)
+        turns.add([ticket])
+        try:
+            with self._block.writing(lambda: None if may_repeat else turns.finish(ticket)):
+                async with self._block.until_lost():
+                    await turns.wait(ticket)
+                    yield
+        finally:
+            turns.finish(ticket)
 
     async def write(
         self,
@@ -265,15 +349,20 @@ class ServiceCalls:
             def update() -> Awaitable[Any]:
                 if window is not self._window:
                     raise NotUpgraded(Refusal.OLDER_MEMBER.value)
-                write = Write(self._session.name, number, window.floor, entry, body)
+                write = Write(self._session.name, number, window.floor, entry, body, is_ordered=True)
                 if only_if and not only_if(caller, watch):
                     write = replace(write, entry=NO_ENTRY, body=NOTHING)
+                window.note_sent(number)
                 is_uniform, subject = uniform or not watch.is_gated, Subject(entry, change, kind)
                 return update_everywhere(caller, watch, WRITE, write, ordered, returns, uniform=is_uniform, of=subject)
 
             try:
-                return await self._ask(caller, watch, WRITE, update)
+                return await self._ask_once(caller, watch, WRITE, update)
+            except _TooEarly:
+                window.note_failure(number)
+                raise
             except (Excluded, Unanswered) as error:
+                window.note_failure(number)
                 failure = error
                 raise
             except EntryFailed as error:
@@ -283,11 +372,12 @@ class ServiceCalls:
                     raise Withdrawn from None
                 raise
 
-        async with self._block.until_lost(), self._block.writing():
+        async with self.in_order(entry):
             window = self._window or await self._repeat(client, lambda own: self._open(own, entry))
-            number = await window.begin()
+            number = window.begin()
+            self._block.writers[asyncio.current_task()]()
             try:
-                return await self._repeat(client, send)
+                return await self._repeat(client, send, lambda: window.wait_for_turn(number))
             except Refused:
                 if failure:  # a refusal would say that nothing has been sent
                     raise failure from None
@@ -297,8 +387,10 @@ class ServiceCalls:
 
     # -- Attempts -------------------------------------------------------------------------------
 
-    async def _repeat(self, client: Client, attempt: Attempt[T]) -> T:
+    async def _repeat(self, client: Client, attempt: Attempt[T], turn: Work | None = None) -> T:
         while True:
+            if turn:
+                await turn()
             await self._block.ready()
             holder = self._session.process
             caller = Caller.of(await client.node._running())  # another process, if the node was spawned
@@ -306,6 +398,8 @@ class ServiceCalls:
             try:
                 with caller.repeating(), inside(()):
                     return await attempt(own)
+            except _TooEarly:
+                pass
             except Excluded:
                 has_left = own is client and as_process(client, caller) is not client
                 if self._session.ended or not (caller.process.ended or holder.ended or has_left):
@@ -329,22 +423,26 @@ class ServiceCalls:
 
     async def _ask(self, caller: Caller, watch: GroupWatch, entry: str, send: Callable[[], Awaitable[T]]) -> T:
         """Send a request until it comes in a view that is confirmed. Raises ``NotUpgraded``, or loses the session."""
-        window = self._window
         while True:
-            await caller.process.wait_for_capacity((watch.address,))
-            try:
-                return await send()
-            except EntryFailed as error:
-                refusal = refusal_in(error, entry)
-                if refusal is None:
-                    raise
-                if refusal is Refusal.UNCONFIRMED:
-                    continue
-                if refusal is Refusal.OLDER_MEMBER:
-                    self._note_older_member((watch, error.replies.members))
-                elif window is self._window:  # otherwise the holder itself has given that opening up
-                    self._block.lose(f"{self._service!r} has lost its state, begun a new era, or let it expire")
-                raise NotUpgraded(refusal.value) from None
+            with contextlib.suppress(_TooEarly):
+                return await self._ask_once(caller, watch, entry, send)
+
+    async def _ask_once(self, caller: Caller, watch: GroupWatch, entry: str, send: Callable[[], Awaitable[T]]) -> T:
+        window = self._window
+        await caller.process.wait_for_capacity((watch.address,))
+        try:
+            return await send()
+        except EntryFailed as error:
+            refusal = refusal_in(error, entry)
+            if refusal is None:
+                raise
+            if refusal in (Refusal.UNCONFIRMED, Refusal.OUT_OF_ORDER):
+                raise _TooEarly from None
+            if refusal is Refusal.OLDER_MEMBER:
+                self._note_older_member((watch, error.replies.members))
+            elif window is self._window:  # otherwise the holder itself has given that opening up
+                self._block.lose(f"{self._service!r} has lost its state, begun a new era, or let it expire")
+            raise NotUpgraded(refusal.value) from None
 
     # -- The session at the members -------------------------------------------------------------
 

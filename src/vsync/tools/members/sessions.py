@@ -8,11 +8,11 @@ There the oldest member has been timing its absence (``session_expiry``).
 The holder counts the same timeout from the last moment at which it had a lease, which is earlier. So a block that works
 on something exclusive (``guard``) is interrupted before anybody else can get that, unless its process is paused.
 
-A process at a daemon can freeze while its node runs on. The daemon then ends the group once the process has been silent
-for the timeout, and tells both sides that the session is over (``vsync.node.server.memberships``).
+A process at a daemon can freeze while its node runs on. If the session has asked for that, the daemon ends the group
+once the process has been silent for the timeout, and tells both sides (``vsync.node.server.memberships``).
 
-The calls inside the block of a ``Session`` are repeated until it is back or lost (``session_calls``). A session that is
-closed while its node is away stays in the background, and has its holdings released as soon as the node is back.
+The calls in a ``Session`` are repeated until it is back or lost (``session_calls``). A session that is closed while its
+node is away stays in the background, and has its holdings released as soon as the node is back.
 
 Each process also has a session with the timeout 0, which ends with it. It has the locks and leadership for which no
 other is given, a worker's place in line, and everything that a client of release 0.2.0 holds.
@@ -40,7 +40,7 @@ from vsync.node.values import calls
 from vsync.node.values.events import TIMED_OUT
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.lineage import lineage_of
-from vsync.tools.members.presence import PRESENCE, RENEW, name_of, session_name, site_of
+from vsync.tools.members.presence import ENCLOSING, PRESENCE, RENEW, inside, name_of, session_name, site_of
 from vsync.tools.members.session_calls import SessionBlock
 from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.background import RETRY_SECONDS, DetachedTasks, in_background
@@ -55,6 +55,7 @@ TRUSTED_PART: Final = 0.98
 """The part of the timeout on which a holder relies, since its clock may be slower than that of a member."""
 CLOSE_SECONDS: Final = 2
 """How long a holder that ends its session waits for the members to release what it held."""
+CLOSED: Final = "the session was closed"
 FROZEN: Final = "its process was frozen, or blocked its event loop, for the timeout of the session"
 
 Release = Callable[[Caller, str], Awaitable[object]]
@@ -64,7 +65,9 @@ Release = Callable[[Caller, str], Awaitable[object]]
 class SessionKeeper:
     """One session at its holder. ``ended`` is empty while it lasts, and then says why it has ended."""
 
-    def __init__(self, process: Process, node: Node | None = None, timeout: float = 0) -> None:
+    def __init__(
+        self, process: Process, node: Node | None = None, timeout: float = 0, *, expire_if_frozen: bool = False
+    ) -> None:
         self.name = session_name(process, next(Caller.of(process).tickets), timeout) if node else name_of(process)
         self.process = process  # the last one whose membership all services know of
         self.ended = self._closing = ""
@@ -74,7 +77,7 @@ class SessionKeeper:
         self.unlogged: dict[str, object] = {}  # by service without a log: the system and the group that have its keys
         self._lineages: dict[str, str] = {}  # by such a service: the name of its state, as last heard
         # For how long its process may be frozen at a daemon; with None, until that excludes it.
-        self.frozen_seconds_max = float(timeout) if node else None
+        self.frozen_seconds_max = float(timeout) if expire_if_frozen else None
         self._node, self._timeout = node, timeout
         self._deadline = -math.inf  # no member ends the session before this
         self._has_joined = False
@@ -187,9 +190,9 @@ class SessionKeeper:
         """Run work in the background until the session ends."""
         self._until_the_end.append(self._tasks.start(work))
 
-    async def close(self) -> None:
+    async def close(self, reason: str = CLOSED) -> None:
         """Have what the session holds released, and end it. If that has to wait, it goes on in the background."""
-        self._closing = "the session was closed"
+        self._closing = self._closing or reason
         if self.ended:
             return
         self._releasing = self._releasing or self._tasks.start(self._release_and_end())
@@ -276,9 +279,15 @@ class SessionKeeper:
         process, time = self.process, asyncio.get_running_loop().time
         with process.watching_majority(self._review):
             while True:
+                began = time()
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(self._timeout / CHECKS_PER_TIMEOUT):
                         await process.until(lambda: not process.has_majority, topic=self)
+                if process.can_time_out and self.frozen_seconds_max is None and time() - began > self._timeout:
+                    Log(process.settings.socket).warn_of_change(
+                        "a session has outlasted a freeze of its process, which ended it in 0.4.0",
+                        "pass expire_if_frozen=True to a Session if others should take over after its timeout",
+                    )
                 await process.until(lambda: process.has_majority, topic=self)
                 asked = time()
                 await process.confirm()
@@ -411,57 +420,93 @@ class Session:
     seconds for rejoining. The end of the block releases what it holds, at once or as soon as the node is back. If its
     holder fails, that happens after the timeout.
 
-    A call of a map, counter, queue, board, configuration, schedule or item inside the block, or in a task that was
-    started there, waits until the session is back or lost. A read is repeated. A write takes effect exactly once and
-    returns its first result, even if the service restarts from its logs. Only ``LockLost`` or a cancellation leaves its
-    outcome unknown.
+    A call is *in the session* if it is made in this block, in a task that was started there, or in a block of ``use``;
+    or if it names the session. A call of a tool then waits until the session is back, or raises ``LockLost``. A read is
+    repeated. A write takes effect exactly once and returns its first result, even if the service restarts from its
+    logs, and those of one tool take effect in the order of their calls. Only ``LockLost`` or a cancellation leaves an
+    outcome unknown. The session *holds* only what names it, as in ``ephemeral=session`` or ``session=session``.
 
     Args:
         node: An open node.
         timeout: The timeout in seconds. With 0, the session ends with the node's lease.
+        expire_if_frozen: Also end the session if its process, at a daemon, is paused or blocks its event loop for the
+            timeout. By default, the timeout begins only when the daemon excludes that process.
 
     Raises:
         LockLost: From the block: the node has been without a majority for about the timeout. This interrupts the block
-            at its next ``await``, before anything is released, unless this process is paused. Or the process has been
-            paused for the timeout. Or a service to which the session has written has lost its state, or has begun a
-            new era.
+            at its next ``await``, before anything is released, unless this process is paused. Or a service to which
+            the session has written has lost its state, or has begun a new era.
         Refused: An argument is invalid, or the session was used before.
     """
 
-    def __init__(self, node: Node, *, timeout: float = TIMEOUT_SECONDS) -> None:
+    def __init__(self, node: Node, *, timeout: float = TIMEOUT_SECONDS, expire_if_frozen: bool = False) -> None:
         if not isinstance(node, Node):
             raise Refused(f"a session takes a vsync.Node, not a {type(node).__name__}")
         if type(timeout) not in (int, float) or not (timeout == 0 or 0.1 <= timeout <= 1e6):
             raise Refused(f"timeout={timeout!r} is invalid: pass 0, or a number of seconds from 0.1 to a million")
+        if not isinstance(expire_if_frozen, bool):
+            raise Refused(f"expire_if_frozen={expire_if_frozen!r} is invalid: pass True or False")
         self.node = node
         self.timeout = timeout
+        self._expire_if_frozen = expire_if_frozen
         self._keeper: SessionKeeper | None = None
+        self._calls: SessionBlock | None = None
         self._block = contextlib.AsyncExitStack()
 
     async def __aenter__(self) -> Self:
-        if self._keeper:
-            raise Refused("this session has been used before: make a new one")
-        await self._block.enter_async_context(self._running())
+        await self._block.enter_async_context(self._opened())
+        self._block.enter_context(naming(self))
         return self
 
     async def __aexit__(self, *error: Any) -> None:
         await self._block.__aexit__(*error)
 
+    @contextlib.contextmanager
+    def use(self) -> Iterator[None]:
+        """Make calls in this session, which another task keeps open: ``with session.use():``.
+
+        This is for tasks that you do not start yourself, such as the handlers of a web server. Any number may use one
+        session at once. If it is lost, their calls raise ``LockLost``, but they are not cancelled.
+
+        Raises:
+            Refused: The session has not been opened.
+            Excluded: The session has been closed.
+        """
+        if not self._calls:
+            raise Refused("this session is not open: enter its block first, and keep that open while others use it")
+        if self._calls.has_ended and not self._calls.loss:
+            raise self._calls.session.ended_error(self._calls.session.cause_of_doubt)
+        with naming(self):
+            yield
+
     @contextlib.asynccontextmanager
-    async def _running(self) -> AsyncIterator[None]:
-        sessions = NodeSessions.of(self.node)
-        self._keeper = keeper = sessions.open[self] = SessionKeeper(await self.node._running(), self.node, self.timeout)
+    async def _opened(self) -> AsyncIterator[Self]:
+        """Keep the session open during a block, without making the calls of that block in it."""
+        if self._keeper:
+            raise Refused("this session has been used before: make a new one")
+        sessions, process = NodeSessions.of(self.node), await self.node._running()
+        keeper = SessionKeeper(process, self.node, self.timeout, expire_if_frozen=self._expire_if_frozen)
+        self._keeper = sessions.open[self] = keeper
         keeper.on_end = lambda: sessions.open.pop(self)
+        calls = SessionBlock(keeper, self.node)
         try:
             await keeper.ready()
             async with keeper.guard("rely on its session"):
                 keeper.ended_error = LockLost  # a call in the block may notice the loss before the guard interrupts it
-                with SessionBlock(keeper, self.node).entered():
-                    yield
+                self._calls = calls
+                with calls.opened():
+                    yield self
         finally:
-            if not keeper.ended:  # it is closed, not lost
+            if not keeper.ended and not calls.loss:  # it is closed, not lost
                 keeper.ended_error = Excluded
-            await keeper.close()
+            await keeper.close(calls.loss or CLOSED)
+
+
+def naming(given: object) -> contextlib.AbstractContextManager[None]:
+    """Put the calls of a block in the session that an argument names. ``NodeSessions.choose`` refuses a wrong one."""
+    if isinstance(given, Session) and given._calls:
+        return inside((*ENCLOSING.get(), given._calls))
+    return contextlib.nullcontext()
 
 
 class NodeSessions:
@@ -516,4 +561,10 @@ class NodeSessions:
 
     def _report(self, reason: str) -> None:
         Log(self.node.settings.address or self.node.settings.socket).warning("a session has ended", reason=reason)
-        self.node._restart_application(LockLost(reason))
+        if restart := self.node._restart_application:
+            restart(LockLost(reason))
+        else:
+            Log(self.node.settings.address or self.node.settings.socket).warn_of_change(
+                "the loss of keys with ephemeral=True is only logged, where the next call raised LockLost in 0.4.0",
+                "put them in a Session, or use vsync.run",
+            )

@@ -64,7 +64,10 @@ class UpgradedMembers:
     def _confirm(self, upgrade: Upgrade, request: Request[int]) -> tuple[int, bool]:
         view = self._member.group.view
         if request.body == view.number:
-            self._confirmed[upgrade] = set(view.members)
+            # AFTER_0_3 cannot imply AFTER_0_2, because a member of release 0.4.0 would then decide differently.
+            implied = (Upgrade.AFTER_0_2, Upgrade.AFTER_0_3) if upgrade is Upgrade.AFTER_0_4 else ()
+            for each in (upgrade, *implied):
+                self._confirmed[each] = set(view.members)
         request.rank = 0  # a successor that has no rank yet applies updates, too
         return view.number, self.are_all(upgrade)
 

@@ -147,14 +147,20 @@ class CallMachine:
         return True
 
 
+def raise_if_no_space(name: str, replies: Replies) -> None:
+    """Raise ``NoSpace`` if that is the answer of all members that have answered."""
+    reasons = list(replies.errors.values())
+    if reasons and not replies and all(each.startswith(NO_SPACE) for each in reasons):
+        raise NoSpace(f"{name} is refused: {reasons[0]}", replies)
+
+
 def checked_replies(name: str, replies: Replies, wants: Wants) -> Replies:
     """Return the replies of a completed call if they are what it wants, or raise ``EntryFailed`` or ``Unanswered``."""
     if len(replies) == wants or (wants == ALL and not replies.errors and (replies or replies.skipped)):
         return replies
+    if not replies.failed:  # such a member may have applied it, and then the outcome is unknown
+        raise_if_no_space(name, replies)
     for member, reason in replies.errors.items():
-        # A member that has failed without an answer may have applied it, and then the outcome is unknown.
-        if not replies and not replies.failed and all(each.startswith(NO_SPACE) for each in replies.errors.values()):
-            raise NoSpace(f"{name} is refused: {reason}", replies)
         raise EntryFailed(f"{name} at {member}: {reason}", replies)
     advice = "retry if the request is idempotent" if replies.failed else "returning None is a null reply"
     raise Unanswered(

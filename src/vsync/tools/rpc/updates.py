@@ -17,7 +17,7 @@ from vsync.node.values.events import Excluded
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.group_watches import GroupWatch
-from vsync.tools.rpc.replies import Replies, Unanswered
+from vsync.tools.rpc.replies import Replies, Unanswered, raise_if_no_space
 
 ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
 """Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
@@ -57,10 +57,12 @@ async def update_everywhere(
     if not batch.is_over:
         raise Excluded(caller.process.ended)
     call, subject = batch.single(index, returns), of or Subject(entry, change, kind)
+    called = f"{subject.entry!r} of {watch.name!r}"
     if 0 < len(call.replies.failed) < len(call.replies.members):
         # A failed member's log could still restart the group without this update, or without what its error shows.
         await caught_up_everywhere(caller, watch)
-    replies = call.result(f"{subject.entry!r} of {watch.name!r}")
+        raise_if_no_space(called, call.replies)  # only the state of the survivors continues now
+    replies = call.result(called)
     if not replies:
         raise Unanswered(f"{subject.entry!r} was applied, but the members failed before they sent its result", replies)
     if subject.kind != "cbcast" and _differ(replies):

@@ -71,7 +71,7 @@ class Maps(Hosting[tools.Map[str]]):
         """Set two keys in a session that then ends. The first lifetime of the timed key is replaced."""
         owned, timed = f"owned/{session.unique()}", f"timed/{session.unique()}"
         timeout = session.chance.choice(TIMEOUTS)
-        async with session.node.spawn() as node, tools.Session(node, timeout=timeout) as holder:
+        async with session.node.spawn() as node, tools.Session(node, timeout=timeout, expire_if_frozen=True) as holder:
             map = self.tool(tools.Client(node, self.SERVICE))
             await map.put(owned, "", ephemeral=holder)
             await map.put(timed, "", ttl=TTL_SECONDS / 4)

@@ -33,7 +33,7 @@ class Queues(Hosting[tools.Queue[str]]):
         worker, done = f"{session.name} {session.unique()}", None
         with contextlib.suppress(tools.LockLost, _GivenUp):
             async with (
-                tools.Session(session.node, timeout=session.chance.choice(TIMEOUTS)) as holder,
+                tools.Session(session.node, timeout=session.chance.choice(TIMEOUTS), expire_if_frozen=True) as holder,
                 tool.take(backoff=0.05, session=holder) as job,
             ):
                 if (steps := session.chance.choice((1, 4, LONG_STEPS))) == LONG_STEPS:
