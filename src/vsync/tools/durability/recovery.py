@@ -129,10 +129,11 @@ class Recovery:
         self._driver = MachineDriver(service, nodes)
         self._machine = self._driver.machine
         if not (directory := directory or service.node.settings.directory):
-            raise Refused(
-                "no directory for the log: give the node a data directory (directory= or VSYNC_DIRECTORY; "
-                "directories=True in a simulation)"
-            )
+            whom = "the node a data directory"
+            if service.node.settings.socket:
+                whom = "this program a directory of its own, since it writes the log and its daemon does not"
+            how = "directory= or VSYNC_DIRECTORY; directories=True in a simulation"
+            raise Refused(f"no directory for the log: give {whom} ({how})")
         if (own := service.node.address) not in self.nodes or not set(nodes) <= set(service.node.cluster):
             raise Refused(f"nodes={sorted(nodes)} is invalid: list nodes of the cluster, including {own}")
         self.path = log_path(directory, service.name)
