@@ -149,6 +149,13 @@ def test_threads_use_a_session_that_is_open_elsewhere_until_it_is_lost(socket: s
         assert counter.add() == 21
 
 
+def test_a_member_at_a_daemon_is_told_that_it_needs_a_directory_itself(socket: str) -> None:
+    with serving(socket), blocking.Node(socket=socket) as node:
+        (service := blocking.Service(node, "logged")).add(tools.Recovery)
+        with pytest.raises(vsync.Refused, match="this program a directory of its own"), service:
+            pass
+
+
 def test_threads_share_one_node(socket: str) -> None:
     """Each update counts once, and errors reach the thread that has called."""
     with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(8) as threads:
