@@ -12,6 +12,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPException
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.request import urlopen
 
 import pytest
@@ -104,7 +105,7 @@ class Site:
     def waiting_for(self, pattern: str, lines: int = 1):
         before = len(self.logged(pattern))
         yield
-        self._wait(lambda: len(self.logged(pattern)) >= before + lines)
+        self.wait(lambda: len(self.logged(pattern)) >= before + lines)
 
     def wait_for_all_members(self) -> None:
         def are_all_there() -> bool:
@@ -113,13 +114,13 @@ class Site:
             return False
 
         with blocking.Node(socket=f"{self._sockets}/3") as observer:
-            self._wait(are_all_there)
+            self.wait(are_all_there)
 
     def wait_for_progress(self) -> None:
         target = len(self.acknowledged) + 50
-        self._wait(lambda: len(self.acknowledged) >= target)
+        self.wait(lambda: len(self.acknowledged) >= target)
 
-    def _wait(self, is_so) -> None:
+    def wait(self, is_so) -> None:
         deadline = time.monotonic() + 120
         while not is_so():
             assert time.monotonic() < deadline, (self._folder / "log").read_text()[-3000:]
@@ -185,4 +186,29 @@ def test_no_request_fails_and_the_count_is_exact_through_partitions_and_a_rollin
     print(f"{total} visits; {len(site.logged('rejoining the cluster'))} exclusions")
     assert site.failed == []
     assert sorted(site.acknowledged) == list(range(1, total + 1))
+    assert not site.logged("Traceback")
+
+
+@pytest.mark.long
+def test_both_applications_open_a_new_session_after_an_outage_that_is_longer_than_its_timeout(tmp_path: Path) -> None:
+    with contextlib.ExitStack() as running:
+        site = Site(tmp_path, running, failure_seconds="10")
+        for source in (tmp_path / "web.py", tmp_path / "async_web.py"):
+            source.write_text(source.read_text().replace("timeout=20", "timeout=2"))
+        servers = site.start_server(1, "web:app"), site.start_server(1, "--worker-class", "asgi", "async_web:app")
+
+        def visit(address: str) -> int:
+            try:
+                with urlopen(f"http://{address}/visits", b"", 60) as response:
+                    return response.status
+            except HTTPError as error:
+                with error:
+                    return error.status
+
+        assert [*map(visit, servers)] == [200, 200]
+        site.daemons[1].kill()
+        site.daemons[1].wait()
+        assert [*map(visit, servers)] == [503, 503]
+        site.start_hosts(1)
+        site.wait(lambda: [*map(visit, servers)] == [200, 200])
     assert not site.logged("Traceback")
