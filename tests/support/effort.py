@@ -60,6 +60,8 @@ def pytest_configure(config: pytest.Config) -> None:
     _effort, _first_seed = option.effort, option.seed or 0
     if option.seed is not None:
         option.hypothesis_seed = str(option.seed)
+        # The searches for planted bugs keep their choices on purpose, so that they cannot miss by chance.
+        config.addinivalue_line("filterwarnings", "ignore:The --hypothesis-seed=.* option has no effect")
     settings.register_profile(
         "vsync",
         max_examples=runs(60, 150),

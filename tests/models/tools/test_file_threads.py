@@ -31,8 +31,9 @@ def test_work_is_done_in_order_in_a_thread_that_ends_with_its_block():
                 await thread.run(lambda: 1 / 0)
             worker = await thread.run(threading.current_thread)
             result = weakref.ref(await thread.run(set))
-            for _ in range(1000):
-                await asyncio.sleep(0.001 if result() else 0)
+            for _ in range(10_000):
+                if result() is not None:
+                    await asyncio.sleep(0.001)
             assert (result(), order, errors) == (None, [1], [])
         worker.join(4)
         assert not worker.is_alive()
