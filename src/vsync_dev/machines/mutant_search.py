@@ -66,7 +66,7 @@ class NumberedRuns(PrimitiveProvider):
         raise NotImplementedError("no state machine draws floats")
 
 
-AVAILABLE_PROVIDERS[BACKEND] = NumberedRuns
+AVAILABLE_PROVIDERS[BACKEND] = f"{__name__}.{NumberedRuns.__name__}"  # Hypothesis 6.140 takes no class here
 
 
 @frozen(kw_only=True)
