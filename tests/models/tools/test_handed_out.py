@@ -52,7 +52,8 @@ async def test_a_map_ends_all_watches_and_no_lost_record_matches(live: Live) -> 
     await asyncio.sleep(1)
     assert [type(each.exception()) for each in running] == [tools.Compacted] * 2
     scan = await table.scan()
-    assert lost.revision < (revision := await table.put("key", 1)) < 2**53
+    revision = await table.put("key", 1)
+    assert lost.revision < revision < 2**53
     assert not await table.compare_and_set("key", lost, 2)
     assert await anext(table.watch(after=scan.revision)) == ("key", 1, revision)
     for after in (0, kept, lost.revision, scan.revision - 1):
