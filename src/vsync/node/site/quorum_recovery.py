@@ -78,7 +78,7 @@ class QuorumRecovery:
         self.system = system
         self.peers = peers
         self._raise_watermark = raise_watermark
-        self._era_to_end: int | None = None  # from an order until the list of the next era is installed
+        self._era_to_end: int | None = None  # the era in which an order was given, until the order expires
         self._evicted: frozenset[Address] = frozenset()
         self._forced_until = self._backoff_ends = self._ask_again_at = 0.0
         self._loop = asyncio.get_running_loop()
@@ -124,9 +124,7 @@ class QuorumRecovery:
             self._retry.cancel()
         if self._loop.time() > self._forced_until:
             self._evicted, self._era_to_end = frozenset(), None
-        if self._era_to_end != self.peers.roster.listed.era:
-            self._era_to_end = None
-        self.driver.is_forced = self._era_to_end is not None
+        self.driver.is_forced = self._era_to_end == self.peers.roster.listed.era
         announced = [hello.remembered for hello in self.peers.heard.values()]
         remembering = [each for each in announced if each and each.system == self.system]
         view = self.site.agreed_view()
