@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import platform
 import tempfile
 from pathlib import Path
 from typing import Any, Generic, TypeVar
@@ -22,6 +23,7 @@ from vsync.testing.players.reader import Reader
 from vsync.testing.players.tolerant import REQUIRED_CALL_SECONDS
 from vsync.testing.players.tolerant import Diverged as Diverged
 from vsync.testing.virtual_loop import VirtualLoop
+from vsync.version import __version__
 
 T = TypeVar("T")
 
@@ -53,9 +55,14 @@ def replay(main: Main[T], journal: str | os.PathLike[str]) -> T | None:
     except Exception as error:
         if replayed.reader.difference:
             error.add_note(f"The first call that differs: {replayed.difference_text()}")
+        if (replayed.reader.difference or isinstance(error, Diverged)) and (advice := replayed.advice_on_versions()):
+            error.add_note(advice)
         raise
     if replayed.reader.difference:
-        Log(os.fspath(journal)).warning("a call differs from the journal", first=replayed.difference_text())
+        fields = {"first": replayed.difference_text()}
+        if advice := replayed.advice_on_versions():
+            fields["advice"] = advice
+        Log(os.fspath(journal)).warning("a call differs from the journal", **fields)
     return replayed.result
 
 
@@ -93,6 +100,15 @@ class JournalReplay(Generic[T]):
             if timer.place:
                 text += f", set at {timer.place}"
         return text
+
+    def advice_on_versions(self) -> str | None:
+        """Name the versions that wrote the journal, unless they are the running ones. Others may make other calls."""
+        opened = self.reader.opened
+        if opened is None:
+            return "The journal was written by vsync 0.3.0 or earlier: try with that release."
+        if (opened.release, opened.python) == (__version__, platform.python_version()):
+            return None
+        return f"The journal was written by vsync {opened.release} on Python {opened.python}: try with those."
 
     def stop(self) -> None:
         """End the replay after the application's current step."""

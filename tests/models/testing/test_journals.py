@@ -18,6 +18,7 @@ from vsync.node.running import served
 from vsync.testing import Diverged, replay, simulate
 from vsync.testing.journals import JournalReplay
 from vsync.testing.local import free_addresses
+from vsync.version import __version__
 
 
 async def echo(node: vsync.Node, name: str = "g") -> str:
@@ -77,6 +78,26 @@ def test_another_body_is_reported_and_not_raised(restarted, caplog) -> None:
         r'has stock.put\("sold", 3\), but the application made stock.put\("sold", 7\) at .*test_journals.py:\d+$',
         record.fields["first"],
     )
+
+
+def test_a_replay_that_goes_wrong_names_the_release_that_wrote_the_journal(restarted, tmp_path, caplog) -> None:
+    """After an upgrade, the calls of vsync itself may differ, and the user would search their own code in vain."""
+    other, journal = "0" * len(__version__), tmp_path / "journal"
+    journal.write_bytes(restarted.read_bytes().replace(__version__.encode(), other.encode()))
+    assert replay(selling, journal) == [2, 3]
+    assert not caplog.records
+    replay(partial(selling, step=5), journal)
+    assert f"written by vsync {other} " in caplog.records[0].fields["advice"]
+    for path in (journal, restarted):
+        with pytest.raises(Diverged) as raised:
+            replay(echo, path)
+        assert any("written by vsync" in note for note in raised.value.__notes__) == (path == journal)
+
+
+def test_a_journal_without_a_release_is_named_as_an_old_one() -> None:
+    with pytest.raises(Diverged) as raised:
+        replay(echo, Path(till.__file__).with_name("till.journal.gz"))
+    assert "written by vsync 0.3.0 or earlier" in raised.value.__notes__[-1]
 
 
 def test_code_with_other_steps_still_gets_the_recorded_log_and_events(restarted) -> None:

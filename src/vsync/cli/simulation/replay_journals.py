@@ -14,7 +14,6 @@ import argparse
 import contextlib
 import heapq
 import linecache
-import platform
 import reprlib
 import sys
 import traceback
@@ -39,7 +38,6 @@ from vsync.node.storage.append_file import as_part, uncompressed
 from vsync.testing.journals import Diverged, JournalReplay
 from vsync.testing.players.made_calls import MadeCall, Place, application_frames, is_application
 from vsync.testing.players.reader import Observer
-from vsync.version import __version__
 
 RESULTS: Final = ("exact", "stopped", "equivalent", "differs", "failed")
 """From the best to the worst."""
@@ -351,8 +349,8 @@ class _Run(Observer):
         if player.disturbance is not None:
             time = self._contents.time_of(player.disturbance).strip()
             yield Text(f"At {time}, something that journals lack woke the application, such as a thread or a signal.")
-        if (opened.release, opened.python) != (__version__, platform.python_version()):
-            yield Text(f"The journal was written by vsync {opened.release} on Python {opened.python}: try with those.")
+        if advice := self._replay.advice_on_versions():
+            yield Text(advice)
         elif player.disturbance is None:
             yield Text("The code has changed, or it depends on what journals lack, such as random numbers or files.")
 
