@@ -253,8 +253,9 @@ async def test_a_backup_loses_no_service_in_silence(live: Live) -> None:
     """It names the groups that it leaves out, and replaces no file that has more. A retired service is forgotten."""
     await members(live)
     path = live.folder / "backup"
-    async with live.nodes[1].join("plain"):
-        assert (await operator(live, 1, path)).unlogged == ["plain"]
+    async with live.nodes[1].join("plain"), tools.Session(live.nodes[1]):
+        await tools.Item(tools.Client(live.nodes[1], "s"), "numbers").update(1)
+        assert (await operator(live, 1, path)).unlogged == ["plain"]  # the group of a session is none of the user's
     earlier = path.read_bytes()
     await operator(live, 1, live.folder / "retired", without=["s"])
     live.crash(1)

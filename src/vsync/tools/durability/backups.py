@@ -29,7 +29,7 @@ from vsync.node.storage.atomic import replacing
 from vsync.node.storage.database import StorageError
 from vsync.node.storage.file_locks import private
 from vsync.node.storage.scratch_copy import reading
-from vsync.node.values.events import NO_SPACE_FOR, T
+from vsync.node.values.events import OWN, T
 from vsync.node.values.watermark_names import TOKENS, VIEW, logged_services
 from vsync.tools.durability.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.logs.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
@@ -189,7 +189,7 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
     for name in without:  # otherwise a restored cluster would wait for its log
         del watermarks[VIEW + name]
     RecordWriter(file).write(End(list(services), watermarks, answers[TOKENS].clock))
-    groups = {name for name in status["groups"] if not name.startswith(NO_SPACE_FOR)}
+    groups = {name for name in status["groups"] if not name.startswith(OWN)}
     return Contents(services, watermarks, sorted(groups.difference(services, without)))
 
 
