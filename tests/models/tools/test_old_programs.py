@@ -90,6 +90,7 @@ def test_a_job_that_is_interrupted_again_and_again_blocks_no_other_and_is_done_i
 
     assert simulate(main, nodes=1).results[1] == (0, 0, 0)
     assert ["count_interruptions" in each for each in remedies(caplog)] == [True]
+    assert "goes behind the other jobs, unlike in 0.3.0" in caplog.text
 
 
 @cluster_test(2, worlds=("virtual",))

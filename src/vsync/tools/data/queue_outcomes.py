@@ -66,7 +66,8 @@ def end_after_error(
         return Fail(ticket, delay, sampled("error of a job", lambda: _text_of(error), ""))
     if count_interruptions is None:
         log.warn_of_change(
-            f"an interrupted job loses no attempt, unlike in 0.4.0, and after {FREE_INTERRUPTIONS} times its place",
+            "an interrupted job loses no attempt, unlike in 0.4.0; "
+            f"after {FREE_INTERRUPTIONS} times it goes behind the other jobs, unlike in 0.3.0",
             "pass count_interruptions=True to take() if such a job is to fail, and otherwise False",
             job=job.id,
         )
