@@ -146,7 +146,7 @@ def test_a_frozen_member_is_excluded_when_its_session_has_timed_out():
         tools.Recovery(service)
         async with service:
             if node.number == 3:
-                async with tools.Session(node, timeout=4) as session:
+                async with tools.Session(node, timeout=4, expire_if_frozen=True) as session:
                     await keys.put("mine", 1, ephemeral=session)
                     block(20)
             elif node.number == 1:
