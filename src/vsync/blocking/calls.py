@@ -11,7 +11,6 @@ from vsync import tools
 from vsync.blocking.node import Node
 from vsync.messages import Primitive
 from vsync.node.values.events import Refused, T
-from vsync.tools.members.session_calls import until_lost
 from vsync.tools.rpc.client import ANY
 
 if TYPE_CHECKING:
@@ -57,11 +56,7 @@ class Client:
         self._run(lambda client: client.send(entry, body, by=by))
 
     def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
-        async def call(node: asynchronous.Node) -> T:
-            async with until_lost(node):
-                return await work(tools.Client(node, self._name, wait=self._wait))
-
-        return self._node.run(call)
+        return self._node.run(lambda node: work(tools.Client(node, self._name, wait=self._wait)))
 
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
         """Each call makes a tool of its own, since the node may have been closed."""

@@ -22,7 +22,7 @@ from vsync.node.values.events import Excluded, Refused, T
 from vsync.tools import LockLost
 from vsync.tools.data.queue_outcomes import RaisedInThread, is_interruption
 from vsync.tools.data.queues import GIVE_BACK_SECONDS
-from vsync.tools.members.presence import ENCLOSING, inside
+from vsync.tools.rpc.enclosing import ENCLOSING, inside
 
 Read = Callable[[], Awaitable[T]]
 Begin = Callable[[asynchronous.Node], Awaitable[Read[T]]]

@@ -15,9 +15,9 @@ from vsync.blocking.threads import Flag, Outcome, this_process, wait_for_any
 from vsync.node.client.user_code import synchronous
 from vsync.node.running import served
 from vsync.node.values.events import Excluded, Refused, T
-from vsync.tools.members.session_calls import until_lost
 from vsync.tools.members.sessions import NodeSessions
 from vsync.tools.rpc.background import in_background
+from vsync.tools.rpc.enclosing import until_lost
 
 Setup = Callable[[tools.Service], object]
 

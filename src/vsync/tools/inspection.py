@@ -22,7 +22,7 @@ from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
 from vsync.node.server.tunnel import TunnelNetwork
 from vsync.node.values.bodies import encoded
-from vsync.node.values.events import LOBBY, OWN, T
+from vsync.node.values.events import LOBBY, OWN, PRESENCE, T
 from vsync.tools.data import map_data
 from vsync.tools.data.boards import POSTING
 from vsync.tools.data.counters import Counter
@@ -33,7 +33,7 @@ from vsync.tools.data.queue_listing import job_row
 from vsync.tools.data.replicated import Item
 from vsync.tools.locking.semaphores import P
 from vsync.tools.locking.stores import lock_entry
-from vsync.tools.members.presence import PRESENCE, timeout_of
+from vsync.tools.members.presence import timeout_of
 from vsync.tools.members.reconnecting import reconnecting
 from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.client import Client, ClientOfProcess
@@ -170,6 +170,24 @@ class Inspector:
         for tool in tools + [f"locks {name}" for kind, name in self.tools if kind == "store"]:
             async for rows in self._pages(tool, prefix):
                 yield await self._with_holders(rows)
+
+    async def blockers(self, queue: str) -> list[Row]:
+        """Return who has the locks that are awaited by the processes with jobs of a queue."""
+        workers = {job["holder"]["process"] async for jobs in self.jobs(queue, "taken") for job in jobs}
+        awaited = {
+            (lock.get("store"), lock["name"])
+            async for locks in self.locks("")
+            for lock in locks
+            if lock["state"] == "waiting" and lock["holder"]["process"] in workers
+        }
+        if not awaited:
+            return []
+        return [
+            lock
+            async for locks in self.locks("")
+            for lock in locks
+            if lock["state"] != "waiting" and (lock.get("store"), lock["name"]) in awaited
+        ]
 
     # -- Who holds something --------------------------------------------------------------------
 

@@ -304,3 +304,43 @@ async def test_a_put_that_may_come_too_late_for_its_job_warns_once(live: Live) -
     for remember, warnings in ((0, 0), (300, 0), (0, 1), (0, 1)):
         await queue.put("user 17", key="17", remember=remember)
         assert live.caplog.text.count("remember=0 has added nothing") == warnings
+
+
+@three_nodes
+async def test_a_wait_that_is_never_repeated_also_ends_with_its_session(live: Live) -> None:
+    """The node is still away, so only the loss of the session can end it."""
+
+    def build(service: tools.Service) -> tools.Store:
+        service.entry(lambda request: request.defer(), name="never")
+        return tools.Store(service, "t")
+
+    (a,), client = await services(live, build, 1)
+    node, store = client.node, tools.Store(client, "t")
+    session, _ = await open_elsewhere(node, timeout=3)
+
+    async def read_news() -> None:
+        async with tools.News(node, "n").subscribe() as postings:
+            await anext(postings)
+
+    async def write() -> None:
+        async with store.transaction() as transaction:
+            await transaction.put("k", 2)
+
+    async with a.tool.transaction() as first, tools.Service(node, "own", rejoin=True) as own:
+        await first.put("k", 1)
+        calls = {
+            "put": write(),
+            "snapshot": store.snapshot(),
+            "news": read_news(),
+            "entry": client.call("never"),
+            "destinations": tools.Destinations(node, ["s"]).call("never"),
+            "no members": tools.Client(node, "absent", wait=True).call("any"),
+            "until": own.until(lambda: False),
+        }
+        with session.use():
+            waits = {name: asyncio.create_task(call) for name, call in calls.items()}
+        await asyncio.sleep(0.5)
+        live.cut(3)
+        await asyncio.sleep(4)
+        ends = {name: each.done() and type(each.exception()) for name, each in waits.items()}
+        assert ends == dict.fromkeys(waits, tools.LockLost)

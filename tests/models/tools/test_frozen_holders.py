@@ -7,9 +7,8 @@ import pytest
 
 import vsync
 from vsync import tools
-from vsync.node.values.events import TIMED_OUT
+from vsync.node.values.events import PRESENCE, TIMED_OUT
 from vsync.testing import Cluster, block, simulate
-from vsync.tools.members.presence import PRESENCE
 
 FROZEN_AT = 1.5
 

@@ -131,3 +131,18 @@ async def test_an_error_other_than_an_exclusion_ends_the_block(live: Live) -> No
             exclude(node)
             serving(await node.spawn().__aenter__(), lambda other: tools.Counter(other, "c"))
             await asyncio.sleep(5)
+
+
+@one_node
+async def test_acquire_in_a_session_waits_until_the_member_is_back(live: Live) -> None:
+    """The member can then release the permit."""
+    (other,), client = await services(live, build, 1)
+    _, _, locks = build(service := tools.Service(client.node, "s", rejoin=True))
+    async with service, tools.Session(service.node):
+        async with other.tool[2].hold("door"):
+            waiting = asyncio.create_task(locks.acquire("door", detached=True))
+            await asyncio.sleep(0.1)
+            await rejoined(service)
+        token = await waiting
+        assert locks.held() == {"door": [token]}
+        locks.release("door")

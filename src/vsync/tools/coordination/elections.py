@@ -29,12 +29,13 @@ from vsync.tools.locking.session_permits import next_holder
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.reconnecting import holding, reconnecting
 from vsync.tools.members.service import Service
-from vsync.tools.members.session_calls import block_of, warn_if_not_held
+from vsync.tools.members.session_calls import warn_if_not_held
 from vsync.tools.members.sessions import Session, SessionKeeper
 from vsync.tools.members.tokens import last_token
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, ClientOfProcess
+from vsync.tools.rpc.enclosing import block_of
 from vsync.tools.rpc.envelopes import OWN, Envelope
 from vsync.tools.rpc.replies import Unanswered
 from vsync.tools.rpc.request import Request

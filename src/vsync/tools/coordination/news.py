@@ -16,6 +16,7 @@ from vsync.node import Group, Message, Node, Unreadable
 from vsync.node.values.events import NoGroup, T
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY
+from vsync.tools.rpc.enclosing import until_lost
 from vsync.tools.rpc.envelopes import OWN, raw
 
 if TYPE_CHECKING:
@@ -66,16 +67,17 @@ class News(Generic[T]):
         Raises:
             Excluded: This process has failed.
         """
-        caller = Caller.of(await self.node._running())
         async with contextlib.AsyncExitStack() as block:
-            lock = caller.share(_Subscriptions).locks[self._name]
-            if lock.locked():  # a process joins a group once, so this takes another
-                node = await block.enter_async_context(self.node.spawn())
-            else:
-                node = self.node
-                await block.enter_async_context(lock)
-            group = await block.enter_async_context(node.join(self._name, messages=self._postings))
-            yield _Postings(group, caller, self.subject)
+            async with until_lost(self.node):
+                caller = Caller.of(await self.node._running())
+                lock = caller.share(_Subscriptions).locks[self._name]
+                if lock.locked():  # a process joins a group once, so this takes another
+                    node = await block.enter_async_context(self.node.spawn())
+                else:
+                    node = self.node
+                    await block.enter_async_context(lock)
+                group = await block.enter_async_context(node.join(self._name, messages=self._postings))
+            yield _Postings(self.node, group, caller, self.subject)
 
 
 class _Subscriptions:
@@ -88,15 +90,16 @@ class _Subscriptions:
 class _Postings(Generic[T]):
     """The postings of a subscription. Unlike a generator, it survives a read that is cancelled."""
 
-    def __init__(self, group: Group[T], caller: Caller, subject: str) -> None:
-        self._group, self._caller, self._subject = group, caller, subject
+    def __init__(self, node: Node, group: Group[T], caller: Caller, subject: str) -> None:
+        self._node, self._group, self._caller, self._subject = node, group, caller, subject
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Message[T] | Unreadable:
         while True:
-            event = await anext(self._group)
+            async with until_lost(self._node):
+                event = await anext(self._group)
             if isinstance(event, Message | Unreadable):
                 body = event.body if isinstance(event, Message) else event
                 if self._caller.filters.accepts("news", event.sender, body, self._subject):

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import sys
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager
@@ -21,7 +22,7 @@ from vsync.tools.data.lifetimes import Expiry, LifetimeKeeper
 from vsync.tools.data.replicated import Item, Replicated, item_of_tool
 from vsync.tools.members.cohorts import coordinated
 from vsync.tools.members.member import ENDING
-from vsync.tools.members.presence import ENCLOSING, timeout_of
+from vsync.tools.members.presence import timeout_of
 from vsync.tools.members.replica import ITEM
 from vsync.tools.members.service import Service
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
@@ -31,6 +32,7 @@ from vsync.tools.members.sessions import NodeSessions, Session, SessionKeeper, n
 from vsync.tools.members.upgrades import NotUpgraded, Upgrade, UpgradedMembers, upgraded_view
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client, ClientOfProcess
+from vsync.tools.rpc.enclosing import ENCLOSING
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed, NoSpace, Unanswered
@@ -212,7 +214,8 @@ class Hosted(Generic[W]):
     async def delete_keys_if_stopping(self) -> None:
         """End the default session while this member can log that. When the node closes, there may be no member left."""
         node = self.client.node
-        if node._is_stopping() and (session := NodeSessions.of(node).open.get((self.client.name, self.name))):
+        is_stopping = node._is_stopping() or isinstance(sys.exception(), SystemExit)  # which ends the service's block
+        if is_stopping and (session := NodeSessions.of(node).open.get((self.client.name, self.name))):
             await session.close()
 
     def end_with_the_data(self, session: SessionKeeper, caller: Caller, watch: GroupWatch) -> None:

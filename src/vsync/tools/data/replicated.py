@@ -22,7 +22,6 @@ from vsync.node.client.inputs import current_inputs
 from vsync.node.host.log import Log
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.tools.members.cohorts import coordinated
-from vsync.tools.members.presence import ENCLOSING
 from vsync.tools.members.replica import ITEM, Replica
 from vsync.tools.members.results import ResultMemory
 from vsync.tools.members.service import Service
@@ -32,6 +31,7 @@ from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
+from vsync.tools.rpc.enclosing import ENCLOSING
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.envelopes import raw
 from vsync.tools.rpc.group_watches import GroupWatch

@@ -99,7 +99,7 @@ class Checkpoints:
         """Wait until a checkpoint that is taken after this call has replaced the log."""
         taken = self._taken
         self._is_long.set()
-        await self._service.until(lambda: self._replaced > taken)
+        await self._member.until_even_if_away(lambda: self._replaced > taken)
 
     # -- Writes ---------------------------------------------------------------------------------
 
@@ -140,7 +140,7 @@ class Checkpoints:
 
     async def keep_compacting(self) -> None:
         """Stage the first write, and then a checkpoint whenever one is due."""
-        await self._service.until(lambda: self._member.is_logged)
+        await self._member.until_even_if_away(lambda: self._member.is_logged)
         async with in_background(self.space.keep_watching):
             await self._write_first()
             while True:

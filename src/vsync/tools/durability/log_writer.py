@@ -83,7 +83,7 @@ class LogWriter:
         If other members have no log yet, nothing is written until they have.
         """
         async with in_background(self._keep_writing, self.checkpoints.keep_compacting):
-            await self.service.until(lambda: self.written or not self._member.is_logged)
+            await self._member.until_even_if_away(lambda: self.written or not self._member.is_logged)
             yield
             if self._member.is_logged:
                 await self._write_the_rest()
@@ -177,6 +177,6 @@ class LogWriter:
             async with asyncio.timeout(LEAVE_SECONDS):
                 await self._member.drained()
                 updates = self._machine.updates
-                await self.service.until(lambda: self.written and self.written.updates >= updates)
+                await self._member.until_even_if_away(lambda: self.written and self.written.updates >= updates)
         except TimeoutError:
             self._member.log.warning("the last updates may not be logged", group=self.service.name)

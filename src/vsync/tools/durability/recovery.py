@@ -45,6 +45,7 @@ from vsync.tools.members.rollout import RECOVERY, Start
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 from vsync.tools.rpc.client import checked_client
+from vsync.tools.rpc.enclosing import inside
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.replies import Unanswered
 
@@ -281,7 +282,8 @@ class Recovery:
         if any(each.site == me.site for each in members[: members.index(me)]):
             raise Refused(f"this node already has a member of {self.service.name!r}, and only one can use its log")
         if not self.has_restarted and not self._is_added and self.service._member.is_logged:
-            await self.service.call(LOGGED, OLDER)
+            with inside(()):  # a member joins whatever becomes of a session around it
+                await self.service.call(LOGGED, OLDER)
         self._driver.record(self._machine.admit())
 
     async def _number_the_start(self) -> int:

@@ -386,8 +386,12 @@ class Semaphores:
             Excluded: This process has failed.
         """
 
+        waits_to_rejoin = self._replica and calls_of(self.service)
+
         async def attempt(client: Client) -> int:
             # ``release`` at a member knows only the permits that it has taken as a member.
+            if waits_to_rejoin:
+                await self.service._member.until_even_if_away(lambda: not self.service._member.is_away)
             holder = await self._holder(self.service if self._replica else client)
             task = None if detached else asyncio.current_task()
             permit = _Permit(name, task, holder.owner(task), is_scoped=False)

@@ -45,6 +45,7 @@ from vsync.tools.members.session_calls import ServiceCalls, Withdrawn, calls_of,
 from vsync.tools.members.upgrades import NotUpgraded
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, checked_client
+from vsync.tools.rpc.enclosing import until_lost
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import Unanswered
 from vsync.tools.rpc.updates import update_everywhere
@@ -205,7 +206,8 @@ class Store(Generic[T]):
             if work.parent:
                 work.parent.writes.update(work.writes.maps[0])
             else:
-                await _commit(work, self.service)
+                async with until_lost(self.service.node):
+                    await _commit(work, self.service)
             commits = True
         finally:
             work.end()
@@ -399,6 +401,13 @@ class Transaction(Generic[T]):
         if self._work.children:
             raise Refused("the transaction has an active child: use the child, or wait for its end")
 
+    @contextlib.asynccontextmanager
+    async def _waiting(self) -> AsyncIterator[None]:
+        """In a session, end a wait when the transaction's locks are lost, or the session is."""
+        async with until_lost(self._store.service.node):
+            with self._work.family.interruptible():
+                yield
+
     def nested(self) -> contextlib.AbstractAsyncContextManager[Transaction[T]]:
         """Run a child transaction in an ``async with`` block. It can abort alone; children may run concurrently.
 
@@ -444,7 +453,7 @@ class Transaction(Generic[T]):
         """
         store, work = self._store, self._work
         stored(key, None, store._decode)
-        with work.family.interruptible():
+        async with self._waiting():
             await store._lock(self, key, writes=bool(for_update))
             if (store._name, key) in work.writes:
                 data = work.writes[store._name, key]
@@ -470,7 +479,7 @@ class Transaction(Generic[T]):
         """
         store, work = self._store, self._work
         stored(prefix, None, store._decode)
-        with work.family.interruptible():
+        async with self._waiting():
             await store._lock(self, prefix, writes=False, is_prefix=True)
             committed = await store._committed(work.family.session, prefix, is_prefix=True)
             self._check_usable()
@@ -493,7 +502,7 @@ class Transaction(Generic[T]):
             Excluded: This process has failed.
         """
         data = stored(key, value, self._store._decode)
-        with self._work.family.interruptible():
+        async with self._waiting():
             await self._store._lock(self, key, writes=True)
         self._work.writes[self._store._name, key] = data
         self._work.family.note_write(self._store._name, key)

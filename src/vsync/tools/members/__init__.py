@@ -28,7 +28,7 @@ requests, so they can divide work by rank without a message. Begin with ``servic
 - ``rejoining``: a member that joins again after an exclusion, while the block of its service continues.
 - ``reconnecting``: how a client's wait for a change, a job or a lock continues after an exclusion, and ends with
   its session.
-- ``presence``: the names of sessions and of their groups, and which sessions enclose a task.
+- ``presence``: the names of sessions.
 - ``service_clock``: the clock of lifetimes and timeouts, which stands still while no renewal could be accepted.
 - ``tokens``: where the fencing tokens of semaphores and elections continue after a restart or a forced quorum.
 - ``departure``: ``LockLost``, and why a member that ends with it stays until another one has the state.

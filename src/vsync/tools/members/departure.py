@@ -11,6 +11,7 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from vsync.node import Excluded
+from vsync.tools.rpc.enclosing import inside
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed
 from vsync.tools.rpc.request import Request
@@ -56,7 +57,8 @@ class Departure:
         while True:
             self._is_relied_on = False
             try:
-                replies = await member.service.ask(STAYS, wants=ALL)
+                with inside(()):  # the session that was lost may enclose the service
+                    replies = await member.service.ask(STAYS, wants=ALL)
             except CallFailed as error:
                 replies = error.replies  # an older release has no such entry, and loses no locks
             keeps = [sender for stays, sender in replies if stays or self._is_older(sender)]

@@ -33,7 +33,6 @@ from vsync.node.values.sick_members import Hang
 from vsync.tools.members.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.members.divergence import Doubts
 from vsync.tools.members.prefetch import Prefetch
-from vsync.tools.members.presence import inside
 from vsync.tools.members.read_gate import ReadGate, Standstills
 from vsync.tools.members.replica import Replica
 from vsync.tools.members.reply_batch import ReplyBatch
@@ -42,6 +41,7 @@ from vsync.tools.members.states import ServiceState, TransientState
 from vsync.tools.rpc.access import check_is_member
 from vsync.tools.rpc.background import Work, in_background
 from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.enclosing import inside
 from vsync.tools.rpc.entries import Entries, Entry, Handler, body_of
 from vsync.tools.rpc.envelopes import ENTRIES, LISTS, LOGGED, OWN, Answer, Ask, Envelope
 from vsync.tools.rpc.group_watches import GroupWatch

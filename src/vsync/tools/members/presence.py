@@ -1,4 +1,4 @@
-"""The names under which sessions are present in the cluster, and the sessions whose blocks enclose a task.
+"""The names under which sessions are present in the cluster.
 
 What a session holds is stored with the session's name, and that includes its timeout. So a log has all that is needed
 to end it, and its format is that of release 0.2.0, in which each owner was a process.
@@ -6,36 +6,15 @@ to end it, and its format is that of release 0.2.0, in which each owner was a pr
 
 from __future__ import annotations
 
-import contextlib
 import math
-from collections.abc import Iterator
-from contextvars import ContextVar
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from vsync.node import Node
 from vsync.node.client.process import Process
 from vsync.tools.rpc.envelopes import OWN
 from vsync.types import Address
 
-if TYPE_CHECKING:
-    from vsync.tools.members.session_calls import SessionBlock
-
-PRESENCE: Final = OWN + "presence "
-"""The group of a session has this prefix, and its name."""
 RENEW: Final = OWN + "renew session"
-ENCLOSING: Final[ContextVar[tuple[SessionBlock, ...]]] = ContextVar("enclosing sessions", default=())
-"""The blocks of sessions that the running code is in, the innermost last."""
-
-
-@contextlib.contextmanager
-def inside(blocks: tuple[SessionBlock, ...]) -> Iterator[None]:
-    """Run code, and the tasks that it starts, inside the blocks of exactly these sessions."""
-    before = ENCLOSING.get()
-    ENCLOSING.set(blocks)
-    try:
-        yield
-    finally:
-        ENCLOSING.set(before)  # ``reset`` would raise if another thread ends the block
 
 
 def site_of(node: Node) -> tuple[str, str]:

@@ -22,6 +22,7 @@ from vsync.node.values.events import WrongCredentials
 from vsync.tools.members.cohorts import result_of
 from vsync.tools.members.service import Service
 from vsync.tools.rpc.access import is_yes
+from vsync.tools.rpc.enclosing import inside
 from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 from vsync.tools.rpc.request import Request
@@ -81,7 +82,7 @@ def check_joins(service: Service, admits: Callable[[Address, str], object]) -> N
                     group = await block.enter_async_context(service._member.join(create))
                     break
                 try:
-                    with contextlib.suppress(Unanswered):
+                    with contextlib.suppress(Unanswered), inside(()):
                         service.credentials = await service.call(ADMIT, own, returns=str)
                 except EntryFailed as error:
                     raise WrongCredentials(f"cannot join {service.name!r}: {error}") from None

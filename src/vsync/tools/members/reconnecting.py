@@ -7,12 +7,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 from vsync.node import Excluded, Node
 from vsync.node.values.events import T
-from vsync.tools.members.presence import inside
 from vsync.tools.members.service import Service
-from vsync.tools.members.session_calls import as_process, calls_of, until_lost
+from vsync.tools.members.session_calls import as_process, calls_of
 from vsync.tools.members.sessions import NodeSessions, Session, naming
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import Client
+from vsync.tools.rpc.enclosing import inside, until_lost
 
 
 async def reconnecting(client: Client, wait: Callable[[Caller], Awaitable[T]]) -> T:

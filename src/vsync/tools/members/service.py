@@ -19,6 +19,7 @@ from vsync.tools.members.rejoining import rejoining
 from vsync.tools.members.rollout import APPLICATION
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import SIGNAL, Client
+from vsync.tools.rpc.enclosing import until_lost
 from vsync.tools.rpc.entries import SECONDS, Entry, Handler, body_of
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.types import Address
@@ -250,7 +251,8 @@ class Service(Client):
             Refused: The service is not a member, or the condition is ``async``.
             Excluded: This member has failed.
         """
-        await self._member.until_even_if_away(synchronous(is_so))
+        async with until_lost(self.node):
+            await self._member.until_even_if_away(synchronous(is_so))
 
     async def caught_up(self) -> None:
         """Wait until this member's replicas have every update that had completed before this call.
@@ -263,7 +265,8 @@ class Service(Client):
             Refused: The service is not a member.
             Excluded: This member has failed, or its replica has diverged.
         """
-        await self._member.caught_up()
+        async with until_lost(self.node):
+            await self._member.caught_up()
 
     def save(self) -> bytes:
         """Return the states of the application and of all tools as bytes.

@@ -1,6 +1,6 @@
 """The calls in a session: each is repeated until the session is back or lost.
 
-A call is in the innermost session of its node that encloses it (``presence.ENCLOSING``). The block of a ``Session``,
+A call is in the innermost session of its node that encloses it (``rpc.enclosing``). The block of a ``Session``,
 that of ``Session.use``, and a call that names a session all just add the session there.
 
 An attempt fails when the node is excluded, or when all members of the service have failed. The next one is made by the
@@ -36,7 +36,7 @@ from vsync.node.host.waiters import Waiters
 from vsync.node.values.bodies import checked_decoder_of
 from vsync.node.values.events import T
 from vsync.tools.members.departure import LockLost
-from vsync.tools.members.presence import ENCLOSING, inside, site_of
+from vsync.tools.members.presence import site_of
 from vsync.tools.members.results import (
     CHECK,
     FORGET,
@@ -57,6 +57,7 @@ from vsync.tools.rpc.background import RETRY_SECONDS, Work
 from vsync.tools.rpc.barriers import caught_up_everywhere
 from vsync.tools.rpc.caller import Caller
 from vsync.tools.rpc.client import ANY, Client, ClientOfProcess
+from vsync.tools.rpc.enclosing import block_of, inside
 from vsync.tools.rpc.envelopes import NOTHING, raw
 from vsync.tools.rpc.group_watches import GroupWatch
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
@@ -93,26 +94,12 @@ async def repeated(client: Client, attempt: Attempt[T]) -> T:
     return await attempt(client)
 
 
-def block_of(node: Node) -> SessionBlock | None:
-    """Return the session that a call of this node is in, if there is one."""
-    for block in reversed(ENCLOSING.get()):
-        if block.covers(node):
-            return block
-    return None
-
-
 def calls_of(client: Client) -> ServiceCalls | None:
     """Return the calls to a client's service in the session that this call is in, if there is one."""
     if isinstance(client, ClientOfProcess):  # whoever has chosen a process does its own repeating
         return None
     block = block_of(client.node)
-    return block.calls_to(client.name) if block else None
-
-
-def until_lost(node: Node) -> AbstractAsyncContextManager[None]:
-    """Interrupt a wait with ``LockLost`` if it is in a session, and that is lost."""
-    block = block_of(node)
-    return block.until_lost() if block else contextlib.nullcontext()
+    return block.calls_to(client.name) if isinstance(block, SessionBlock) else None
 
 
 def warn_if_not_held(node: Node, call: str, remedy: str) -> None:

@@ -14,10 +14,10 @@ from typing import NamedTuple
 
 from vsync.node import Excluded, Refused
 from vsync.node.values import calls
-from vsync.node.values.events import TIMED_OUT
+from vsync.node.values.events import PRESENCE, TIMED_OUT
 from vsync.tools.members.lineage import tell_lineage
 from vsync.tools.members.member import Member
-from vsync.tools.members.presence import PRESENCE, RENEW, timeout_of
+from vsync.tools.members.presence import RENEW, timeout_of
 from vsync.tools.members.service_clock import Deadlines, ServiceClock
 from vsync.tools.rpc.entries import Entry
 from vsync.tools.rpc.replies import CallFailed, Unanswered

@@ -37,14 +37,15 @@ from vsync.node.client.process import Process
 from vsync.node.host.log import Log
 from vsync.node.host.waiters import Waiters
 from vsync.node.values import calls
-from vsync.node.values.events import TIMED_OUT
+from vsync.node.values.events import PRESENCE, TIMED_OUT
 from vsync.tools.members.departure import LockLost
 from vsync.tools.members.lineage import lineage_of
-from vsync.tools.members.presence import ENCLOSING, PRESENCE, RENEW, inside, name_of, session_name, site_of
+from vsync.tools.members.presence import RENEW, name_of, session_name, site_of
 from vsync.tools.members.session_calls import SessionBlock
 from vsync.tools.members.upgrades import upgraded_view
 from vsync.tools.rpc.background import RETRY_SECONDS, DetachedTasks, in_background
 from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.enclosing import ENCLOSING, inside
 from vsync.tools.rpc.envelopes import LOGGED
 from vsync.tools.rpc.replies import EntryFailed, Unanswered
 

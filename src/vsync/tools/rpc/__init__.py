@@ -16,6 +16,7 @@ The calling side:
 - ``list_call``: one call to a list of destinations, which is a ``pending_call`` for each service.
 - ``replies``: the decision that a call is complete (a number of replies, ``ALL`` or ``QUORUM``), and whether it returns
   or raises ``Unanswered`` or ``EntryFailed``.
+- ``enclosing``: which session a call is in, so that it ends when that is lost.
 - ``batches``: consecutive updates that are awaited together. The member's half is ``members.reply_batch``.
 - ``updates``: one update of replicated data, which returns when all members have applied and logged it.
 - ``barriers``: a round to all members, after which they have applied and logged what the caller knows of.

@@ -7,6 +7,7 @@ Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 5 (the check of the multica
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from typing import TYPE_CHECKING, Any, Final
 
 from vsync.messages import Primitive
@@ -14,6 +15,7 @@ from vsync.node import Node, Refused
 from vsync.node.values.events import T
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.enclosing import until_lost
 from vsync.tools.rpc.entries import mismatch
 from vsync.tools.rpc.envelopes import ENTRIES
 from vsync.tools.rpc.group_watches import GroupWatch
@@ -83,8 +85,8 @@ class Client:
             Excluded: This process has failed.
         """
         check_wants(wants)
-        caller, watch, kind = await self._resolve(entry, by)
-        return await caller.ask(watch, entry, body, kind, wants, returns, is_filtered=True)
+        async with self._until_lost():
+            return await self._ask(entry, body, wants, by, returns)
 
     async def call(
         self, entry: str, body: object = None, *, by: Primitive | None = None, returns: TypeForm[T] = ANY
@@ -137,6 +139,15 @@ class Client:
         """
         await self.ask(SIGNAL + name)
 
+    def _until_lost(self) -> contextlib.AbstractAsyncContextManager[None]:
+        return until_lost(self.node)
+
+    async def _ask(
+        self, entry: str, body: object, wants: Wants, by: Primitive | None, returns: TypeForm[T]
+    ) -> Replies[T]:
+        caller, watch, kind = await self._resolve(entry, by)
+        return await caller.ask(watch, entry, body, kind, wants, returns, is_filtered=True)
+
     async def _call_unfiltered(self, entry: str, body: object, returns: TypeForm[T]) -> T:
         """Like ``call``, for a tool: ``filtering`` does not see the reply."""
         caller, watch, kind = await self._resolve(entry)
@@ -176,6 +187,9 @@ class ClientOfProcess(Client):
 
     async def _caller(self) -> Caller:
         return self._own
+
+    def _until_lost(self) -> contextlib.AbstractAsyncContextManager[None]:
+        return contextlib.nullcontext()  # it may be releasing what a lost session has held
 
 
 def checked_client(client: Client) -> Client:

@@ -13,7 +13,7 @@ from vsync.messages import Primitive
 from vsync.node import Node, Refused
 from vsync.node.values.events import T
 from vsync.tools.rpc.caller import Caller
-from vsync.tools.rpc.client import ANY, Client, check_wants
+from vsync.tools.rpc.client import ANY, Client
 from vsync.tools.rpc.envelopes import LISTS, TOOLS
 from vsync.tools.rpc.group_watches import WatchedDestinations
 from vsync.tools.rpc.replies import ALL, CallFailed, Replies, Wants
@@ -69,7 +69,11 @@ class Destinations(Client):
 
         A listed process that is not a member of its service does not get the request, and is not waited for.
         """
-        check_wants(wants)
+        return await super().ask(entry, body, wants=wants, by=by, returns=returns)
+
+    async def _ask(
+        self, entry: str, body: object, wants: Wants, by: Primitive | None, returns: TypeForm[T]
+    ) -> Replies[T]:
         caller, resolved = await self._caller(), [await Client(self.node, n)._resolve(entry, by) for n in self._names]
         watches = {watch.name: watch for _, watch, _ in resolved}
         required = sorted({kind for watch in watches.values() if (kind := watch.entries[entry])})

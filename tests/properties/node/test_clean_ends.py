@@ -1,0 +1,39 @@
+"""A program that is told to stop leaves no ephemeral keys in its log."""
+
+import subprocess
+import sys
+
+import pytest
+
+from vsync.testing.local import free_addresses
+
+pytestmark = pytest.mark.sockets
+
+PROGRAM = """import asyncio, signal, sys, vsync
+from vsync import tools
+
+async def main(node):
+    service = tools.Service(node, "s")
+    hosts = tools.Map(service, "hosts")
+    tools.Recovery(service)
+    async with service:
+        print(await hosts.compare_and_set("me", None, 1, ephemeral=True))
+        if ends:
+            ends.pop()()
+            await asyncio.Event().wait()
+
+signal.signal(signal.SIGINT, signal.default_int_handler)
+ends = [sys.exit, lambda: signal.raise_signal(signal.SIGINT)]
+for _ in range(3):
+    try:
+        vsync.run(main, address=sys.argv[1], cluster=sys.argv[1:], directory="data", new=True, failure_seconds=30)
+    except SystemExit:
+        pass
+    assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
+"""
+
+
+def test_the_next_run_can_claim_a_key_after_ctrl_c_and_after_sys_exit(tmp_path):
+    command = [sys.executable, "-c", PROGRAM, *free_addresses(1)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, cwd=tmp_path)
+    assert (done.stdout.split(), done.returncode) == (["True"] * 3, 0), done.stderr
