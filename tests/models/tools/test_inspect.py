@@ -13,6 +13,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services
 from vsync import tools
 from vsync.cli.cluster.inspect import Report
+from vsync.cli.cluster.status import _rows
 from vsync.cli.parser import load_command
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -359,3 +360,22 @@ async def test_a_daemon_knows_the_pid_and_a_slow_reader_does_not_block_the_proce
     run.out.write = write_when_the_loop_runs
     (line,) = await run.lines()
     assert f" at {live.addresses[1]}, pid {os.getpid()}, " in line
+
+
+@cluster_test(worlds=PLAIN, trace="")
+async def test_a_stuck_queue_names_the_holder_of_the_lock_that_its_worker_awaits(live: Live) -> None:
+    """It names no other lock. The status has one row for all sessions."""
+    (member, _), client = await services(live, Tools, 2)
+    own = Tools(client)
+    await asyncio.gather(own.queue.put(1), own.queue.put(2))
+    async with member.tool.locks.hold("ledger") as token, own.queue.take(), own.locks.hold("other"):
+        waiters = [inside(own.locks.hold("ledger")), inside(member.tool.locks.hold("other"))]
+        await asyncio.sleep(0.1)
+        holder = f"process {member.me} at 127.0.0.1:7001, pid {os.getpid()}, token {token}"
+        lines = await shown(live, "queue", "q")
+        assert lines[2:-2] == [f"A worker's process awaits ledger: held by {holder}"]
+        rows = list(_rows(client.node.status()))
+        assert [what for what, _ in rows if what in ("group", "sessions")] == ["group", "sessions"]
+        assert str(client.node._process.address) in dict(rows)["sessions"]
+        for waiter in waiters:
+            waiter.cancel()

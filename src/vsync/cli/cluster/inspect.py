@@ -153,6 +153,9 @@ class Report:
     async def _show_jobs(self, inspector: Inspector, name: str) -> None:
         self._fields["counts"] = counts = await self._summary(inspector, "queue", name)
         self._terminal.show_lines(text.queue_lines(counts))
+        if counts.get("waiting") and counts["taken"] and not self._arguments.json:
+            with contextlib.suppress(EntryFailed):  # a client may be allowed to read the queue, and not the locks
+                self._terminal.show_lines(map(text.blocker_line, await inspector.blockers(name)))
         self._print("jobs", [], text.job_line)
         for state in [self._arguments.state] if self._arguments.state else STATES:
             if "ready" not in counts or state == "failed":

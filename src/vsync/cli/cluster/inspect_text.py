@@ -58,6 +58,11 @@ def queue_lines(counts: Row) -> list[str]:
     return [_counts(counts), f"Jobs wait because {cause}."]
 
 
+def blocker_line(row: Row) -> str:
+    """Return the holder of a lock that the process of a worker awaits."""
+    return f"A worker's process awaits {lock_line(row)}"
+
+
 def job_line(row: Row) -> str:
     """Return a job with its state."""
     remarks = [f"by {_who(row['holder'])}"] if row["holder"] else []

@@ -21,7 +21,7 @@ from vsync.node.host.environment import expanded
 from vsync.node.net.network import Network
 from vsync.node.net.requests import status_of
 from vsync.node.storage.headroom import bytes_text
-from vsync.node.values.events import LOBBY, NO_SPACE_FOR
+from vsync.node.values.events import LOBBY, NO_SPACE_FOR, PRESENCE
 from vsync.node.values.settings import PREFIX, split_list
 from vsync.node.values.sick_members import LAGGING, SICK, SickMember
 
@@ -77,12 +77,17 @@ def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for address in status.get("could_split", ()):
         remedy = "replace its settings cluster and new by join"
         yield "warning", f"{address} could create a second cluster if it lost its disk: {remedy}"
+    holders: set[str] = set()
     for name, view in status["groups"].items():
         members = " ".join(view["members"])
         if name.startswith(LOBBY):
             yield "service", f"{name.removeprefix(LOBBY)} waits to restart from its logs: {members}"
+        elif name.startswith(PRESENCE):
+            holders.update(view["members"])
         elif not name.startswith((SICK, LAGGING, NO_SPACE_FOR)):
             yield "group", f"{name}, view {view['id']}: {members}"
+    if holders:
+        yield "sessions", f"of {' '.join(sorted(holders))}; `vsync inspect` shows what they hold"
     yield from _space_rows(status)
     queues = ", ".join(f"{number:,} {name}" for name, number in status["queues"].items())
     yield "queues", queues + ("; senders are blocked by backpressure" if status["slows_senders"] else "")
