@@ -14,7 +14,6 @@ from support.pages import Example, Page, manual
 
 NOT_RUN = {
     "README.md": 1,
-    "docs/contributing/index.md": 1,
     "docs/guides/jepsen.md": 1,
     "docs/operations/deploy.md": 1,
 }
