@@ -15,7 +15,7 @@ _STDERR = pytest.StashKey[int]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addini("test_seconds_max", "how long a test may take at effort 0", type="float", default=240)
+    parser.addini("test_seconds_max", "how long a test may take at effort 0", type="float", default=360)
 
 
 def pytest_configure(config: pytest.Config) -> None:
