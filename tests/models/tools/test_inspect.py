@@ -9,6 +9,7 @@ import os
 
 import pytest
 
+from support.command_line import unwrapped
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services
 from vsync import tools
@@ -276,7 +277,7 @@ async def test_members_of_an_earlier_release_show_what_they_can(live: Live) -> N
     assert "earlier release of vsync, which lists only failed jobs" in found["not_shown"][0]
     run = Run(live, "s", "locks")
     assert await run.lines() == []
-    assert "earlier release of vsync, which cannot show locks" in run.err.getvalue()
+    assert "earlier release of vsync, which cannot show locks" in unwrapped(run.err.getvalue())
     assert [(await result(live, *words))["exit_code"] for words in ([], ["map", "m"], ["store", "t"])] == [1, 0, 1]
 
 
