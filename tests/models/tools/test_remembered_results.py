@@ -2,14 +2,17 @@
 
 import asyncio
 import contextlib
+import contextvars
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, cluster_test, until
-from support.services import logged_services, services, serving
+from support.services import as_released, logged_services, services, serving
 from vsync import tools
 from vsync.tools.members import results
+from vsync.tools.members.session_calls import calls_of, repeated
 
 one_node = cluster_test(1, worlds=VIRTUAL, seconds=20)
 two_nodes = cluster_test(2, worlds=VIRTUAL, seconds=20)
@@ -27,6 +30,9 @@ class Notes:
         if note.endswith("!"):
             raise vsync.Refused(note)
         return "x" * LARGE if note == "large" else note
+
+    def read(self, query: None) -> list[str]:
+        return self.notes
 
     def checkpoint(self):
         return map(str.encode, self.notes)
@@ -245,3 +251,209 @@ async def test_the_refusal_of_a_repeated_write_waits_for_the_logs_and_that_of_a_
         await join(live.nodes[2], lambda service: (tools.Recovery(service), refusing(service)))
         with pytest.raises(tools.EntryFailed):
             await writing
+
+
+# -- The holder's calls -----------------------------------------------------------------------------------
+
+
+def silence(live: Live, service: tools.Service) -> None:
+    """The member continues to serve, but its answers to checks and renewals of sessions are lost."""
+    live.patch.setattr(service._member.doubts, "post", lambda route, answer: None)
+
+
+@one_node
+async def test_reads_that_outlast_their_session_are_not_told_that_it_is_lost(live: Live) -> None:
+    """They ask whether new members know the session. By the time of the answer, its holder has had it forgotten."""
+    (first,), client = await services(live, notes, 1)
+    async with tools.Session(client.node):
+        await notes(client).update("a")
+        await join(client.node)
+        silence(live, first)
+        reads = asyncio.gather(*(notes(client).read() for _ in range(2)))
+        await asyncio.sleep(0.1)
+    first.node.abort()
+    assert await reads == [["a"], ["a"]]
+
+
+@one_node
+async def test_a_read_whose_check_is_repeated_after_the_release_is_not_told_of_a_loss(live: Live) -> None:
+    """The member has refused the first check, because it had not confirmed its view yet."""
+    (first,), client = await services(live, notes, 1)
+    holder, delayed = await client.node.ready(), []
+
+    def delay_the_first(route, answer) -> None:
+        if route[0] == (holder,) and not delayed:
+            delayed.append((route, answer))
+        else:
+            post(route, answer)
+
+    async with tools.Session(client.node):
+        await notes(client).update("a")
+        answers = (await join(client.node))._member.doubts
+        await leave(first)
+        post, answers.post = answers.post, delay_the_first
+        reading = asyncio.create_task(notes(client).read())
+        await until(lambda: delayed)
+    post(*delayed[0])
+    assert await reading == ["a"]
+
+
+@one_node
+async def test_a_read_is_not_answered_by_members_that_have_replaced_those_that_knew_the_session(live: Live) -> None:
+    (first,), client = await services(live, notes, 1)
+    answers = []
+
+    async def read_late(own: tools.Client) -> list[str]:
+        if first.is_open:
+            await leave(first)
+            await join(client.node)
+        return await notes(own).read()
+
+    with contextlib.suppress(tools.LockLost):
+        async with tools.Session(client.node):
+            await notes(client).update("a")
+            answers.append(await repeated(client, read_late))
+    assert answers == []
+
+
+@one_node
+async def test_no_write_is_sent_until_the_session_is_renewed(live: Live) -> None:
+    (member,), client = await services(live, notes, 1)
+    async with tools.Session(client.node):
+        await notes(client).update("a")
+        successor = await join(client.node)
+        silence(live, member)
+        exclude(client.node)
+        writing = asyncio.create_task(notes(client).update("b"))
+        await asyncio.sleep(0.5)
+        assert successor.tool.data.notes == ["a"]
+        member.node.abort()
+        assert await writing == "b"
+
+
+@one_node
+async def test_a_session_survives_an_exclusion_beside_a_member_that_has_none_of_its_results(live: Live) -> None:
+    """That release would not wait for a session that held something there."""
+    _, client = await services(live, notes, 1)
+    seen = []
+    with contextlib.suppress(tools.LockLost):
+        async with tools.Session(client.node, timeout=2):
+            await notes(client).update("a")
+            await join(client.node, lambda service: (of_release_0_3(service), as_released(service)))
+            await notes(client).update("b")
+            await asyncio.sleep(0.3)
+            exclude(client.node)
+            seen = await notes(client).read()
+    assert seen == ["a", "b"]
+
+
+@one_node
+async def test_a_write_that_was_held_up_while_an_older_member_came_and_went_does_not_end_the_session(live: Live):
+    """The session has been opened again since, so the members would refuse its number."""
+    (member,), client = await services(live, notes, 1)
+    process, is_back = await client.node.spawn().__aenter__(), asyncio.Event()
+    running = process._running
+
+    async def rejoining():
+        await is_back.wait()
+        return await running()
+
+    with contextlib.suppress(tools.LockLost):
+        async with tools.Session(client.node):
+            await notes(client).update("a")
+            live.patch.setattr(process, "_running", rejoining)
+            late = asyncio.create_task(notes(tools.Client(process, "s")).update("late"))
+            old = await join(client.node, of_release_0_3)
+            await notes(client).read()
+            await leave(old)
+            await notes(client).update("b")
+            is_back.set()
+            await late
+    assert member.tool.data.notes == ["a", "b", "late"]
+
+
+async def attempts_after(client: tools.Client, fail) -> int:
+    """Make a call whose first attempt runs ``fail``, and return how many attempts were made."""
+    attempts = []
+
+    async def attempt(own: tools.Client) -> None:
+        attempts.append(own)
+        if len(attempts) == 1:
+            await fail(own)
+
+    with contextlib.suppress(vsync.Excluded, tools.Unanswered):
+        await repeated(client, attempt)
+    return len(attempts)
+
+
+@one_node
+async def test_a_call_is_repeated_only_after_an_error_that_the_next_attempt_may_not_have(live: Live) -> None:
+    """Otherwise it would be repeated for as long as the session lasts."""
+    (member,), client = await services(live, lambda service: service.entry(lambda request: None, name="silent"), 1)
+    spawned = tools.Client(await client.node.spawn().__aenter__(), "s")
+
+    async def lose_a_lock(own: tools.Client) -> None:
+        raise tools.LockLost("of another session")
+
+    async def exclude_the_holder(own: tools.Client) -> None:
+        exclude(client.node)
+        await asyncio.sleep(0.01)
+        raise vsync.Excluded("excluded")
+
+    async with tools.Session(client.node):
+        assert [await attempts_after(each, lose_a_lock) for each in (client, member)] == [1, 1]
+        assert await attempts_after(client, lambda own: own.call("silent")) == 1
+        assert await attempts_after(spawned, exclude_the_holder) == 2
+
+
+@one_node
+async def test_a_call_that_outlasts_its_session_is_not_repeated(live: Live) -> None:
+    _, client = await services(live, notes, 1)
+
+    async def fail_later(own: tools.Client) -> None:
+        await asyncio.sleep(0.2)
+        exclude(client.node)
+        await notes(own).read()
+
+    async with tools.Session(client.node):
+        calling = asyncio.create_task(attempts_after(client, fail_later))
+        await asyncio.sleep(0.1)
+    assert await calling == 1
+
+
+@one_node
+async def test_a_session_in_doubt_can_end_while_its_calls_are_being_interrupted(live: Live) -> None:
+    """They are told the first reason."""
+    (member,), client = await services(live, notes, 1)
+
+    async def slow_to_cancel(own: tools.Client) -> None:
+        try:
+            await asyncio.sleep(10)
+        finally:
+            await asyncio.sleep(0.5)
+
+    with pytest.raises(tools.LockLost):
+        async with tools.Session(client.node, timeout=0.3) as session:
+            await notes(client).update("a")
+            calling = asyncio.create_task(repeated(client, slow_to_cancel))
+            await asyncio.sleep(0.05)
+            silence(live, member)
+            exclude(client.node)
+            asyncio.get_running_loop().call_later(0.5, session._keeper.end, "a later reason")
+            await slow_to_cancel(client)
+    with pytest.raises(tools.LockLost, match="excluded"):
+        await calling
+
+
+@one_node
+async def test_a_call_in_another_event_loop_is_not_in_the_session(live: Live) -> None:
+    """A thread can inherit the context of the block, but must not use the futures of its loop."""
+    _, client = await services(live, notes, 1)
+
+    async def is_in_session() -> bool:
+        return calls_of(client) is not None
+
+    async with tools.Session(client.node):
+        with ThreadPoolExecutor() as threads:
+            elsewhere = threads.submit(contextvars.copy_context().run, asyncio.run, is_in_session()).result()
+        assert (await is_in_session(), elsewhere) == (True, False)

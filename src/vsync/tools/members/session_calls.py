@@ -427,7 +427,7 @@ class ServiceCalls:
                 raise _TooEarly from None
             if refusal is Refusal.OLDER_MEMBER:
                 self._note_older_member((watch, error.replies.members))
-            elif window is self._window:  # otherwise the holder itself has given that opening up
+            elif window and window is self._window:  # otherwise the holder itself has given that opening up
                 self._block.lose(f"{self._service!r} has lost its state, begun a new era, or let it expire")
             raise NotUpgraded(refusal.value) from None
 

@@ -108,6 +108,7 @@ TARGETS: Final = {
         files=("tools/members/results.py", "tools/members/session_calls.py"),
         tests=(
             "models/node/test_forced_quorum.py",
+            "models/tools/test_being_in_a_session.py",
             "models/tools/test_rejoining.py",
             "models/tools/test_remembered_results.py",
             "models/tools/test_session_calls.py",
