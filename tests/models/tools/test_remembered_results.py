@@ -12,7 +12,7 @@ from support.node_clusters import VIRTUAL, Live, cluster_test, until
 from support.services import as_released, logged_services, services, serving
 from vsync import tools
 from vsync.tools.members import results
-from vsync.tools.members.session_calls import calls_of, repeated
+from vsync.tools.members.session_calls import as_process, calls_of, repeated
 
 one_node = cluster_test(1, worlds=VIRTUAL, seconds=20)
 two_nodes = cluster_test(2, worlds=VIRTUAL, seconds=20)
@@ -269,7 +269,7 @@ async def test_reads_that_outlast_their_session_are_not_told_that_it_is_lost(liv
         await notes(client).update("a")
         await join(client.node)
         silence(live, first)
-        reads = asyncio.gather(*(notes(client).read() for _ in range(2)))
+        reads = asyncio.gather(*(notes(client).read() for _ in range(2)), return_exceptions=True)
         await asyncio.sleep(0.1)
     first.node.abort()
     assert await reads == [["a"], ["a"]]
@@ -317,18 +317,67 @@ async def test_a_read_is_not_answered_by_members_that_have_replaced_those_that_k
 
 
 @one_node
-async def test_no_write_is_sent_until_the_session_is_renewed(live: Live) -> None:
+async def test_no_write_is_sent_until_the_session_is_renewed_at_all_services(live: Live) -> None:
+    """One that is cancelled meanwhile does not hold up the next."""
     (member,), client = await services(live, notes, 1)
-    async with tools.Session(client.node):
-        await notes(client).update("a")
-        successor = await join(client.node)
+    replica = notes(other := tools.Service(await client.node.spawn().__aenter__(), "other"))
+    item = notes(tools.Client(client.node, "other"))
+    async with other, tools.Session(client.node):
+        await asyncio.gather(notes(client).update("a"), item.update("a"))
+        await join(client.node)
         silence(live, member)
         exclude(client.node)
-        writing = asyncio.create_task(notes(client).update("b"))
-        await asyncio.sleep(0.5)
-        assert successor.tool.data.notes == ["a"]
+        cancelled, writing = (asyncio.create_task(item.update(note)) for note in "bc")
+        await asyncio.sleep(0.3)
+        assert replica.data.notes == ["a"]
+        cancelled.cancel()
         member.node.abort()
-        assert await writing == "b"
+        await asyncio.wait([writing], timeout=0.5)
+        assert replica.data.notes == ["a", "c"]
+
+
+@one_node
+async def test_a_write_that_waits_for_its_turn_when_the_block_ends_is_still_in_the_session(live: Live) -> None:
+    updates = []
+
+    def build(service: tools.Service) -> tools.Map:
+        @service.filter
+        def exclude_at_the_second(request: tools.Request) -> None:
+            updates.extend([request] * ("update" in request.entry))
+            if len(updates) == 2 and request in updates:
+                exclude(live.nodes[1])
+
+        return tools.Map(service, "m")
+
+    _, client = await services(live, build, 1)
+    async with tools.Session(client.node):
+        putting = asyncio.gather(*(tools.Map(client, "m").put(key, 0) for key in "ab"), return_exceptions=True)
+        await asyncio.sleep(0)
+    assert await putting == [1, 2]
+
+
+@one_node
+async def test_the_wait_for_a_plain_lock_continues_at_the_next_members(live: Live) -> None:
+    (first,), client = await services(live, tools.Semaphores, 1)
+    await first.tool.acquire("x")
+    async with tools.Session(client.node):
+        waiting = asyncio.gather(tools.Semaphores(client).acquire("x"), return_exceptions=True)
+        await asyncio.sleep(0.1)
+        first.node.abort()
+        await asyncio.sleep(0.3)
+        assert not waiting.done()
+        await join(client.node, tools.Semaphores)
+        assert not isinstance(*await waiting, Exception)
+
+
+@one_node
+async def test_a_write_in_a_session_uses_the_multicast_that_its_item_requires(live: Live) -> None:
+    _, client = await services(live, lambda service: tools.Replicated(service, "n", Notes, updates="gbcast"), 1)
+    async with tools.Session(client.node):
+        await notes(client).update("a")
+        before = (live.folder / "1.jsonl").read_text().count("gbcast")
+        await notes(client).update("b")
+        assert (live.folder / "1.jsonl").read_text().count("gbcast") > before
 
 
 @one_node
@@ -404,6 +453,19 @@ async def test_a_call_is_repeated_only_after_an_error_that_the_next_attempt_may_
         assert [await attempts_after(each, lose_a_lock) for each in (client, member)] == [1, 1]
         assert await attempts_after(client, lambda own: own.call("silent")) == 1
         assert await attempts_after(spawned, exclude_the_holder) == 2
+
+
+@one_node
+async def test_a_call_on_behalf_of_one_process_is_not_repeated_by_the_next(live: Live) -> None:
+    """Tools make such calls for what ends with the process, such as a worker's place in line."""
+    _, client = await services(live, notes, 1)
+
+    async def fail(own: tools.Client) -> None:
+        exclude(client.node)
+        await notes(own).update("lost")
+
+    async with tools.Session(client.node):
+        assert await attempts_after(as_process(client, await client._caller()), fail) == 1
 
 
 @one_node
