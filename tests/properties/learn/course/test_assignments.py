@@ -13,8 +13,6 @@ from vsync.conform import search
 from vsync.learn.course.assignments import ASSIGNMENTS
 from vsync.learn.course.stages import Search
 
-SEED = str(effort.seed())
-
 
 @pytest.fixture
 def vsync(capsys, tmp_path, monkeypatch):
@@ -29,7 +27,7 @@ def statuses(vsync, status):
 @pytest.mark.parametrize("name", ASSIGNMENTS)
 def test_the_right_solution_gets_all_points(name, vsync, tmp_path):
     write_solution(name, tmp_path / "ada")
-    assert vsync("grade", name, "ada", "--json", "--seed", SEED) == 0, vsync.out
+    assert vsync("grade", name, "ada", "--json", "--seed", str(effort.seed())) == 0, vsync.out
     assert (vsync.json["grades"][0]["points"], vsync.json["grades"][0]["of"]) == (100, 100)
 
 
@@ -41,10 +39,11 @@ def chosen_mistakes():
 
 @pytest.mark.parametrize(("name", "mistake", "in_all_stages"), chosen_mistakes())
 def test_a_wrong_solution_fails_its_stage_with_a_counterexample(name, mistake, in_all_stages, vsync, tmp_path):
+    """The seed is fixed, since another may expose the same mistake in an earlier stage."""
     expected = mistakes()[name, mistake]
     write_solution(name, tmp_path / "ada", expected["replace"])
     first, stages = expected["fails"][0], ASSIGNMENTS[name].stages
-    assert vsync("grade", name, "ada", "--json", "--seed", SEED, *(() if in_all_stages else ("--stage", first))) == 1
+    assert vsync("grade", name, "ada", "--json", "--seed", "0", *(() if in_all_stages else ("--stage", first))) == 1
     (grade,) = vsync.json["grades"]
     (failed,) = [stage for stage in grade["stages"] if stage["stage"] == first]
     assert expected["says"] in failed["details"]
