@@ -58,7 +58,7 @@ def test_the_program_passes(programs, level, runs, rules):
     assert [rule for rule in [*rules, "MulticastLiveness"] if not report.exercised[rule]] == []
 
 
-@pytest.mark.parametrize("name", BUGS)
+@pytest.mark.parametrize("name", effort.sample(BUGS, "cause_off_by_one", "forwards_only_own"))
 def test_a_planted_bug_is_found(programs, name):
     """The default settings find the bug and shrink its run to a few moves, which the correct program passes."""
     bug, settings, before = BUGS[name], Settings(level=BUGS[name]["level"]), os.times()

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from support import effort
 from vsync.errors import EngineError, InputError
 from vsync.modelcheck.tla.values import Function, as_text, function, read_value, record
 from vsync.protocols.flush import FlushMachine
@@ -46,7 +47,7 @@ def few(name: str) -> Schedules:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("name", QUICK)
+@pytest.mark.parametrize("name", effort.sample(QUICK, *[*QUICK][:2]))
 def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
     """In every state of a path, the variables and the possible steps are those of the specification."""
     schedules = few(name)

@@ -319,7 +319,7 @@ def test_without_a_bug_the_checker_is_right(path: Path) -> None:
     assert wrong_in_trace(path) == set(), "these checkers differ from their functions in tests/support/formulas.py"
 
 
-@pytest.mark.parametrize("name", effort.sample(BUGS, *[*BUGS][::4]))
+@pytest.mark.parametrize("name", effort.sample(BUGS, *[*BUGS][::9]))
 def test_a_bug_in_the_checker_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each planted bug makes the checker differ from the formula on some trace or history."""
     guarantee, plant = BUGS[name]

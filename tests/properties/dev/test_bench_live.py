@@ -34,6 +34,7 @@ def short(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.sockets
+@pytest.mark.long
 def test_every_form_of_state_reaches_a_joiner(capsys: pytest.CaptureFixture[str]) -> None:
     """Each form is transferred embedded and at daemons, and Linux reports the memory of every process."""
     assert main(["dev", "bench", "transfer", "--megabytes", "1", "--json"]) == 0

@@ -15,6 +15,7 @@ from vsync_dev.statements import Statement
 EXPLAINED = load_explained()
 
 
+@pytest.mark.long
 def test_runs_reach_all_of_the_code_and_take_every_action() -> None:
     """Runs reach each statement of protocols and site and take each action, unless a reason is given.
 

@@ -16,7 +16,7 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.parametrize("name", effort.sample(EXERCISES, "clocks", "causal", "forward"))
+@pytest.mark.parametrize("name", effort.sample(EXERCISES, "causal"))
 def test_an_exercise_refuses_its_task_and_takes_its_solution(name):
     wrong = graded(name, EXERCISES[name].task)
     assert wrong["verdict"] == "violated", wrong

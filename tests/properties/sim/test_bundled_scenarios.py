@@ -72,6 +72,7 @@ def test_each_golden_trace_has_its_scenario() -> None:
 
 
 @pytest.mark.java
+@pytest.mark.long
 def test_tlc_accepts_all_scenarios_and_they_exercise_the_whole_specification(tmp_path: Path) -> None:
     """TLC accepts each step of each scenario, in one run for each module.
 
