@@ -312,6 +312,7 @@ class World:
             on_era=[],
             on_close=[],
             until=self._until,
+            until_even_if_away=self._until,
             serving=self._serving,
             share=lambda kind: kind(self.member),
             add_member_entry=add_member_entry,

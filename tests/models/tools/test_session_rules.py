@@ -15,11 +15,13 @@ from vsync import tools
 from vsync.errors import VsyncError
 from vsync.node import View
 from vsync.node.client.stream import Stream
+from vsync.node.values.events import PRESENCE
 from vsync.tools.members import presence, sessions
 from vsync.tools.members.session_expiry import SessionExpiry
 from vsync.tools.members.sessions import NodeSessions, SessionKeeper
 from vsync.tools.rpc.background import RETRY_SECONDS
 from vsync.tools.rpc.caller import Caller
+from vsync.tools.rpc.enclosing import ENCLOSING
 from vsync.types import Address
 
 one_node = cluster_test(1, worlds=("virtual",), seconds=20)
@@ -98,7 +100,7 @@ async def test_a_session_that_ends_interrupts_its_blocks_and_leaves_its_group(li
     session.end("again")
     await asyncio.sleep(0.2)
     assert (work.done(), session.ended, session._unfinished) == (True, "the application has restarted", set())
-    assert not await node.lookup(presence.PRESENCE + session.name)
+    assert not await node.lookup(PRESENCE + session.name)
     node.abort()
     assert of_node.is_closed
 
@@ -181,7 +183,7 @@ async def test_a_session_without_a_timeout_is_lost_with_its_process(live: Live) 
     node = await live.nodes[1].spawn().__aenter__()
     map = build(tools.Client(node, "s"))
     async with tools.Session(node, timeout=0) as closed:
-        assert await node.lookup(presence.PRESENCE + closed._keeper.name)
+        assert await node.lookup(PRESENCE + closed._keeper.name)
     assert await raised_by(map.put("k", 1, ephemeral=closed)) is vsync.Excluded
     with contextlib.suppress(tools.LockLost):
         async with tools.Session(node, timeout=0) as lost:
@@ -314,7 +316,7 @@ async def test_code_is_inside_a_session_only_during_its_block(live: Live) -> Non
     """What the session runs in the background ends with it, and it renews only at services where it holds something."""
     (node,) = await live.start()
     async with tools.Session(node) as session:
-        (block,), keeper = presence.ENCLOSING.get(), session._keeper
+        (block,), keeper = ENCLOSING.get(), session._keeper
         for _ in range(2):
             keeper.keep_running(asyncio.Event().wait())
         for item in "ab":
@@ -324,7 +326,7 @@ async def test_code_is_inside_a_session_only_during_its_block(live: Live) -> Non
             keeper.remove_holding("s", item)
         assert not keeper.holds_something_at("s")
     await asyncio.sleep(0.01)
-    assert (block.session, presence.ENCLOSING.get(), NodeSessions.of(node).open) == (keeper, (), {})
+    assert (block.session, ENCLOSING.get(), NodeSessions.of(node).open) == (keeper, (), {})
     assert not keeper._tasks._running
 
 
@@ -437,7 +439,7 @@ async def test_only_a_daemon_is_asked_to_time_a_frozen_holder(live: Live) -> Non
     session = SessionKeeper(await node._running(), node, 5, expire_if_frozen=True)
     assert await raised_by(session.ready()) is Caller
     assert (timeouts, relieved) == (([5, 5], [session.process]) if live.sockets else ([None, None], []))
-    losses, left = [], session.process.memberships[presence.PRESENCE + session.name].on_left
+    losses, left = [], session.process.memberships[PRESENCE + session.name].on_left
     session.on_loss = lambda: losses.append(session.ended)
     left(), left()
     assert losses == [sessions.FROZEN]
