@@ -14,7 +14,7 @@ import pytest
 
 from support.durations import record_name, stored_durations
 
-NEEDS = frozenset({"java", "browser", "pyodide", "sockets"})
+NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 """The markers of tests that need more than Python."""
 
 QUICK_SECONDS = 0.3

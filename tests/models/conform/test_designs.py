@@ -12,7 +12,7 @@ from vsync.conform import Settings, check_program, run_scenario
 from vsync.conform.application import RULES
 
 # A fault of a scripted run may meet a packet only with the bug, or only without it.
-pytestmark = pytest.mark.filterwarnings("ignore:these moves did not apply")
+pytestmark = [pytest.mark.go, pytest.mark.filterwarnings("ignore:these moves did not apply")]
 
 # The names of the held-out bugs would give them away.
 BUGS = {str(bug): bug for bug in read_bugs("open")}

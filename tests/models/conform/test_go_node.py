@@ -16,6 +16,8 @@ from support.programs import require_program
 from vsync.conform import Settings, assert_conforms, check_program, run_scenario
 from vsync.conform.slicing import sliced
 
+pytestmark = pytest.mark.go
+
 SOURCE = Path(__file__).with_name("go")
 BUGS = tomllib.loads((SOURCE / "bugs.toml").read_text())
 
@@ -74,6 +76,7 @@ def test_a_planted_bug_is_found(programs, name):
     assert run_scenario([programs / "correct"], settings, run.scenario).failure is None
 
 
+@pytest.mark.long
 def test_a_sequencer_is_not_uniform(programs):
     """The profile same-view binds the order of a node that crashes, but a sequencer delivers before it is heard."""
     report = check_program([programs / "correct"], Settings(level="views", profile="same-view"))

@@ -67,6 +67,7 @@ class Hosts:
 
 
 @pytest.mark.sockets
+@pytest.mark.long
 def test_upgrade_grow_replace_rotate_and_shrink(tmp_path: Path, capsys) -> None:
     """The history is linearizable across a last restart from the logs. Run with -s, it prints the longest pauses."""
     old, new = command_of_previous_release(tmp_path, ledger.__file__), [*PYTHON, ledger.__file__]

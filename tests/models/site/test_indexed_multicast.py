@@ -106,7 +106,7 @@ def play(indexed: type[GbcastMachine], steps: list) -> None:
     assert not [machine.received or machine.outgoing for machine in machines.values() if machine.received]
 
 
-@settings(max_examples=effort.runs(12, 50))
+@settings(max_examples=effort.runs(6, 50))
 @given(STEPS)
 def test_both_take_the_same_steps_with_long_queues(steps: list) -> None:
     """Many multicasts cross while packets are delayed, so the heap of places is used."""

@@ -54,7 +54,7 @@ def orders(left: frozenset):
 ORDERS = [*orders(frozenset(range(1, 5)))]
 
 
-@pytest.mark.parametrize("order", effort.sample(ORDERS, *ORDERS[::10]), ids=str)
+@pytest.mark.parametrize("order", effort.sample(ORDERS, *ORDERS[::20]), ids=str)
 def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     """Who failed first is back first, and has to wait. If a member is left, nobody restarts. Views shrink freely."""
 

@@ -24,7 +24,8 @@ def with_markers(example: Example) -> object:
     code = "".join(
         block.text for block in example.blocks if not block.directives.keys() & {"excerpt", "diagram", "not run"}
     )
-    markers = []
+    # The developers' commands are searches and benchmarks, and the gate has tests of its own for each.
+    markers = [pytest.mark.long] if example.name.startswith("docs/contributing/") else []
     if re.search(r"vsync models|--spec\b", code):
         markers.append(pytest.mark.java)
     if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):

@@ -106,6 +106,7 @@ def test_a_worker_that_fails_ends_the_run_and_is_reported(models: Path, monkeypa
 
 @pytest.mark.java
 @pytest.mark.sockets
+@pytest.mark.long
 def test_the_two_modes_have_to_agree(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """If only one mode finds a violation, there is no verdict."""
     holds, violated, _ = load_models(models)

@@ -47,7 +47,7 @@ if __name__ == "__main__":
 """
 """Writes the files that the examples of `vsync replay` name."""
 SLOW = {"dev", "demo", "verify", "models", "learn", "--spec", "--minimise"}
-NEED_A_NODE = {"node", "status", "member", "backup", "restore", "evict", "force-quorum", "force-recovery"}
+NEED_A_NODE = {"node", "status", "inspect", "member", "backup", "restore", "evict", "force-quorum", "force-recovery"}
 NEED_A_SOLUTION = {"grade"}
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "--only", "hypothesis", "--examples", "1"),

@@ -19,6 +19,7 @@ from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, check_lineariza
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.campaign.workloads.register import of_item
 
+pytestmark = pytest.mark.go
 HISTORIES = effort.runs(400, 1800)
 MODELS = {"register": REGISTER, "counter": COUNTER, "key-value": KEY_VALUE}
 
