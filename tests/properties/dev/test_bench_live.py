@@ -235,6 +235,7 @@ def test_a_benchmark_names_the_program_that_it_lacks(tmp_path: Path, monkeypatch
 
 @pytest.mark.sockets
 @pytest.mark.parametrize("system", [speed.VSYNC, peers.BASELINE], ids=lambda system: system.name)
+@pytest.mark.long
 def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch) -> None:
     """Latency, throughput and the time of a view change are positive."""
     monkeypatch.setattr(speed, "STEADY_MESSAGES", 60)

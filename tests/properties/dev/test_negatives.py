@@ -35,12 +35,14 @@ def sample(tmp_path_factory: pytest.TempPathFactory) -> list[CheckedNegative]:
 
 
 @pytest.mark.java
+@pytest.mark.long
 def test_both_checkers_say_the_same(sample: list[CheckedNegative]) -> None:
     """On each changed trace, both checkers find the same guarantees violated, by the same events."""
     assert [(each.negative, each.disagreement) for each in sample if each.disagreement] == []
 
 
 @pytest.mark.java
+@pytest.mark.long
 def test_each_kind_of_change_is_found_out(sample: list[CheckedNegative]) -> None:
     """Unchanged traces hold, and each kind of change gives some traces that are rejected."""
     rejected = Counter(each.negative.operator for each in sample if each.rejected)
@@ -52,6 +54,7 @@ def test_each_kind_of_change_is_found_out(sample: list[CheckedNegative]) -> None
 
 
 @pytest.mark.java
+@pytest.mark.long
 def test_most_guarantees_are_broken(sample: list[CheckedNegative]) -> None:
     """The changes break most guarantees; the others need a longer trace, or several changes."""
     broken = {violation.guarantee for each in sample for violation in each.check_result.violations}
@@ -83,6 +86,7 @@ def abcasts_in_any_order(patch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.java
 @pytest.mark.parametrize("plant", [heard_from_anybody, any_rank_will_do, one_event_late, abcasts_in_any_order])
+@pytest.mark.long
 def test_a_bug_in_a_checker_is_a_disagreement(
     plant: Callable[[pytest.MonkeyPatch], None], sample: list[CheckedNegative], monkeypatch: pytest.MonkeyPatch
 ) -> None:
