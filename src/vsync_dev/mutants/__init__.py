@@ -11,7 +11,12 @@ Begin with `search`, which tries one check after another on a mutant: the trace 
 Hypothesis state machines and the fuzzer. A failing run counts only if it passes without the mutant; otherwise one real
 bug would seem to kill every mutant. `whole_view` supplies the runs for the textbook CBCAST, which no site runs.
 
-`matrix` stores the outcome in `spec/mutants/matrix.json`, and the tests kill each mutant again from it. `unseen` gives
+`matrix` stores the outcome in `records/matrix.json`, and the tests kill each mutant again from it. `unseen` gives
 the reason for each mutant that survives the search, and the test that finds it instead. `only_killers` lists the
 mutants that just one guarantee notices, which show that this guarantee is not redundant.
 """
+
+from pathlib import Path
+
+RECORDS = Path(__file__).with_name("records")
+"""The folder with the stored outcome of each mutant; its README describes the files."""

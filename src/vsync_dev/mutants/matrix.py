@@ -1,6 +1,6 @@
 """The kill matrix: which checks kill each mutant of the code.
 
-It is stored in `spec/mutants/matrix.json`, a line for each mutant:
+It is stored in `records/matrix.json`, a line for each mutant:
 
     "forwards_nothing": {"violates": ["VirtualSynchrony"], "killed_by": {"guarantees": 14, "settling": 53}},
 
@@ -22,6 +22,7 @@ from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
 from vsync.traces.writer import write_whole
+from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.catalogue import CODE
 from vsync_dev.mutants.search import (
     ASSERTIONS,
@@ -57,7 +58,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
 
 def matrix_file() -> Path:
     """Return the file of the stored matrix."""
-    return spec_directory() / "mutants" / "matrix.json"
+    return RECORDS / "matrix.json"
 
 
 def read_matrix(path: Path | None = None) -> dict[str, Row]:

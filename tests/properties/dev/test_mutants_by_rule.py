@@ -249,8 +249,8 @@ LevelInv == level < 8 /\ (Low(level) => level = 0)
 ====
 """
     )
-    (tank / "mutants").mkdir()
-    (tank / "mutants" / "properties.toml").write_text('guarantee = ["LevelInv"]')
+    (tank / "checks").mkdir()
+    (tank / "checks" / "properties.toml").write_text('guarantee = ["LevelInv"]')
     for name in MODELS:
         (tank / "models" / "Tank" / f"{name}.cfg").write_text("SPECIFICATION Spec INVARIANTS RuleInv LevelInv")
     report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path, "--effort", "3")[1]
@@ -264,7 +264,7 @@ LevelInv == level < 8 /\ (Low(level) => level = 0)
 
 
 def test_a_guard_of_the_node_that_only_a_rule_kills_needs_a_reason(tank, tmp_path):
-    """An update needs none, and a kill by a guarantee refutes the reason."""
+    """An update needs none, and a kill by a guarantee refutes the reason. The kinds are where 0.4.0 had them."""
     for folder in ("node", "mutants"):
         (tank / folder).mkdir()
     (tank / "Tank.tla").rename(tank / "node" / "Tank.tla")
@@ -281,8 +281,8 @@ def test_a_guard_of_the_node_that_only_a_rule_kills_needs_a_reason(tank, tmp_pat
 
 @pytest.mark.parametrize("text", ["[", 'lemma = ["A"]', 'rule = ["A"]\nguarantee = ["A"]'])
 def test_a_damaged_classification_is_refused(text, tmp_path):
-    (tmp_path / "mutants").mkdir()
-    (tmp_path / "mutants" / "properties.toml").write_text(text)
+    (tmp_path / "checks").mkdir()
+    (tmp_path / "checks" / "properties.toml").write_text(text)
     with pytest.raises(InputError, match=r"properties\.toml"):
         Properties(tmp_path)
 
@@ -476,7 +476,7 @@ def test_each_checked_property_has_a_kind():
     used = {
         survey.properties.entry(model, name) for model, its in listed for name in (*its.invariants, *its.properties)
     }
-    assert used - kinds.keys() == set(), "add these to spec/mutants/properties.toml"
+    assert used - kinds.keys() == set(), "add these to spec/checks/properties.toml"
     assert {kinds[name] for name in kinds if name.endswith(("TypeOK", "TidyInv", "AbleInv"))} == {Kind.RULE}
 
 

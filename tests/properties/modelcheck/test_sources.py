@@ -23,7 +23,7 @@ BROKEN = ORIGINAL.replace("LatestLogStaysInv ==", "LatestLogStaysInv == Len(list
 @pytest.fixture
 def copy(tmp_path: Path) -> Path:
     """A copy of the specification's modules with one model, whose invariant is false."""
-    top = shutil.copytree(spec_directory(), tmp_path / "copy", ignore=shutil.ignore_patterns("*.toml", "mutants"))
+    top = shutil.copytree(spec_directory(), tmp_path / "copy", ignore=shutil.ignore_patterns("*.toml"))
     (top / "node/NodeRemoval.tla").write_text(BROKEN)
     (top / "node/models/models.toml").write_text(TABLE)
     return top

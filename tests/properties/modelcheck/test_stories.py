@@ -132,7 +132,7 @@ def test_a_deadlock_is_concluded_and_the_variables_come_with_an_option(vsync: Co
 @pytest.mark.java
 def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: CommandLine, tmp_path: Path) -> None:
     """Nobody can crash in the copy. The guarantees hold, which says little, and the pinned count is out of date."""
-    copy = Path(shutil.copytree(spec_directory(), tmp_path / "copy", ignore=shutil.ignore_patterns("mutants")))
+    copy = Path(shutil.copytree(spec_directory(), tmp_path / "copy"))
     environment = copy / "multicast/FlushEnvironment.tla"
     environment.write_text(environment.read_text().replace("< MaxCrashes", "< 0").replace("< MaxSuspicions", "< 0"))
     assert vsync("models", "MCFlushService", "--spec-directory", copy) == 1

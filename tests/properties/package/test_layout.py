@@ -10,6 +10,7 @@ import vsync
 from support.paths import ROOT
 from vsync.site import Site
 from vsync.types import Address
+from vsync_dev.mutants import RECORDS
 
 SOURCE = Path(vsync.__file__).parent
 FILES_MAX = 25
@@ -18,7 +19,9 @@ PACKAGES = [folder for folder in FOLDERS if any(folder.glob("*.py"))]
 
 
 def test_a_folder_of_the_source_can_be_taken_in_at_a_glance() -> None:
-    sizes = {folder: sum(path.is_file() for path in folder.iterdir()) for folder in FOLDERS}
+    """The records of mutants are data, with a file for each protocol."""
+    source = [folder for folder in FOLDERS if folder.parent != RECORDS]
+    sizes = {folder: sum(path.is_file() for path in folder.iterdir()) for folder in source}
     assert {folder: size for folder, size in sizes.items() if size > FILES_MAX} == {}
 
 

@@ -11,7 +11,7 @@ by a model or a test, or have a sentence that explains why none can. The two sid
 `code_targets` lists the code outside `vsync.protocols` that is mutated too, with its tests.
 
 Begin with `mutant`, which defines a mutant as an edit of the source text. `results` stores what became of each in
-`spec/mutants`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
+`../records`, `survey` compares the present mutants with these records to find those that are due, and `run` searches
 for them and stores each result as it comes.
 
 `properties` says whether a property is a guarantee, a statement of progress, or a rule that restates the protocol. For

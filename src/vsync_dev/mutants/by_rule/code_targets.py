@@ -1,7 +1,7 @@
 """The code outside `vsync.protocols` that is mutated, and the tests that its mutants must not survive.
 
 To add a target, give it a line in `TARGETS`, and run `vsync dev mutants --by-rule --code NAME`. If a module of the
-specification has the same name, the two share their files in `spec/mutants`.
+specification has the same name, the two share their files of records.
 """
 
 from __future__ import annotations

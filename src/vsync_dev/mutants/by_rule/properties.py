@@ -1,6 +1,6 @@
 """What a kill is worth: whether the violated property is a guarantee, a statement of progress, or only a rule.
 
-The classification is in ``spec/mutants/properties.toml``, which also gives the criteria.
+The classification is in ``spec/checks/properties.toml``, which also gives the criteria.
 """
 
 from __future__ import annotations
@@ -33,7 +33,9 @@ class Properties:
     """The kinds of the properties of the specification in a directory. Raises InputError if the file is damaged."""
 
     def __init__(self, directory: Path) -> None:
-        path = directory / "mutants" / "properties.toml"
+        path = directory / "checks" / "properties.toml"
+        if not path.is_file():
+            path = directory / "mutants" / "properties.toml"  # where a specification for 0.4.0 has it
         try:
             text = path.read_text(encoding="utf-8") if path.is_file() else ""
             lists = msgspec.convert(tomllib.loads(text), dict[Kind, list[str]])

@@ -1,6 +1,6 @@
 """The stored results of the mutants made by rule, and the explanations of those that survive.
 
-The records are in ``spec/mutants``. Each protocol has two files, with a section for each side (``spec`` and ``code``)
+The records are in ``../records``. Each protocol has two files, with a section for each side (``spec`` and ``code``)
 and in it one line for each mutant, under its key:
 
 - ``results/PROTOCOL.json`` is written by the search. It has no timings, so it changes only with the results.
@@ -24,8 +24,8 @@ import msgspec
 from msgspec import Struct
 
 from vsync.errors import InputError
-from vsync.locate import spec_directory
 from vsync.traces.writer import write_whole
+from vsync_dev.mutants import RECORDS
 from vsync_dev.mutants.by_rule.mutant import RuleMutant, Side
 
 VERSION: Final = 2
@@ -75,13 +75,13 @@ class Result(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Store:
-    """The results and explanations in a directory, by default `spec/mutants`.
+    """The results and explanations in a directory, by default the project's own.
 
     Raises InputError for a file that it cannot read.
     """
 
     def __init__(self, directory: Path | None = None) -> None:
-        self.directory = directory or spec_directory() / "mutants"
+        self.directory = directory or RECORDS
         self._results: dict[tuple[Side, str], dict[str, Result]] = {}
         self._explanations: dict[tuple[Side, str], dict[str, str]] = {}
         self._changed: set[tuple[Side, str]] = set()
