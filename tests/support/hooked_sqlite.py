@@ -26,7 +26,9 @@ def hooked(hook):
             try:
                 return getattr(self.real, name)(*arguments)
             except apsw.Error as error:
-                raise sqlite3.OperationalError(str(error)) from None
+                translation = sqlite3.OperationalError(str(error))
+                translation.sqlite_errorcode = getattr(error, "extendedresult", 0)
+                raise translation from None
 
         return method
 
@@ -52,7 +54,12 @@ def hooked(hook):
                 self.execute("ROLLBACK" if error else "COMMIT")
 
     file = type("File", (apsw.VFSFile,), {name: around(name) for name in ("xWrite", "xSync", "xTruncate")})
-    system = type("System", (apsw.VFS,), {"xOpen": lambda self, name, flags: file("", name, flags)})("hooked", "")
+
+    def open_file(self, name, flags):
+        assert name, "a temporary file would be outside the data directory, where nothing may be writable"
+        return file("", name, flags)
+
+    system = type("System", (apsw.VFS,), {"xOpen": open_file})("hooked", "")
     with pytest.MonkeyPatch.context() as patch, contextlib.ExitStack() as registered:
         registered.callback(system.unregister)
         patch.setattr(database.sqlite3, "connect", Connection)

@@ -100,9 +100,15 @@ def check_manifest(text: str) -> None:
         assert not settings.cluster, "a pod with a new volume could create a second cluster"
         assert settings.services
     assert stateful["podManagementPolicy"] == "Parallel"  # no pod is ready before the others run
+    assert stateful["updateStrategy"]["type"] == "OnDelete"  # Kubernetes would not wait for the other pods
     for probe in (daemon["readinessProbe"]["httpGet"], daemon["livenessProbe"]["httpGet"]):
         assert settings.metrics == f":{probe['port']}"
         assert http_response(lambda: {"waits_for": ""}, {}, f"GET {probe['path']} HTTP/1.1".encode())[0] == "200 OK"
+
+
+def check_alerts(text: str) -> None:
+    """Check that one of these Prometheus rules fires without any metric of vsync, as when all nodes are dead."""
+    assert any("absent(up{" in rule["expr"] for group in yaml.safe_load(text)["groups"] for rule in group["rules"])
 
 
 class PageRunner:
@@ -152,7 +158,7 @@ class PageRunner:
         elif block.language == "ini":
             check_unit(block.text)
         elif block.language == "yaml":
-            check_manifest(block.text)
+            (check_alerts if block.text.startswith("groups:") else check_manifest)(block.text)
         else:
             raise AssertionError(f"this block is not tested; see docs/contributing/index.md:\n{block.text}")
 

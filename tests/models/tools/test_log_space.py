@@ -200,7 +200,7 @@ async def test_nothing_of_one_membership_is_left_in_the_next(world):
     world.space.compaction_ends(is_compacted=False, failed_bytes=1)
     await look(world, added=1)
     world.space.reset(world.space._file)
-    assert numbers() == fresh
+    assert numbers() == fresh | {"_largest_disk": FULL.size}  # which is about the host
 
 
 # -- Compacting ---------------------------------------------------------------------------------
@@ -408,3 +408,13 @@ async def test_a_look_during_which_a_backup_ends_or_begins_does_not_end_the_alar
     world.space.take_back("file")
     await world.settle()
     assert alarms(world) == [True, False]
+
+
+@watched
+async def test_a_disk_that_has_shrunk_counts_as_filled_by_something_else(world):
+    """That is all that a ZFS dataset sees of the others in its pool."""
+    world.budget = Budget(size=1024 * MIB, free=1000 * MIB, claimed=24 * MIB)
+    world.answers[HAS_ROOM] = lambda body: replies({A: False, B: True, C: True})
+    await begin(world)
+    await look(world, FULL)
+    assert "something else" in str(world.error())

@@ -15,7 +15,7 @@ from support.pages import Example, Page, manual
 NOT_RUN = {
     "README.md": 1,
     "docs/guides/jepsen.md": 1,
-    "docs/operations/deploy.md": 1,
+    "docs/operations/deploy.md": 3,
 }
 """How many blocks of each page cannot run in a test. Each of them gives its reason."""
 

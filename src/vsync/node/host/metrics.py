@@ -31,6 +31,7 @@ GAUGES: Final = {
     "processes": "Processes at this node.",
     "lacks_states": "Groups whose state a process at this node is waiting for.",
     "sick_members": "Members of logged services, at any node, that are sick.",
+    "disk_size_bytes": "The size of the disk that has the data directory. +Inf without one.",
     "disk_headroom_bytes": (
         "Free space at the data directory, less a reserve and the room that its logs need for checkpoints. Each byte "
         "of new data lowers it by two. At 0, updates are refused. +Inf without a data directory."
@@ -84,7 +85,8 @@ class Histogram:
 def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) -> str:
     """Format the figures of a node's status, and its latencies, as OpenMetrics text."""
     figures, lines = {**status, **status["queues"]}, []
-    figures["disk_headroom_bytes"] = status["disk"]["headroom"] if status["disk"] else None
+    for name in ("size", "headroom"):
+        figures[f"disk_{name}_bytes"] = status["disk"][name] if status["disk"] else None
     for name, text in GAUGES.items():
         value = _gauge(figures[name])
         lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} gauge", f"vsync_{name} {value}"]

@@ -22,7 +22,7 @@ from vsync.errors import InputError
 from vsync.node.host.forks import leak_on_fork
 from vsync.node.storage import integrity, progress
 from vsync.node.storage.disk_space import DiskSpace, disk_space, simulated_disk
-from vsync.node.storage.file_locks import InUseError, companion, create_like, write_lock
+from vsync.node.storage.file_locks import InUseError, companion, create_like, private, write_lock
 from vsync.node.storage.headroom import wal_limit_of
 from vsync.node.storage.progress import PROGRESS_SUFFIX, Progress, progress_of, record_progress, recorded_progress
 
@@ -38,7 +38,9 @@ PRAGMAS: Final = (
     "journal_mode = WAL",
     "fullfsync = ON",
     "secure_delete = FAST",  # some builds would write each page that is freed
+    "temp_store = MEMORY",  # a large transaction would write to /tmp, which may be read-only
 )
+PROBE_BYTES: Final = 1 << 20
 
 
 class StorageError(InputError):
@@ -50,7 +52,7 @@ class DamagedError(StorageError):
 
 
 class DiskFullError(StorageError):
-    """A write has failed for lack of space."""
+    """A write has failed for lack of space, on the disk or in a quota."""
 
 
 class Database:
@@ -259,9 +261,8 @@ def _failures(path: Path) -> Iterator[None]:
             raise DamagedError(f"cannot use {path} (its end is missing): it is damaged; {DAMAGED}") from None
         if type(error) is sqlite3.DatabaseError:  # the subclasses are for other failures
             raise DamagedError(f"cannot use {path} ({error}): it is damaged; {DAMAGED}") from None
-        is_full = isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
-        if is_full or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_FULL:
-            raise DiskFullError(f"cannot use {path} ({error}): check the free space of its disk") from None
+        if reason := _lack_of_space(path, error):
+            raise DiskFullError(f"cannot use {path} ({reason}): check the free space of its disk") from None
         if isinstance(error, InUseError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
             advice = "another process has it open; give each process its own data directory"
         elif isinstance(error, OverflowError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_TOOBIG:
@@ -269,6 +270,31 @@ def _failures(path: Path) -> Iterator[None]:
         else:
             advice = "check the path, its permissions, and the free space"
         raise StorageError(f"cannot use {path} ({error}): {advice}") from None
+
+
+def _lack_of_space(path: Path, error: Exception) -> Exception | None:
+    """Return the error that shows a full disk or an exceeded quota, if that is why ``error`` was raised.
+
+    SQLite says "full" only for ENOSPC at a write. A quota, a sync that finds no space (as on NFS), and a lack of inodes
+    are I/O errors to it, and it does not tell their errno. So we try a write of our own.
+    """
+    if isinstance(error, OSError):
+        return error if error.errno in (errno.ENOSPC, errno.EDQUOT) else None
+    code = getattr(error, "sqlite_errorcode", 0) & 0xFF  # without the byte that says which call has failed
+    if code not in (sqlite3.SQLITE_IOERR, sqlite3.SQLITE_CANTOPEN):
+        return error if code == sqlite3.SQLITE_FULL else None
+    probe = companion(path, "-wal-probe")
+    try:
+        with open(probe, "wb", opener=private) as file:
+            file.write(os.urandom(PROBE_BYTES))  # a file system that compresses would have room for zeros
+            file.flush()
+            os.fsync(file.fileno())
+    except OSError as cause:
+        return _lack_of_space(path, cause)
+    finally:
+        with contextlib.suppress(OSError):
+            probe.unlink()
+    return None
 
 
 def _aside(path: Path, number: int) -> Path:

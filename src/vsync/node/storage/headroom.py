@@ -63,10 +63,13 @@ class Budget(Struct, frozen=True):
         margin = reserve_of(self.size) // 8 if was_full else 0
         return self.size > 0 and self.headroom < margin
 
-    def is_crowded(self) -> bool:
-        """Whether something other than the logs has taken most of the disk, or nearly all of its reserve."""
+    def is_crowded(self, largest_size: int) -> bool:
+        """Whether something other than the logs has taken most of the disk, or nearly all of its reserve.
+
+        That is measured against the largest size that the disk has had: a ZFS dataset shrinks as others fill its pool.
+        """
         log_bytes = max(self.claimed - self.unused, 0)
-        return self.size - self.free - log_bytes > self.size // 2 or self.free < reserve_of(self.size) // 4
+        return largest_size - self.free - log_bytes > largest_size // 2 or self.free < reserve_of(self.size) // 4
 
     def is_low(self) -> bool:
         """Whether an operator should make room: the logs have taken three quarters of theirs, or little is left."""

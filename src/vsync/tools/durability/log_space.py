@@ -65,6 +65,7 @@ class LogSpace:
     def __init__(self, member: Member, driver: MachineDriver, compact: Callable[[], None]) -> None:
         self.backups: dict[IO[bytes], int] = {}  # the open checkpoints of backups, and their bytes
         self._member, self._driver, self._compact = member, driver, compact
+        self._largest_disk = 0
         self._alarm = member.share(SpaceAlarm)
         self._send_report = member.add_member_entry(REPORT, self._reported, "gbcast")
         member.add_entry(KNOWS_ALARMS, Entry(handler=self._asked, body=None), None)
@@ -196,6 +197,7 @@ class LogSpace:
             return measured
 
         self._budget = await awaited("measure disk", partial(thread.run, look), Budget())
+        self._largest_disk = max(self._largest_disk, self._budget.size)
         if self._budget.size:
             # An update takes three times its size of the headroom, and other services may be taking it too.
             self.look_at = added + max(self._budget.headroom // 12, self._budget.step // 4)
@@ -237,8 +239,8 @@ class LogSpace:
     async def _leave_if_crowded(self) -> None:
         member, budget = self._member, self._budget
         # A log whose checkpoint does not fit cannot shrink, whatever is deleted. Only a joiner may delete it first.
-        is_stuck = self._failed_bytes > 0
-        if not (budget.is_full() and (budget.is_crowded() or is_stuck)):
+        is_stuck, is_crowded = self._failed_bytes > 0, budget.is_crowded(self._largest_disk)
+        if not (budget.is_full() and (is_crowded or is_stuck)):
             self._lags = False
             return
         try:
@@ -248,7 +250,7 @@ class LogSpace:
             return
         with_room = [member.service.node.address_of(sender) for has_room, sender in replies if has_room]
         if is_majority(with_room, self._driver.listing().counted(self._driver.machine.replica)):
-            if budget.is_crowded():
+            if is_crowded:
                 raise NoRoomError(f"something else has filled the disk of {self._file.path}: free space there")
             raise NoRoomError(f"the disk of {self._file.path} has no room for a checkpoint: free or enlarge it")
         self._lags = bool(with_room)
