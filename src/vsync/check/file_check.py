@@ -11,7 +11,8 @@ If logs have gaps and nothing is violated, steps 2 and 3 are repeated with each 
 compares the complete logs on the messages that the others lack.
 
 A delivery without its multicast is first taken to be to the whole group. If something is violated then, the steps are
-repeated without that assumption. What is violated only with it is undecided.
+repeated without that assumption. What is violated only with it is undecided. So is what would be legal with a gap at
+each skipped event that looks like a known one, unless the caller has allowed those.
 
 Custom guarantees take neither step: their functions get the events as they were recorded. If logs end early, they get
 each log up to its first delivery whose multicast is missing.
@@ -24,7 +25,7 @@ from __future__ import annotations
 import contextlib
 import gc
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
@@ -53,7 +54,7 @@ from vsync.check.results import (
     only_unless,
     unbroken,
 )
-from vsync.check.unused import ending_early, starting_late, unused_input
+from vsync.check.unused import MISNAMED, UNKNOWN_EVENTS, ending_early, starting_late, unexcused, unused_input
 from vsync.check.wording import VIEW_UNKNOWN
 from vsync.traces.compact import NOBODY, CompactTrace
 from vsync.traces.ends import EarlyEnd, end_of, listed_ends
@@ -136,13 +137,17 @@ class FileCheck:
         first = self._normalized(compact)
         self._decisive = self._decide(first)
         custom = self._check_custom(custom_names, first)
+        starts = late_starts(header, Path(self.path).name)
+        unused = unused_input(reader, compact, self.ends, starts)
+        if reader.lookalikes and UNKNOWN_EVENTS in unexcused(unused, self.options.allowed):
+            self._decisive = self._with_gaps_at(reader.lookalikes)
+            custom = [*only_unless(CheckResult(findings=(*custom,), counts=Counts()), MISNAMED).findings]
         self.spans, self.normalized, self.events = first.recorded, self._decisive.normalized, self._decisive.events
         notes = [*first.notes()]
         if self.options.ends_early:
             notes.insert(0, "The logs are said to end early, so later events may be missing.")
         elif note := ending_early(self.ends):
             notes.insert(0, note)
-        starts = late_starts(header, Path(self.path).name)
         if note := starting_late(starts):
             notes.append(note)
         if failure := failure_of(header):
@@ -157,7 +162,7 @@ class FileCheck:
             unknown=dict(reader.unknown),
             profile=plan.profile,
             notes=tuple(notes),
-            unused=unused_input(reader, compact, self.ends, starts),
+            unused=unused,
             allowed=self.options.allowed,
             required=self.options.promises,
             ends_early=tuple(dict.fromkeys(end.log or Path(self.path).name for end in self.ends)),
@@ -186,6 +191,17 @@ class FileCheck:
         careful = self._passes(self._normalized(self.compact, unaddressed), unaddressed)
         if careful.result.accepted:
             careful.result = only_unless(assuming.result, "a missing multicast was to a list of processes")
+        return careful
+
+    def _with_gaps_at(self, skipped: Mapping[str, list[int]]) -> _Pass:
+        """Returns the pass that decides if each process may have had any event on its `skipped` lines."""
+        if self._decisive.result.accepted:
+            return self._decisive
+        for process, lines in skipped.items():
+            self.compact.add_gaps(process, lines)
+        careful = self._decide(self._normalized(self.compact))
+        if careful.result.accepted:
+            careful.result = only_unless(self._decisive.result, MISNAMED)
         return careful
 
     def _passes(self, whole: NormalizedTrace, unaddressed: Collection[int]) -> _Pass:

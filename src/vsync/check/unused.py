@@ -16,6 +16,7 @@ GAPS: Final = "gaps"
 MISSING_LOGS: Final = "missing-logs"
 UNKNOWN_EVENTS: Final = "unknown-events"
 CAUSES: Final = (CUT_OFF, GAPS, MISSING_LOGS, UNKNOWN_EVENTS)
+MISNAMED: Final = "a skipped event is a known one under another name"
 NAMED_MAX: Final = 3
 
 

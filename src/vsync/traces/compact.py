@@ -15,7 +15,7 @@ from __future__ import annotations
 import copy
 import sys
 from array import array
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any, Final
@@ -150,6 +150,12 @@ class CompactTrace:
     def with_gaps(self) -> set[str]:
         """The processes that have a gap."""
         return {*self.gaps_without_log, *(log.name for log in self.logs.values() if log.gaps)}
+
+    def add_gaps(self, process: str, lines: list[int]) -> None:
+        """Notes that events of a process may be missing at these lines."""
+        gaps = self.logs[process].gaps if process in self.logs else self.gaps_without_log.setdefault(process, [])
+        for line in lines:
+            insort(gaps, line)
 
     def number_of(self, route: Route) -> int:
         """Returns the number of a route, and adds the route if it is new."""
@@ -331,8 +337,7 @@ class CompactTrace:
             if event.label == GAP:
                 others = fields["processes"] if isinstance(fields.get("processes"), list) else ()
                 for name in {log.name, *map(str, others)}:
-                    gaps = self.logs[name].gaps if name in self.logs else self.gaps_without_log.setdefault(name, [])
-                    gaps.append(event.line)
+                    self.add_gaps(name, [event.line])
         elif isinstance(event, Stated):
             self.states.append(event)
         elif isinstance(event, (Installed, Left, Crashed)):

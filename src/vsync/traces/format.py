@@ -23,6 +23,7 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
+from string import punctuation
 from typing import Any, BinaryIO, ClassVar, Final, NoReturn
 
 import attrs
@@ -374,6 +375,8 @@ class TraceReader(JsonLines):
     def __init__(self, stream: BinaryIO, name: str) -> None:
         super().__init__(stream, name)
         self.unknown: Counter[str] = Counter()
+        self.lookalikes: dict[str, list[int]] = {}
+        """By process: the lines of those unknown events whose names or fields are like those of known ones."""
         self.end_label = ""
         self._crashed: dict[str, int] = {}
         self._who: dict[str, set[str]] = {kind: set() for kind in KINDS}
@@ -489,6 +492,8 @@ class TraceReader(JsonLines):
             self.unknown[kind] += 1
             if meant := meant_by(kind, CHECKED_KINDS):
                 self._mistaken.setdefault((meant, str(fields.get("process"))), (self._line, kind))
+            if meant or fields.keys() & {"message", "view"} or kind.lower().strip(punctuation) in CHECKED_KINDS:
+                self.lookalikes.setdefault(str(fields.get("process")), []).append(self._line)
             return None
         return self._service_event(kind, fields)
 

@@ -1,5 +1,6 @@
 """The command and Python give one verdict, and choosing guarantees does not change it."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -107,3 +108,32 @@ def test_a_guarantee_alone_has_the_verdict_that_it_has_among_all(logs, header) -
             assert not check_file("t.jsonl", [name]).accepted, name
         elif name in among_all.with_status(Status.HELD):
             assert check_file("t.jsonl", [name], allow=["gaps", "missing-logs"]).holds, name
+
+
+@pytest.mark.parametrize("options", [{}, {"complete": True}])
+def test_a_mistyped_event_is_no_violation(options) -> None:
+    """Whichever event of a correct trace it is, the trace is undecided."""
+    path = Path(trace("p 1:pq !a a b 2:pqr c 3:pr | q 1:pq a !b b 2:pqr !c c x | r 2:pqr c 3:pr"))
+    assert check_file(path, **options).holds
+    lines, accusations = path.read_text().splitlines(keepends=True), 0
+    for index in range(1, len(lines)):
+        mistyped = re.sub(r'("event": ?"\w+)', r"\1.", lines[index])
+        path.write_text("".join([*lines[:index], mistyped, *lines[index + 1 :]]))
+        assert check_file(path, **options).verdict.startswith("undecided"), mistyped
+        accusations += not check_file(path, allow="unknown-events", **options).accepted
+    assert accusations > 5
+
+
+@pytest.mark.parametrize(
+    ("logs", "skipped", "verdict"),
+    [
+        ("p 1:p !a a a", '"event":"receive","message":"a"', "violated: NoDuplication"),
+        ("p 1:p a !b b", '"event":"heartbeat"', "violated: DeliveryIntegrity"),
+    ],
+)
+def test_a_violation_stands_if_no_skipped_event_can_explain_it(logs, skipped, verdict) -> None:
+    """No further event undoes a duplicate, and one without a message is no multicast."""
+    path = Path(trace(logs))
+    header, install, *rest = path.read_text().splitlines(keepends=True)
+    path.write_text("".join([header, install, f'{{{skipped},"process":"p"}}\n', *rest]))
+    assert check_file(path).verdict == verdict

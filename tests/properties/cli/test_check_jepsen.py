@@ -188,7 +188,11 @@ VALID = "{:stats {:valid? false},\n :valid? true}"
         ("0 cas [0,1]", VALID, "--model register", 1, "--initial 0"),
         ("0 add 1; 0 read 6", "{}", "--initial 5", 0, "the bound on each read holds"),
         ("0 add 1; 1 read []", "{}", "--ends-early", 2, "the history ends before the run does"),
-        (STALE, VALID, "", 1, "results.edn calls the run valid"),
+        (STALE, VALID, "", 2, "that is a guess, and results.edn calls the run valid: if it is the test's workload"),
+        (STALE, VALID, "--model register", 1, "results.edn calls the run valid"),
+        (STALE, "{:final-paths (),\n :valid? true}", "", 1, "results.edn calls the run valid"),
+        (STALE, "{:valid? false}", "", 1, "linearizability is violated"),
+        ("0 add 1; 1 read []", VALID, "", 2, "that is a guess"),
         (GOOD, "{:stats {:valid? true}, :valid? false}", "", 0, "results.edn calls the run invalid"),
         ("0 add 1; 1 read 0; 1 read 1", "{:final-reads (1)}", "--model counter", 1, "pn-counter, which holds"),
         ("0 enqueue 1; 0 enqueue 2; 1 dequeue 2", "{}", "--model queue", 1, "unordered-queue, which holds"),
@@ -210,6 +214,29 @@ def test_the_report_says_what_was_checked(
     """Where Jepsen may come to another verdict, it says why."""
     assert vsync("check", run_folder(tmp_path, entries, results), *options.split()) == code
     assert sentence in " ".join((vsync.out + vsync.err).split())
+
+
+def test_many_histories_end_with_one_count(vsync: CommandLine, tmp_path: Path) -> None:
+    """The last line must not be the verdict on the last history alone."""
+    for name, entries in ("1", STALE), ("2", GOOD), ("3", GOOD):
+        run_folder(tmp_path / name, entries)
+    assert vsync("check", tmp_path) == 1
+    assert vsync.out.splitlines()[-1] == "3 histories: 2 hold, 1 does not hold."
+
+
+def test_a_log_that_is_cut_anywhere_in_a_line_holds_only_if_that_is_allowed(tmp_path: Path) -> None:
+    """The lost line would have been a violation."""
+    whole, last = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n1\t:invoke\t:read\tnil\n", "1\t:ok\t:read\t7"
+    for length in range(1, len(last) + 1):
+        path = written(tmp_path / "history.txt", whole + last[:length])
+        assert (check_jepsen(path).status, check_jepsen(path, allow=["cut-off"]).status) == ("undecided", "holds")
+
+
+def test_an_operation_with_a_mistyped_type_is_not_skipped(tmp_path: Path) -> None:
+    """It may be the write that explains the read."""
+    text = "0 :invok :write 7\n0 :info :write 7\n1 :invoke :read nil\n1 :ok :read 7\n"
+    verdict = check_jepsen(written(tmp_path / "history.txt", text))
+    assert (verdict.status, "line 1: the type" in verdict.reason) == ("undecided", True)
 
 
 def test_a_plain_violation_has_no_excuse(vsync: CommandLine, tmp_path: Path) -> None:

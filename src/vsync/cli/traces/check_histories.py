@@ -18,6 +18,7 @@ from rich.text import Text
 
 from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.cli.traces.check_report import totals_of
 from vsync.cli.traces.histories_by_spec import SpecResult, check_by_store
 from vsync.errors import InputError
 from vsync.testing.histories.files import report_file, request_for
@@ -57,6 +58,8 @@ def check_histories(files: Sequence[tuple[str, Path]], arguments: argparse.Names
             entry["spec"] = spec.as_json() if spec else None
         exits.append(code)
         entries.append({"file": name, "verdict": code.verdict, **entry})
+    if len(exits) > 1:
+        terminal.show(Text(), totals_of(exits, "history"))
     return Outcome(exit=Exit.worst(exits), fields={"files": entries})
 
 

@@ -203,7 +203,8 @@ def _has_protocol_events(path: Path | str) -> bool:
 
 def report_many(results: Sequence[FileResult], columns: int, *, complete: bool) -> Iterator[Text]:
     """Yield the summary for several files: a line for each failing one, or unless `complete` for as many as fit."""
-    yield (totals := _totals(results))
+    noun = "file" if all(each.is_file for each in results) else "trace"
+    yield (totals := totals_of([each.exit for each in results], noun))
     failing = [each for each in results if each.exit]
     lines = [Text.assemble(f"  {each.file}: ", (_brief(each), STYLES[each.exit])) for each in failing]
     tail = [*_notes_on_many(results), *_explain_first(failing, columns)]
@@ -218,15 +219,14 @@ def report_many(results: Sequence[FileResult], columns: int, *, complete: bool) 
         yield totals
 
 
-def _totals(results: Sequence[FileResult]) -> Text:
+def totals_of(results: Sequence[Exit], noun: str) -> Text:
     """Return how many files hold, and how many do not."""
-    exits = Counter(each.exit for each in results)
+    exits = Counter(results)
     verbs = {
         Exit.HOLDS: ("holds", "hold"),
         Exit.VIOLATED: ("does not hold", "do not hold"),
         Exit.NOT_CHECKED: ("was not checked", "were not checked"),
     }
-    noun = "file" if all(each.is_file for each in results) else "trace"
     counts = ", ".join(f"{number} {verbs[exit][number != 1]}" for exit, number in sorted(exits.items()))
     return Text(f"{counted(len(results), noun)}: {counts}.", style=STYLES[Exit.worst(exits)])
 

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from rich.text import Text
 
 from vsync.check.results import CheckResult
+from vsync.check.unused import MISNAMED, UNKNOWN_EVENTS
 
 SHOWN_MAX = 2
 
@@ -18,4 +19,7 @@ def render_conflicts(result: CheckResult) -> Iterator[Text]:
         )
     if more := len(result.conflicts[SHOWN_MAX:]):
         yield Text(f"vsync check --all lists {more} more.", style="yellow")
-    yield Text("Add what the logs lack, such as a crash. If they lack nothing, say so with --complete.", style="dim")
+    advice = "Add what the logs lack, such as a crash. If they lack nothing, say so with --complete."
+    if result.conflicts[0].unless == MISNAMED:
+        advice = f"Rename such events. If they are of other kinds, say so with --allow {UNKNOWN_EVENTS}."
+    yield Text(advice, style="dim")

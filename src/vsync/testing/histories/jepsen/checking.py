@@ -19,6 +19,7 @@ from vsync.testing.histories.jepsen.workloads import (
     WITH_KEYS,
     Workload,
     alternative_to,
+    named_by,
     named_functions,
     no_workload,
     recognize,
@@ -105,6 +106,11 @@ def _require_known_workload(history: JepsenHistory, violated: Workload, request:
         raise InputError(
             f"the history violates the workload {violated.name}, but not {other.name}, and nothing says which of them "
             "was run: choose one with --model"
+        )
+    if run.is_valid and not named_by(run, (violated.name,)):
+        raise InputError(
+            f"the history violates the workload {violated.name}, but that is a guess, and results.edn calls the run "
+            f"valid: if it is the test's workload, pass --model {violated.name}"
         )
 
 

@@ -38,7 +38,7 @@ _LOGGER: Final = r"jepsen\.(?:util|print)[ :-]+"
 _LOGGED_OPERATION: Final = re.compile(_LOGGER + _OPERATION)
 _BARE_OPERATION: Final = re.compile(rf"^ *+{_OPERATION}")
 _AFTER_LOGGER: Final = re.compile(rf"{_LOGGER}(?=\d)")
-_AFTER_ANY_PREFIX: Final = re.compile(rf"{_LOGGER}(?=\d)|(?<![\w.:])(?={_OPERATION})")
+_AFTER_ANY_PREFIX: Final = re.compile(rf"{_LOGGER}(?=\d)|(?<![\w.:])(?={_OPERATION})|^(?= *+\d++\s++:\S++\s++:)")
 _RUN_MARK: Final = re.compile(r"jepsen\.core[ :-]+(Running test|Run complete)")
 _COLOR: Final = re.compile(r"\x1b\[[\d;]*m")
 
@@ -227,7 +227,7 @@ def _prefix_of_operations(path: Path) -> re.Pattern[str]:
 
 
 def _from_log(lines: Iterable[tuple[int, str]], prefix: re.Pattern[str]) -> Iterator[Entry]:
-    parser, has_entries, is_running, next_run = Parser(), False, False, 0
+    parser, has_entries, is_running, is_complete, next_run = Parser(), False, False, False, 0
     for number, line in lines:
         if found := prefix.search(line):
             if next_run:  # it begins with an empty database, which would look like a loss
@@ -237,9 +237,11 @@ def _from_log(lines: Iterable[tuple[int, str]], prefix: re.Pattern[str]) -> Iter
             has_entries = True
             yield _from_line(number, line[found.end() :], parser)
         elif mark := _RUN_MARK.search(line):
-            is_running = mark[1] == "Running test"
+            is_running, is_complete = mark[1] == "Running test", mark[1] == "Run complete"
             if is_running and has_entries:
                 next_run = number
+        elif has_entries and not (is_complete or next_run or line.endswith("\n") or line.isspace()):
+            raise CutOff(f"line {number} is cut off")  # before it showed whether it has an operation
     if is_running and not next_run:
         raise Unfinished
     if not has_entries:

@@ -31,7 +31,7 @@ class Workload:
         property: The consistency that it checks.
         promise: What that means, as a clause.
         check: Checks the operations of one key. None means linearizability, with the built-in model of the same name.
-        result_key: A key of ``results.edn`` that tells its checker from those of later workloads with its functions.
+        result_key: A key of ``results.edn`` that tells its checker from other checkers of the same functions.
     """
 
     name: str
@@ -56,17 +56,18 @@ class Workload:
         return undecided[0] if undecided else setting.holds()
 
 
-def _linearizable(name: str, functions: tuple[str, ...], thing: str) -> Workload:
+def _linearizable(name: str, functions: tuple[str, ...], thing: str, result_key: str = "") -> Workload:
     promise = f"each operation takes effect at one instant between its start and its end, as on a single {thing}"
-    return Workload(name, functions, LINEARIZABILITY, promise)
+    return Workload(name, functions, LINEARIZABILITY, promise, result_key=result_key)
 
 
+_OF_KNOSSOS: Final = ":final-paths"
 _OF_QUEUES: Final = ("enqueue", "dequeue", "drain")
 _OF_SETS: Final = ("add", "broadcast", "read")
 _ALL: Final = (
-    _linearizable("register", ("read", "write", "cas"), "register"),
+    _linearizable("register", ("read", "write", "cas"), "register", _OF_KNOSSOS),
     _linearizable("map", ("get", "put", "append", "delete"), "key-value store"),
-    _linearizable("lock", ("acquire", "release"), "lock"),
+    _linearizable("lock", ("acquire", "release"), "lock", _OF_KNOSSOS),
     _linearizable("queue", _OF_QUEUES, "FIFO queue"),
     Workload(
         "total-queue",
@@ -155,7 +156,7 @@ def recognize(history: JepsenHistory, run: Run) -> Workload:
     """
     operations = [*history.lines]
     candidates = _candidates(operations)
-    if named := _named_by(run, candidates):
+    if named := named_by(run, candidates):
         return named
     # The files do not tell, so go by how such tests end.
     if candidates[0] == "counter" and history.final:
@@ -171,12 +172,13 @@ def alternative_to(workload: Workload, history: JepsenHistory, run: Run) -> Work
 
     Only the marks of its final reads tell Maelstrom's counter from Jepsen's. A log lacks them, as does half a run.
     """
-    if workload.name != "counter" or _named_by(run, ("counter",)) or (history.shows_final and history.is_finished):
+    if workload.name != "counter" or named_by(run, ("counter",)) or (history.shows_final and history.is_finished):
         return None
     return WORKLOADS["pn-counter"]
 
 
-def _named_by(run: Run, candidates: Collection[str]) -> Workload | None:
+def named_by(run: Run, candidates: Collection[str]) -> Workload | None:
+    """Return the one of these workloads that the name of the test or the fields of its results show, if any."""
     if _OF_MAELSTROM.get(run.test) in candidates:
         return WORKLOADS[_OF_MAELSTROM[run.test]]
     return next((each for each in _ALL if each.name in candidates and each.result_key in run.result_keys), None)
