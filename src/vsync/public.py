@@ -38,7 +38,7 @@ APPLICATIONS: Final = {
     ),
     "vsync.testing.callbacks.fixtures": "MakesGroup simulated_group",
     "vsync.testing.callbacks.machine": "ApplicationMachine",
-    "vsync.testing.nodes_machine": "NodesMachine",
+    "vsync.testing.nodes_machine": "Draws NodesMachine",
     "vsync.conform": ALL,
     "vsync.conform.moves": (
         "AddNode Burst Commit Compact Crash Delay Drop Duplicate Flush Heal Join Leave Lose Moment Move Ms Multicast "

@@ -27,8 +27,8 @@ of them.) Begin reading with ``simulation``, which puts these parts together:
 
 On top of that, ``searching`` draws the faults for ``search`` and watches the replicas. ``states`` compares their states
 and shows where they diverged, and ``service_states`` describes the difference for a ``tools.Service``. For
-``nodes_machine``, ``machine_search`` lets Hypothesis draw the faults and the calls, and ``programs`` shrinks the Python
-program that it prints for a failing run. ``failures`` has the shrinking loop of both searches.
+``nodes_machine``, ``machine_search`` lets Hypothesis draw the faults and the calls, and ``programs`` records them,
+makes them again, and prints them as Python. ``failures`` has the shrinking loop of both searches.
 
 Each run records its faults, views and calls in a ``timeline``. If it fails, ``timeline_text`` puts them into words, and
 ``failed_runs`` adds them to the error and saves the run. A search does that for each smaller run at once, so that

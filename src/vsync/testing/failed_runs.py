@@ -2,26 +2,46 @@
 
 The files are a trace, for ``vsync show``, and a report in plain text. They hold the error as it is printed, and the
 steps that repeat the run. They do not hold the bodies of messages or the arguments of calls, because such files end up
-among the artifacts of CI jobs. Those are only in the timeline of the error itself.
+among the artifacts of CI jobs.
+
+Those are in the journals of the run, which ``vsync replay`` tells, and which go into a folder beside that one. Writing
+journals takes time, so a search begins with it only when it repeats a run that has failed.
 """
 
 from __future__ import annotations
 
 import io
+import shlex
+import shutil
+import time
 import traceback
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Final, TypeVar
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from vsync.errors import InputError
 from vsync.jobs.progress import SearchProgress
-from vsync.testing.failures import TRACES, file_names, numbered, with_failure
+from vsync.testing.failures import (
+    SECONDS_MAX,
+    TRACES,
+    cause_of,
+    file_names,
+    numbered,
+    smallest,
+    with_failure,
+    with_own_frames,
+)
 from vsync.testing.timeline import Timeline
 from vsync.testing.timeline_text import all_lines, line_of, rows_of, short_lines
 from vsync.traces.format import SHUT_DOWN, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields, whole_file, write_whole
+
+S = TypeVar("S")
+
+FAILURE_TRACE: Final = "failure.jsonl"
+"""The copy of the trace among the journals of a run. Its header has the error and the faults, which journals lack."""
 
 
 @frozen(kw_only=True)
@@ -32,6 +52,7 @@ class FailedRun:
         error: How it has failed.
         timeline: What has happened until then.
         traces: One for each bootstrap of the cluster, the latest last.
+        journals: The content of each journal, by the name of its file, if they were written.
         steps: The steps that a search has drawn for it, in words.
         how_to_repeat: The instructions for making this run again.
     """
@@ -39,6 +60,7 @@ class FailedRun:
     error: BaseException
     timeline: Timeline
     traces: Sequence[bytes]
+    journals: Mapping[str, bytes] = field(factory=dict)
     steps: Sequence[str] = ()
     how_to_repeat: str = ""
 
@@ -71,17 +93,25 @@ class FailureReport:
         self.run: FailedRun | None = None
         self._test, self._progress = test, progress
         self._names: tuple[str, str] | None = None
-        self._files = ""  # the note that says where they are
+        self._files = ""  # the note that says where they are, and which command shows them
+        self._why_not_smaller = ""
 
     def keep(self, run: FailedRun, size: str = "", *, will_shrink: bool = True) -> None:
         """Save a run in place of the one before. The other arguments are for the status line."""
         self.run = run
+        with_own_frames(run.error)
         self._names = self._names or file_names(self._test, run.error)
         trace, text = TRACES / f"{self._names[0]}.jsonl", TRACES / f"{self._names[0]}.txt"
+        journals = TRACES.with_name(f"{TRACES.name}-journals") / self._names[0]
+        if run.journals:
+            command = f"To replay its calls: vsync replay {shlex.quote(str(journals))} --step --bodies"
+        else:
+            command = f"The trace is in {trace}: see vsync show {shlex.quote(str(trace))} -o page.html"
         try:
             TRACES.mkdir(parents=True, exist_ok=True)
-            write_whole(text, _report_text(run))  # first, since it says how to get everything else again
+            write_whole(text, _report_text(run, command))  # first, since it says how to get everything else again
             earlier = _write_traces(run, trace, TRACES / f"{self._names[1]}.jsonl")
+            _write_journals(run, journals, trace)
         except (OSError, InputError) as problem:  # the failure of the application matters more than this one
             self._files = f"The run cannot be saved in {TRACES}: {problem}"
             saved = f"but cannot save it in {TRACES}"
@@ -89,15 +119,63 @@ class FailureReport:
             self._files = f"The whole timeline is in {text}.\n"
             if earlier:
                 self._files += f"The cluster was bootstrapped again. The traces before that: {', '.join(earlier)}.\n"
-            self._files += f"The trace is in {trace}: see vsync show {trace} -o page.html"
+            self._files += command
             saved = f"saved at {text}"
         if self._progress:
             self._progress.found(size, saved, will_shrink=will_shrink)
 
+    def shrink(
+        self,
+        steps: Sequence[S],
+        failed_run: Callable[[Sequence[S]], FailedRun | None],
+        simpler: Callable[[S], Iterable[S]] | None,
+        unit: str,
+    ) -> None:
+        """Repeat the run that is kept, and then try smaller ones. Keep each that fails for the same cause.
+
+        Args:
+            steps: The steps of that run.
+            failed_run: Makes a run with journals, and returns it if it fails.
+            simpler: Yields what to try in place of a step. With None, the run is only repeated.
+            unit: What the status line calls the steps.
+        """
+        progress, found = self._progress, self.run
+        assert progress is not None
+        assert found is not None
+        cause, began = cause_of(found.error), time.process_time()
+
+        def attempt(some: Sequence[S]) -> FailedRun | None:
+            run = failed_run(some)
+            progress.raise_if_interrupted()
+            progress.count_shrink_run()
+            if run and cause_of(run.error) == cause:
+                self.keep(run, f"{unit}: {len(some)}")
+            return run
+
+        def fails(some: Sequence[S]) -> bool:
+            return not progress.must_stop() and attempt(some) is self.run
+
+        try:
+            if (again := attempt(steps)) is not self.run:
+                outcome = f"raised {again.error!r} instead" if again else "did not fail"
+                self._why_not_smaller = (
+                    f"The run was not shrunk, because it {outcome} when it was repeated. Look for what differs "
+                    "from run to run: random numbers, the real time, or a global that an earlier run has changed."
+                )
+            elif simpler is None:
+                self._why_not_smaller = "The run was not shrunk, because the settings lack the phase shrink."
+            elif steps:
+                smallest(steps, fails, simpler)
+                if time.process_time() > began + SECONDS_MAX:
+                    self._why_not_smaller = f"Shrinking ended after {SECONDS_MAX} s, so a smaller run may fail too."
+        except Exception as problem:  # the failure of the application matters more than this one
+            progress.raise_if_interrupted()
+            self._why_not_smaller = f"The run was not shrunk any further, because an attempt raised {problem!r}."
+
     def add_notes(self, run: FailedRun) -> BaseException:
         """Add to the error of a run what has happened, where its files are, and how to repeat it. Return the error."""
         progress = self._progress
-        early_end = progress.how_far() if progress and progress.stopped_by else ""
+        early_end = progress.how_far() if progress and progress.stopped_by else self._why_not_smaller
         for note in (*run.story(is_short=True, with_bodies=True), early_end, self._files, run.how_to_repeat):
             if note:
                 run.error.add_note(note)
@@ -123,11 +201,25 @@ def report_failure(run: FailedRun, test: Any, *, saves: bool = True) -> None:
     report.add_notes(run)
 
 
-def _report_text(run: FailedRun) -> str:
+def _report_text(run: FailedRun, command: str) -> str:
     error = "".join(traceback.format_exception(run.error)).rstrip()
-    paragraphs = [error, run.how_to_repeat, *run.story(is_short=False, with_bodies=False)]
+    paragraphs = [error, run.how_to_repeat, command, *run.story(is_short=False, with_bodies=False)]
     text = "\n\n".join(filter(None, paragraphs)) + "\n"
     return text.encode(errors="backslashreplace").decode()  # an error may quote a lone surrogate
+
+
+def _write_journals(run: FailedRun, folder: Path, trace: Path) -> None:
+    """Replace the journals of an earlier run. A folder has those of one whole run, or does not exist."""
+    partial = folder.with_name(f".{folder.name}.partial")
+    shutil.rmtree(partial, ignore_errors=True)
+    if run.journals:
+        partial.mkdir(mode=0o700, parents=True)
+        for name, journal in run.journals.items():
+            (partial / name).write_bytes(journal)
+        shutil.copy(trace, partial / FAILURE_TRACE)
+    shutil.rmtree(folder, ignore_errors=True)
+    if run.journals:
+        partial.rename(folder)
 
 
 def _write_traces(run: FailedRun, path: Path, copy: Path) -> list[str]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import inspect
 import logging
 import os
 import shutil
@@ -15,11 +16,15 @@ import time
 import traceback
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from pathlib import Path
+from types import TracebackType
 from typing import Any, Final, TypeVar
 
 import attrs
 
+from vsync.check.checker import GuaranteeViolated
 from vsync.check.explanations.minimise import reduced
+from vsync.errors import InputError
+from vsync.testing.players.made_calls import is_application
 from vsync.testing.states import ReplicasDiffer
 from vsync.traces.format import FAILURE, Header
 
@@ -27,6 +32,8 @@ TRACES = Path(".hypothesis") / "vsync"
 """The folder for the traces of failing runs, in the folder in which the tests are run."""
 SECONDS_MAX: Final = 30
 """The processor time that may be spent on reducing a run."""
+_FOUND_BY_CHECKS: Final = (ReplicasDiffer, GuaranteeViolated)
+"""The errors of which it does not matter where they are raised."""
 
 S = TypeVar("S")
 
@@ -55,15 +62,51 @@ def without_warnings() -> Iterator[None]:
 
 
 def asserted(name: str, result: object) -> None:
-    """Fail if a condition has returned ``False`` instead of asserting."""
+    """Fail if a condition has returned ``False`` instead of asserting, or has not run at all."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise InputError(f"{name} is async, so nothing would run it: write a plain def")
     if result is False:
         raise AssertionError(f"{name}() returned False: use assert for a better message")
 
 
 def cause_of(error: BaseException) -> tuple[object, ...]:
     """A key that is equal for two failures with one cause: the type of the error, and the line that raised it."""
-    last = traceback.extract_tb(error.__traceback__)[-1]
-    return type(error).__name__, Path(last.filename).name, last.lineno
+    while isinstance(error, BaseExceptionGroup):  # all groups are raised by the same few lines
+        error = error.exceptions[0]
+    frames = [] if isinstance(error, _FOUND_BY_CHECKS) else traceback.extract_tb(error.__traceback__)
+    return type(error).__name__, *((Path(frames[-1].filename).name, frames[-1].lineno) if frames else ())
+
+
+class OwnFrames:
+    """An error that leaves this block loses the frames of the simulator that lead up to the user's own."""
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: BaseException | None, frames: object) -> None:
+        if error and isinstance(error, kinds()):
+            with_own_frames(error)
+
+
+def with_own_frames(error: BaseException) -> BaseException:
+    """Leave only the user's frames in a traceback, and those that the last of them has called."""
+    entries, entry = [], error.__traceback__
+    while entry:
+        entries.append(entry)
+        entry = entry.tb_next
+    kept = None
+    is_below_user = not isinstance(error, _FOUND_BY_CHECKS)
+    for entry in reversed(entries):
+        frame = entry.tb_frame
+        is_hypothesis = frame.f_globals.get("__name__", "").startswith("hypothesis.")
+        is_own = is_application(frame.f_code.co_filename) and not is_hypothesis
+        is_below_user &= not is_own
+        if is_own or is_below_user:
+            kept = TracebackType(kept, frame, entry.tb_lasti, entry.tb_lineno)
+    for each in error.exceptions if isinstance(error, BaseExceptionGroup) else ():
+        with_own_frames(each)
+    return error.with_traceback(kept)
 
 
 def smallest(steps: Sequence[S], fails: Callable[[Sequence[S]], bool], simpler: Callable[[S], Iterable[S]]) -> list[S]:

@@ -1,37 +1,41 @@
-"""The search of a ``NodesMachine``: Hypothesis draws runs until one fails, and ``programs`` shrinks that run.
+"""The search of a ``NodesMachine``: Hypothesis draws runs until one fails, and then its recorded calls are shrunk.
 
 Hypothesis creates the machines itself, and has no hook between two runs. So each machine finds the search that it
 belongs to in ``CURRENT``, and tells it when its run begins and how it ends.
-
-Hypothesis normally prints the steps of a failing run only when it has repeated that run, and a search that is
-interrupted before would have none. So the search asks for Hypothesis's debug output, which has the steps of every run.
 """
 
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Sequence
 from contextvars import ContextVar
 from typing import Final
 
 import hypothesis
 from attrs import evolve
+from hypothesis import strategies as st
 from hypothesis.reporting import current_reporter, with_reporter
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
 
 from vsync.jobs.progress import SearchProgress
 from vsync.testing import programs
 from vsync.testing.failed_runs import FailedRun, FailureReport
-from vsync.testing.failures import cause_of, kinds, without_warnings
+from vsync.testing.failures import kinds, without_warnings
+from vsync.testing.programs import Step
 
 CURRENT: Final[ContextVar[MachineSearch | None]] = ContextVar("search", default=None)
 
 
-class _TimeIsUp(BaseException):
+class _EnoughRuns(BaseException):
     """Ends Hypothesis's work. It would take an Exception for a failure."""
 
 
 class MachineSearch:
-    """One search. The arguments are those of ``NodesMachine.search``."""
+    """One search. The arguments are those of ``NodesMachine.search``.
+
+    Attributes:
+        has_found: Whether Hypothesis has found a failing run, and all further runs are for shrinking it.
+    """
 
     def __init__(
         self,
@@ -41,6 +45,7 @@ class MachineSearch:
         *,
         is_shown: bool,
     ) -> None:
+        self.has_found = False
         self._machine = machine
         self._settings = hypothesis.settings(
             settings,
@@ -48,14 +53,13 @@ class MachineSearch:
             deadline=None,
             report_multiple_bugs=False,
             suppress_health_check=[*hypothesis.HealthCheck],
-            verbosity=hypothesis.Verbosity.debug,
         )
         self._shrinks = hypothesis.Phase.shrink in settings.phases
-        self._is_verbose = settings.verbosity.name in ("verbose", "debug")
         self._print = current_reporter()
-        self._printed: list[str] = []  # by Hypothesis, since the latest run began
+        self._recorder = programs.Recorder()
         self._progress = SearchProgress(machine.__name__, settings.max_examples, time_limit, is_shown=is_shown)
         self._report = FailureReport(machine, self._progress)
+        self._found_steps: list[Step] = []
         self._last_failed: FailedRun | None = None
 
     def run(self) -> None:
@@ -63,18 +67,21 @@ class MachineSearch:
         __tracebackhide__ = True
         token = CURRENT.set(self)
         try:
-            with without_warnings(), self._progress:
-                if error := self._first_error():
-                    self._shrink(error)
+            with without_warnings(), with_reporter(self._pass_on), self._progress:
+                self._search()
+                if self._report.run:
+                    self.has_found = True
+                    simpler = programs.without_one_argument if self._shrinks else None
+                    self._report.shrink(self._found_steps, self._failed_run, simpler, "steps")
         finally:
             CURRENT.reset(token)
         self._report.end_search()
 
     def run_begins(self) -> None:
-        """End the search if its time is over. Hypothesis must still repeat a failing run, or it would call it flaky."""
-        self._printed.clear()
-        if self._progress.runs and not self._report.run and self._progress.must_stop():
-            raise _TimeIsUp
+        """End Hypothesis's part if a run has failed, or if the time is over."""
+        if not self.has_found and (self._report.run or (self._progress.runs and self._progress.must_stop())):
+            raise _EnoughRuns
+        self._recorder.begin()
 
     def step_begins(self) -> None:
         """End the search if a signal has arrived while Hypothesis drew the step."""
@@ -82,65 +89,63 @@ class MachineSearch:
 
     def run_passed(self) -> None:
         """Count a run."""
-        if not self._report.run:
+        if not self.has_found:
             self._progress.count_runs()
 
     def run_failed(self, run: FailedRun) -> None:
-        """Note a failing run. The first is saved at once, with the steps that Hypothesis has just printed."""
+        """Note a failing run. The first is saved at once."""
         self._progress.raise_if_interrupted()
         self._last_failed = run
-        if not self._report.run:
+        if not self.has_found:
             self._progress.count_runs()
-            self._keep(run, self.steps())
+            steps = self._found_steps = self._recorder.steps
+            self._report.keep(self._with_program(run, steps), f"steps: {len(steps)}", will_shrink=self._shrinks)
 
     def steps(self) -> list[str]:
-        """Return the program of the latest run, as far as it has come."""
-        return programs.steps_in(self._printed)
+        """Return the calls that Hypothesis has made in the latest run."""
+        return [*map(str, self._recorder.steps)]
 
-    def _keep(self, run: FailedRun, steps: list[str]) -> None:
-        program = f"The run, to paste into a test:\n{programs.program_text(self._machine, steps)}"
-        self._report.keep(evolve(run, how_to_repeat=program), f"steps: {len(steps)}", will_shrink=self._shrinks)
+    def _with_program(self, run: FailedRun, steps: Sequence[Step]) -> FailedRun:
+        return evolve(run, how_to_repeat=programs.program_text(self._machine, steps))
 
-    def _take_output(self, output: object) -> None:
-        """Collect a line of Hypothesis's output, and pass it on if the user would have seen it."""
-        self._printed.append(line := str(output))
-        is_about_seed = "adding @seed(" in line
-        if is_about_seed and self._progress.stopped_by:
-            return  # Hypothesis takes an early end for a failure
-        if is_about_seed or self._is_verbose:
-            self._print(line)
+    def _pass_on(self, output: object) -> None:
+        """Hypothesis takes an early end for an error, and offers a seed that reproduces that."""
+        if "adding @seed(" not in str(output) or not (self._progress.stopped_by or self._report.run):
+            self._print(output)
 
-    def _first_error(self) -> BaseException | None:
-        """Let Hypothesis search, and return the error, to which it has added the steps as notes."""
+    def _search(self) -> None:
         __tracebackhide__ = True
         try:
-            with contextlib.suppress(_TimeIsUp), with_reporter(self._take_output):
+            with contextlib.suppress(_EnoughRuns), self._recorder.attached_to(self._machine):
                 run_state_machine_as_test(self._machine, settings=self._settings)
         except kinds() as error:
             self._progress.raise_if_interrupted()
-            if self._progress.stopped_by:
-                return None  # Hypothesis may turn `_TimeIsUp` into a complaint that the run has drawn too little
-            if self._last_failed is None:
-                raise  # no run has failed: the machine or a setting is wrong
-            return error
-        return None
+            # Hypothesis may turn `_EnoughRuns` into a complaint that the run has drawn too little.
+            if not (self._progress.stopped_by or self._report.run):
+                error.add_note("No run was shrunk, because this is no failure of a rule, an invariant or at_end.")
+                raise
 
-    def _shrink(self, error: BaseException) -> None:
-        def fails(steps: list[str]) -> bool:
-            """Execute the steps, and keep their run if it fails for the same cause."""
-            other = programs.error_of(self._machine, steps)
-            self._progress.raise_if_interrupted()
-            self._progress.count_shrink_run()
-            if other is None or self._last_failed is None or cause_of(other) != cause_of(error):
-                return False
-            self._keep(evolve(self._last_failed, error=other), steps)
-            return True
+    def _failed_run(self, steps: Sequence[Step]) -> FailedRun | None:
+        """Make these calls again, and return their run if it fails."""
+        if self._initializers(steps) != self._initializers(self._found_steps):
+            return None
+        self._last_failed = None
 
-        found = self._last_failed
-        assert found is not None
-        if not fails(steps := programs.steps_in(getattr(error, "__notes__", ()))):
-            # The printed steps need not fail, as when an argument does not print as Python. Then they are not offered
-            # for pasting, and the error has them as Hypothesis's notes.
-            self._report.keep(evolve(found, error=error), "as it was found")
-        elif self._shrinks:
-            programs.shrink(self._machine, steps, lambda some: not self._progress.must_stop() and fails([*some]))
+        # Only inside a test can rules call `assume` and `note`, and is the module `random` seeded as in the search.
+        @hypothesis.settings(self._settings, database=None, phases=[hypothesis.Phase.generate], backend="hypothesis")
+        @hypothesis.given(st.none())
+        def make_calls(nothing: None) -> None:
+            state = self._machine()
+            with contextlib.suppress(programs.NotAllowed, *kinds()):  # `teardown` reports a failure
+                try:
+                    programs.execute(state, steps)
+                finally:
+                    state.teardown()
+
+        make_calls()
+        return self._last_failed and self._with_program(self._last_failed, steps)
+
+    def _initializers(self, steps: Sequence[Step]) -> int:
+        """Count the calls without which a run is not one of this machine. Any seed will do, also the default."""
+        rules = [rule for rule in self._machine.setup_state().initializers if rule.function.__name__ != "reseed"]
+        return sum(step.rule is rule for step in steps for rule in rules)

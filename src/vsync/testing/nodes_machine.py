@@ -22,8 +22,9 @@ from vsync.node.node import Node
 from vsync.testing import node_faults
 from vsync.testing.cluster import Cluster
 from vsync.testing.failed_runs import report_failure
-from vsync.testing.failures import kinds
+from vsync.testing.failures import OwnFrames, asserted, kinds
 from vsync.testing.machine_search import CURRENT, MachineSearch
+from vsync.testing.programs import Draws as Draws
 from vsync.testing.stepping import SteppedCluster
 
 T = TypeVar("T")
@@ -161,8 +162,9 @@ class NodesMachine(RuleBasedStateMachine):
     ) -> None:
         """Make random runs, and raise the error of the first that fails, with its timeline and its shortest program.
 
-        A failing run is saved in ``.hypothesis/vsync`` as soon as it is found, and again whenever it has shrunk. On
-        Ctrl-C or SIGTERM, the smallest so far is printed before the signal takes effect.
+        The error names a command that replays the run. That is saved in ``.hypothesis/vsync`` as soon as it is
+        found, and again whenever it has shrunk. On Ctrl-C or SIGTERM, the smallest so far is printed before the signal
+        takes effect.
 
         Args:
             settings: The settings of Hypothesis. ``max_examples`` is the number of runs, and ``stateful_step_count``
@@ -173,7 +175,8 @@ class NodesMachine(RuleBasedStateMachine):
         """
         __tracebackhide__ = True
         settings = settings or hypothesis.settings(max_examples=100, stateful_step_count=12)
-        MachineSearch(cls, settings, time_limit, is_shown=progress).run()
+        with OwnFrames():
+            MachineSearch(cls, settings, time_limit, is_shown=progress).run()
 
     def __init_subclass__(cls, **options: Any) -> None:
         """Let the ``TestCase`` of a subclass, which is Hypothesis's usual way to run a machine, call ``search``."""
@@ -223,9 +226,9 @@ class NodesMachine(RuleBasedStateMachine):
         if sys.exception() is not self._earlier_error:  # a step has failed, or Hypothesis drops the run
             self._stepped._discard(sys.exception())
             return
-        with self._stepped:
+        with OwnFrames(), self._stepped:
             self.wait(0)
-            self.at_end()
+            asserted("at_end", self.at_end())  # type: ignore[func-returns-value]
         if self._machine_search:
             self._machine_search.run_passed()
 
@@ -443,6 +446,8 @@ class NodesMachine(RuleBasedStateMachine):
         self._stepped = SteppedCluster(self.main, nodes=nodes, directories=True, daemons=daemons, **self.node_settings)
         report = partial(report_failure, test=type(self))
         self._stepped._on_failure = self._machine_search.run_failed if self._machine_search else report
+        if not self._machine_search or self._machine_search.has_found:
+            self._stepped._simulation.write_journals()
         self.cluster = self._stepped.cluster
 
     def _inject(self, *steps: node_faults.Fault, then: float) -> None:

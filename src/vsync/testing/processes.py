@@ -68,6 +68,7 @@ class NodeProcesses(Hosts):
         self.sites: dict[int, Embedded] = {}
         self.results: dict[int, Any] = {}
         self.has_directories = False
+        self._journals: Path | None = None  # the folder for them, if the run is to be replayed when it fails
         self.has_daemons = daemons
         self.wire_versions: dict[int, int] = {}  # by number: a node starts with no later version than this
         self.on_block: Callable[[int, float], object] = lambda number, seconds: None
@@ -295,6 +296,8 @@ class NodeProcesses(Hosts):
             own["voting"] = self._hosts[number] not in self._non_voters
         if self.has_directories:
             own["directory"] = self.directory(number)
+        if self._journals:
+            own["journal"] = self._journals / f"host-{self._hosts[number]}.journal"
         if self.has_daemons:
             own["socket"] = f"vsync-{number}.sock"
         return settings_of(self._settings | own, {})

@@ -1,100 +1,286 @@
-"""Shrinks the Python program that Hypothesis prints for a failing run of a state machine.
+"""The run of a Hypothesis state machine as a list of calls: how it is recorded, made again, and printed as Python.
 
 Hypothesis shrinks the choices behind a run, and needs hundreds of attempts. That is too slow when each attempt
-simulates a cluster, and leaving out whole steps takes a tenth as many. The steps are the printed lines themselves,
-executed as text, so the program that a user gets is one that has been seen to fail. It is a ``with`` block,
-at whose end the machine must call its ``teardown``.
+simulates a cluster, and leaving out whole calls takes a tenth as many.
+
+A call is recorded with copies of its arguments. What belongs to one run, such as a value that an earlier call has put
+into a bundle, is recorded as a ``Variable``, and gets the value that it has in the run at hand.
 """
 
 from __future__ import annotations
 
 import ast
+import builtins
 import contextlib
+import copy
+import gc
 import inspect
-import sys
 import textwrap
-from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from enum import Enum
+from functools import wraps
+from types import FunctionType, ModuleType
+from typing import Any, Final
 
-from hypothesis.stateful import RuleBasedStateMachine
+from attrs import evolve, frozen
+from hypothesis import strategies as st
+from hypothesis.stateful import Bundle, MultipleResults, RuleBasedStateMachine
+from hypothesis.vendor.pretty import pretty
 
-from vsync.testing.failures import kinds, smallest
-
-MACHINE: Final = "state"
-"""What Hypothesis calls the state machine in its programs."""
-
-
-def steps_in(printed: Sequence[str]) -> list[str]:
-    """Return the steps of the program among the lines that Hypothesis has printed, or added to an error."""
-    return [line.strip() for line in printed if _method_called(line) not in ("", "teardown")]
-
-
-def shrink(machine: type[RuleBasedStateMachine], steps: Sequence[str], fails: Callable[[Sequence[str]], bool]) -> None:
-    """Try programs with fewer steps and fewer arguments. The last for which ``fails`` holds is the smallest."""
-    smallest(steps, fails, lambda step: _without_one_argument(machine, step))
+from vsync.errors import InputError
+from vsync.testing.failures import asserted
 
 
-def program_text(machine: type[RuleBasedStateMachine], steps: Sequence[str]) -> str:
-    """Return steps as a ``with`` block, indented as in the body of a test."""
-    body = textwrap.indent("\n".join(steps or ["pass"]), " " * 8)
-    return f"    with {machine.__name__}() as {MACHINE}:\n{body}"
+class Variable:
+    """Stands for the machine, or for a result of an earlier call, and prints as its name."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def __repr__(self) -> str:
+        return self.name
 
 
-def error_of(machine: type[RuleBasedStateMachine], steps: Sequence[str]) -> BaseException | None:
-    """Execute the steps, and return the error, if any. A run that would violate a precondition has none."""
-    state = machine()
-    names = {**vars(sys.modules[machine.__module__]), MACHINE: state}
-    try:
-        try:
-            for step in steps:
-                if not _is_allowed(state, _method_called(step)):
-                    raise _NotAllowed
-                exec(step, names)
-        finally:
-            state.teardown()
-    except _NotAllowed:
-        return None
-    except kinds() as error:
-        return error
-    return None
+MACHINE: Final = Variable("state")
 
 
-class _NotAllowed(BaseException):
-    """Hypothesis would not have taken this step. An Exception would be reported as a failure of the run."""
+class Draws:
+    """Stands in for ``st.data()`` when you call a rule yourself, as in ``state.sell(data=Draws(3, "ada"))``.
+
+    Args:
+        *values: What ``draw`` returns, in this order.
+    """
+
+    def __init__(self, *values: object) -> None:
+        self._values = list(values)
+
+    def draw(self, strategy: st.SearchStrategy[Any], label: object = None) -> Any:
+        """Return the next value.
+
+        Args:
+            strategy: What the rule draws from.
+            label: Ignored.
+
+        Raises:
+            InputError: No value is left, or it is not among those of ``st.sampled_from``.
+        """
+        if not self._values:
+            raise InputError(f"the rule draws from {strategy!r}, but no value is left: give Draws another one")
+        value = self._values.pop(0)
+        choices = getattr(getattr(strategy, "wrapped_strategy", strategy), "elements", None)
+        if isinstance(choices, Sequence) and not getattr(strategy, "_transformations", ()) and value not in choices:
+            raise InputError(f"{value!r} cannot be drawn from {strategy!r}: give Draws one of those")
+        return value
+
+    __call__ = draw
+
+    def __repr__(self) -> str:
+        return f"Draws({', '.join(map(_text_of, self._values))})"
 
 
-def _is_allowed(state: RuleBasedStateMachine, method: str) -> bool:
-    guarded = [each.preconditions for each in state.rules if each.function.__name__ == method]
-    guarded += [each.preconditions for each in state.invariants if each.function.__name__ == method]
-    return all(condition(state) for conditions in guarded for condition in conditions)
+@frozen(eq=False)
+class Step:
+    """A call of a rule or an invariant.
+
+    Attributes:
+        rule: Hypothesis's description of it, with its ``function`` and its ``preconditions``.
+        arguments: By name.
+        results: One for each value that it has put into bundles.
+        has_several: Whether it has returned those with ``multiple``.
+    """
+
+    rule: Any
+    arguments: dict[str, Any]
+    results: tuple[Variable, ...] = ()
+    has_several: bool = False
+
+    def __str__(self) -> str:
+        names = ", ".join(map(str, self.results))
+        assignment = names and (f"[{names}] = " if self.has_several else f"{names} = ")
+        arguments = ", ".join(f"{name}={_text_of(value)}" for name, value in self.arguments.items())
+        return f"{assignment}{MACHINE}.{self.rule.function.__name__}({arguments})"
 
 
-def _call_in(statement: ast.AST) -> ast.Call | None:
-    """Return the call of a method of the machine in a step such as ``job_0 = state.put(value=1)``."""
-    match statement:
-        case ast.Module(body=[ast.Expr(value=call) | ast.Assign(value=call), *_]) if isinstance(call, ast.Call):
-            is_of_machine = isinstance(call.func, ast.Attribute) and ast.unparse(call.func.value) == MACHINE
-            return call if is_of_machine else None
-    return None
+# -- Recording ------------------------------------------------------------------------------------
 
 
-def _method_called(line: str) -> str:
-    """Return the name of the method that a line calls; empty if the line is not a step."""
-    with contextlib.suppress(SyntaxError):
-        if f"{MACHINE}." in line and (call := _call_in(ast.parse(line.strip()))):
-            return ast.unparse(call.func).removeprefix(f"{MACHINE}.")
-    return ""
+class Recorder:
+    """Records the calls that Hypothesis makes. ``steps`` are those since ``begin``."""
+
+    def __init__(self) -> None:
+        self.begin()
+
+    def begin(self) -> None:
+        """Forget the run before."""
+        self.steps: list[Step] = []
+        self._values: dict[Variable, Any] = {}
+        self._counts: Counter[str] = Counter()
+
+    @contextlib.contextmanager
+    def attached_to(self, machine: type[RuleBasedStateMachine]) -> Iterator[None]:
+        """Replace the functions that Hypothesis calls, for it has no hook. A rule calls other rules without those."""
+        described = machine.setup_state()
+        with contextlib.ExitStack() as undo:
+            rules: list[Any] = [*described.initializers, *described.rules, *described.invariants]
+            for rule in rules:
+                undo.callback(object.__setattr__, rule, "function", rule.function)
+                object.__setattr__(rule, "function", self._recording(rule, rule.function))
+            yield
+
+    def _recording(self, rule: Any, function: Callable[..., Any]) -> Callable[..., Any]:
+        @wraps(function)
+        def call(state: RuleBasedStateMachine, /, **arguments: Any) -> Any:
+            self._values[MACHINE] = state
+            step = Step(rule, {})
+            for name, value in arguments.items():
+                if isinstance(value, st.DataObject):
+                    step.arguments[name] = draws = Draws()
+                    arguments[name] = _RecordedData(value, draws, self._copy_of)
+                else:
+                    step.arguments[name] = self._copy_of(value, rule.arguments[name])
+            self.steps.append(step)
+            result = _checked(rule, function(state, **arguments))
+            if targets := getattr(rule, "targets", ()):
+                results = tuple(self._variable_for(value, targets[0]) for value in _values_in(result))
+                self.steps[-1] = evolve(step, results=results, has_several=isinstance(result, MultipleResults))
+            return result
+
+        return call
+
+    def _variable_for(self, value: object, bundle: str) -> Variable:
+        name = bundle if bundle.isidentifier() else "value"
+        variable = Variable(f"{name}_{self._counts[name]}")
+        self._counts[name] += 1
+        self._values[variable] = value
+        return variable
+
+    def _copy_of(self, value: Any, strategy: object) -> Any:
+        """Python shares small values, so one of those is taken for an earlier result only if it is from a bundle."""
+        is_from_bundle = isinstance(strategy, Bundle)
+        known = {name: each for name, each in self._values.items() if is_from_bundle or not _may_be_shared(each)}
+        return _copied(value, [(each, variable) for variable, each in known.items()])
 
 
-def _without_one_argument(machine: type[RuleBasedStateMachine], step: str) -> Iterator[str]:
+class _RecordedData(st.DataObject):
+    """The argument from ``st.data()``, which notes what is drawn."""
+
+    def __init__(self, data: st.DataObject, draws: Draws, copy_of: Callable[[Any, object], Any]) -> None:
+        vars(self).update(vars(data))
+        self._draws, self._copy_of = draws, copy_of
+
+    def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
+        value = super().draw(strategy, label=label)
+        self._draws._values.append(self._copy_of(value, strategy))
+        return value
+
+
+def _may_be_shared(value: object) -> bool:
+    return value is None or (isinstance(value, int) and -5 <= value <= 256)
+
+
+def _copied(value: Any, replacements: Sequence[tuple[Any, Any]]) -> Any:
+    """Return a deep copy, in which the second object of each pair replaces the first.
+
+    A rule may change its arguments, hence the copy. An object that has no equal copy is known by its identity, and is
+    returned itself.
+    """
+    with contextlib.suppress(Exception):
+        same = copy.deepcopy(value, {id(old): old for old, _ in replacements})
+        if same is value or same == value:
+            return copy.deepcopy(value, {id(old): new for old, new in replacements})
+    return value
+
+
+def _checked(rule: Any, result: Any) -> Any:
+    """Fail if a rule has not run, or an invariant has returned False. Hypothesis would let both pass."""
+    if inspect.iscoroutine(result) or not hasattr(rule, "targets"):
+        asserted(rule.function.__name__, result)
+    return result
+
+
+def _values_in(result: Any) -> Sequence[Any]:
+    return result.values if isinstance(result, MultipleResults) else [result]
+
+
+# -- Making the calls again -----------------------------------------------------------------------
+
+
+class NotAllowed(BaseException):
+    """Hypothesis would not have made this call. An Exception would be reported as a failure of the run."""
+
+
+def execute(state: RuleBasedStateMachine, steps: Sequence[Step]) -> None:
+    """Make the calls, or raise ``NotAllowed`` at the first whose precondition does not hold."""
+    values: list[tuple[Variable, Any]] = [(MACHINE, state)]
+
+    def filled_in(argument: Any) -> Any:
+        return Draws(*map(filled_in, argument._values)) if isinstance(argument, Draws) else _copied(argument, values)
+
+    for step in steps:
+        has_values = {*_variables_in(step)} <= {variable for variable, _ in values}
+        if not has_values or not all(condition(state) for condition in step.rule.preconditions):
+            raise NotAllowed
+        arguments = {name: filled_in(value) for name, value in step.arguments.items()}
+        result = _checked(step.rule, step.rule.function(state, **arguments))
+        values += zip(step.results, _values_in(result), strict=False)
+
+
+def without_one_argument(step: Step) -> Iterator[Step]:
     """Yield the step without each argument that has a default."""
-    tree = ast.parse(step)
-    call = _call_in(tree)
-    assert call, "a step calls a method"
-    parameters = inspect.signature(getattr(machine, _method_called(step))).parameters
-    optional = [name for name, parameter in parameters.items() if parameter.default is not parameter.empty]
-    given = call.keywords
-    for keyword in given:
-        if keyword.arg in optional:
-            call.keywords = [each for each in given if each is not keyword]
-            yield ast.unparse(tree)
+    parameters = inspect.signature(step.rule.function).parameters
+    for name in step.arguments:
+        if name in parameters and parameters[name].default is not inspect.Parameter.empty:
+            yield evolve(step, arguments={other: value for other, value in step.arguments.items() if other != name})
+
+
+def _variables_in(step: Step) -> Iterator[Variable]:
+    return (part for part in _parts_of(step.arguments) if isinstance(part, Variable))
+
+
+def _parts_of(value: object) -> list[object]:
+    """Return a value and all data that it refers to."""
+    parts, left = {}, [value]
+    while left:
+        if id(part := left.pop()) not in parts:
+            parts[id(part)] = part
+            if not isinstance(part, type | ModuleType | FunctionType):
+                left += gc.get_referents(part)
+    return [*parts.values()]
+
+
+# -- Printing -------------------------------------------------------------------------------------
+
+
+def program_text(machine: type[RuleBasedStateMachine], steps: Sequence[Step]) -> str:
+    """Return a heading, and the steps as a ``with`` block after the imports that it needs."""
+    imports, heading = set[str](), "The run, to paste into a test:"
+    for step in steps:
+        try:
+            imports.update(_imports_for(step.arguments, machine.__module__))
+        except (SyntaxError, LookupError):
+            heading = f"The run, in which the arguments of {step.rule.function.__name__} do not print as Python:"
+    body = textwrap.indent("\n".join(map(str, steps)) or "pass", " " * 4)
+    program = "\n".join([*sorted(imports), f"with {machine.__name__}() as {MACHINE}:", body])
+    return f"{heading}\n{textwrap.indent(program, ' ' * 4)}"
+
+
+def _text_of(value: object) -> str:
+    """Return a value as Python, if it has such a form. Hypothesis prints an ``IntEnum`` as ``<Size.SMALL: 1>``."""
+    members = [part for part in _parts_of(value) if isinstance(part, Enum) and (part.name or "").isidentifier()]
+    return pretty(_copied(value, [(each, Variable(f"{type(each).__name__}.{each.name}")) for each in members]))
+
+
+def _imports_for(arguments: Mapping[str, Any], own_module: str) -> Iterator[str]:
+    """Yield the import of each name in the text of these arguments, or raise ``SyntaxError`` or ``LookupError``."""
+    parts = _parts_of(arguments)
+    statements = {name: f"from math import {name}" for name in ("inf", "nan")}
+    for each in (part if isinstance(part, type | FunctionType) else type(part) for part in parts):
+        module, name = each.__module__, each.__qualname__.partition(".")[0]
+        statements[module.partition(".")[0]] = f"import {module}"
+        statements[name] = statements[each.__name__] = "" if module == own_module else f"from {module} import {name}"
+    statements["Draws"] = "from vsync.testing.nodes_machine import Draws"
+    defined = {*vars(builtins), *(part.name for part in parts if isinstance(part, Variable))}
+    for node in ast.walk(ast.parse(_text_of(arguments))):
+        if isinstance(node, ast.Name) and node.id not in defined and statements[node.id]:
+            yield statements[node.id]

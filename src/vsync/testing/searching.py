@@ -13,6 +13,7 @@ import contextlib
 import inspect
 import warnings
 from collections.abc import AsyncIterator, Callable, Sequence
+from functools import partial
 from random import Random
 from typing import Annotated, Any, Final
 
@@ -28,7 +29,7 @@ from vsync.node.running import Main, report_briefly
 from vsync.node.values.events import Event, Message, State, View
 from vsync.testing.cluster import Cluster
 from vsync.testing.failed_runs import FailedRun, FailureReport, report_failure
-from vsync.testing.failures import asserted, cause_of, kinds, smallest, without_warnings
+from vsync.testing.failures import OwnFrames, asserted, kinds, without_warnings
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outage, Outages, Partition, inject
 from vsync.testing.service_states import comparable, described_request, differing_part
 from vsync.testing.simulation import Simulated, Simulation, simulate
@@ -66,8 +67,8 @@ def search(
 
     A failing run is shrunk until no single fault can be left out, or for about 30 seconds of CPU time. It is saved in
     ``.hypothesis/vsync`` as soon as it is found, and again whenever it has shrunk. The error has a timeline of its
-    faults, views and calls, and the arguments that repeat it. On Ctrl-C or SIGTERM, the smallest failing run so far is
-    printed before the signal takes effect.
+    faults, views and calls, the arguments that repeat it, and a command that replays it. On Ctrl-C or SIGTERM, the
+    smallest failing run so far is printed before the signal takes effect.
 
     A field that ``save`` or ``checkpoint`` leaves out is found only when it changes a saved field, or the result of an
     ``update`` of a ``tools.Replicated`` item. So keep the application making such calls throughout the run. Whether
@@ -102,10 +103,12 @@ def search(
         report = FailureReport(main, status)
         with status:
             _search(application, range(seed, seed + runs), faults, status, report)
-        report.end_search()
+        with OwnFrames():
+            report.end_search()
     elif failed := application.failed_run(seed, _outages_of(schedule, nodes)):
         report_failure(failed, main)
-        raise failed.error
+        with OwnFrames():
+            raise failed.error
     if not application.has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
@@ -123,35 +126,18 @@ def _search(
         chance = Random(f"faults {seed}")
         count = chance.randint(min(1, faults_max), faults_max) if len(nodes) > 2 else 0
         schedule = [outages.draw(chance) for _ in range(count)]
-        failed = application.failed_run(seed, schedule)
+        failed = application.failed_run(seed, schedule, with_journals=False)
         status.raise_if_interrupted()
         status.count_runs()
         if failed:
             report.keep(failed, f"faults: {count}", will_shrink=bool(schedule))
-            if schedule:
-                _shrink(application, seed, schedule, status, report)
+            report.shrink(schedule, partial(application.failed_run, seed), _as_crash, "faults")
             return
 
 
-def _shrink(
-    application: _Application, seed: int, schedule: Sequence[Outage], status: SearchProgress, report: FailureReport
-) -> None:
-    """Try fewer and simpler faults, and keep each run that fails for the same cause as the one in the report."""
-    assert report.run is not None
-    cause = cause_of(report.run.error)
-
-    def fails(some: Sequence[Outage]) -> bool:
-        if status.must_stop():
-            return False
-        failed = application.failed_run(seed, some)
-        status.raise_if_interrupted()
-        status.count_shrink_run()
-        if failed is None or cause_of(failed.error) != cause:
-            return False
-        report.keep(failed, f"faults: {len(some)}")
-        return True
-
-    smallest(schedule, fails, lambda outage: [evolve(outage, fault=Crash(outage.fault.nodes))])
+def _as_crash(outage: Outage) -> list[Outage]:
+    """Return what is simpler than a fault."""
+    return [evolve(outage, fault=Crash(outage.fault.nodes))]
 
 
 def _outages_of(schedule: object, nodes: int) -> list[Outage]:
@@ -204,7 +190,7 @@ class _Application:
             for name in ("delay_seconds", "directories", "daemons")
         }
 
-    def failed_run(self, seed: int, schedule: Sequence[Outage]) -> FailedRun | None:
+    def failed_run(self, seed: int, schedule: Sequence[Outage], *, with_journals: bool = True) -> FailedRun | None:
         """Make the run with this seed and these faults, and return it if it fails."""
 
         async def watched(node: Node) -> Any:
@@ -227,6 +213,8 @@ class _Application:
         most = self._seconds + SECONDS_PER_FAULT * (1 + len(schedule))
         simulation = Simulation(watched, self.nodes, seed, settings=self._settings, **self._cluster_options)
         with without_warnings(), simulation:
+            if with_journals:
+                simulation.write_journals()
             comparison = _Comparison(on_difference=simulation.cluster._fail)
             try:
                 simulation.run(lambda: simulation.cluster.run(play, most))

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
+import sys
 import tempfile
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any, Final, Self, TypeVar
@@ -19,7 +22,7 @@ from vsync.node.running import Main, report_briefly
 from vsync.node.site.recorder import NODE_STEPS
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
 from vsync.testing.failed_runs import FailedRun, report_failure
-from vsync.testing.failures import kinds
+from vsync.testing.failures import OwnFrames, kinds
 from vsync.testing.node_faults import KILL, PARTITION, POWER_LOSS, Crash, Outages, inject
 from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
@@ -86,9 +89,9 @@ def simulate(
         ReplicasDiffer: An update of a ``tools.Replicated`` item gave different results at two members.
         GuaranteeViolated: The run violates a guarantee of virtual synchrony. That is a bug in vsync.
         TimeoutError: ``faults`` has not returned after ``seconds``.
-        InputError: A setting is wrong.
+        InputError: A setting is wrong, or an ``async`` method of the ``Cluster`` was never awaited.
     """
-    with Simulation(main, nodes, seed, delay_seconds, directories, daemons, settings) as simulation:
+    with OwnFrames(), Simulation(main, nodes, seed, delay_seconds, directories, daemons, settings) as simulation:
         try:
             try:
                 simulation.run(lambda: simulation.cluster.run(faults, seconds))
@@ -125,6 +128,16 @@ class Simulation:
         self._traces: list[Path] | None = None
         self.cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, self._folder, settings, daemons=daemons)
         self.cluster.has_directories = directories
+        self._async_calls: list[tuple[Any, str]] = []  # the coroutine of each, and the line that made it
+        for name, method in inspect.getmembers(Cluster, inspect.iscoroutinefunction):
+            if not name.startswith("_"):
+                setattr(self.cluster, name, partial(self._call_async, method))
+
+    def write_journals(self) -> None:
+        """Have each application write a journal, for ``failed_run``; unless the settings name a file for that."""
+        if not self.cluster._settings.get("journal"):
+            self.cluster._journals = self._folder / "journals"
+            self.cluster._journals.mkdir()
 
     def run(self, work: Callable[[], Awaitable[T]]) -> T:
         """Run the loop until the work is done."""
@@ -148,6 +161,10 @@ class Simulation:
     def checked(self) -> Simulated:
         """End the loop and return the outcome, or raise ``GuaranteeViolated``."""
         check_results = tuple(map(check_file, self.traces()))
+        for call, place in self._async_calls:
+            if inspect.getcoroutinestate(call) == inspect.CORO_CREATED:
+                call.close()
+                raise InputError(f"cluster.{call.__name__}() at {place} had no effect: write await before it")
         if self.cluster._overruled and any(each.violations for each in check_results):
             self._traces = self._traces_by_side()
             check_results = tuple(map(check_file, self._traces))
@@ -168,7 +185,8 @@ class Simulation:
         with contextlib.suppress(VsyncError):  # a log that cannot be read must not hide the error of the run
             order = {f"{system}.trace": place for place, system in enumerate(timeline.systems)}
             traces = [path.read_bytes() for path in sorted(self.traces(), key=lambda path: order.get(path.name, -1))]
-        return FailedRun(error=error, timeline=timeline, traces=traces, how_to_repeat=how_to_repeat)
+        journals = {path.name: path.read_bytes() for path in self._folder.glob("journals/*")}
+        return FailedRun(error=error, timeline=timeline, traces=traces, journals=journals, how_to_repeat=how_to_repeat)
 
     def close(self) -> None:
         """Kill the nodes that still run, end the loop, and remove the folder."""
@@ -180,6 +198,12 @@ class Simulation:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+    def _call_async(self, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+        """Note the call of an ``async`` fault. If it is never awaited, the test would pass without its fault."""
+        caller, call = sys._getframe(1), method(self.cluster, *arguments, **keywords)
+        self._async_calls.append((call, f"{Path(caller.f_code.co_filename).name}:{caller.f_lineno}"))
+        return call
 
     def _kill_all(self) -> None:
         self.cluster._timeline.stop()

@@ -11,7 +11,7 @@ from vsync.errors import InputError
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster
 from vsync.testing.failed_runs import FailedRun, report_failure
-from vsync.testing.failures import kinds
+from vsync.testing.failures import OwnFrames, kinds
 from vsync.testing.simulation import Simulated, Simulation
 
 T = TypeVar("T")
@@ -76,10 +76,11 @@ class SteppedCluster:
         __tracebackhide__ = True
         if self._is_closed:
             raise InputError("this SteppedCluster is closed: make a new one")
-        try:
-            return self._simulation.run(lambda: self._step(action, seconds))
-        finally:
-            self.cluster._raise_first_error()
+        with OwnFrames():
+            try:
+                return self._simulation.run(lambda: self._step(action, seconds))
+            finally:
+                self.cluster._raise_first_error()
 
     def wait(self, seconds: float) -> None:
         """Run the nodes for so many seconds of virtual time."""

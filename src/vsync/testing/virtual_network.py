@@ -22,6 +22,7 @@ from typing import Any, Final, cast
 from vsync.node.net.keys import PEER_KEY, Keys
 from vsync.node.net.network import DIAL_SECONDS, PROBE_SECONDS, Connection, HandshakeFailed, Network
 from vsync.node.values.eras import EPOCH_SECONDS
+from vsync.node.values.frames import Frame
 from vsync.node.values.settings import Settings
 from vsync.testing.virtual_loop import PROCESS, VirtualLoop
 
@@ -123,6 +124,10 @@ class Plug(Network):
     def is_connected_to(self, address: str) -> bool:
         """Whether packets pass both ways between this host and that one."""
         return self.reaches(address) and (address, self.address) not in self.wires.cut
+
+    def connection(self, on_frame: Callable[[Connection, Frame], None]) -> Connection:
+        """A recording's clock travels beside the bytes. Among them, it would take bandwidth, and change the run."""
+        return Connection(on_frame)
 
     async def listen(self, address: str, accept: Callable[[], Any]) -> Callable[[], object]:
         self.accept = accept if self.is_in else None
@@ -377,6 +382,8 @@ class _End(asyncio.Transport):
             return
         sender = self.other
         sender._window += len(data)
+        if self.plug.clock and sender.plug.clock:
+            self.plug.clock.tick(sender.plug.clock.number)
         if sender._buffered and not sender._will_write:
             sender._will_write = True
             self.loop.call_soon(sender._writable, context=sender.context)

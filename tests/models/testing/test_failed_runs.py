@@ -3,10 +3,12 @@
 import asyncio
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
 import textwrap
+import traceback
 from pathlib import Path
 
 import hypothesis
@@ -235,6 +237,79 @@ class Counting(NodesMachine):
         assert not (self.is_forbidden and self.counts == 2), "counted twice"
 
 
+async def bank(node) -> None:
+    """Two nodes read the same balance, and one deposit overwrites the other."""
+    accounts = tools.Map(service := tools.Service(node, "bank"), "accounts", int)
+    async with service:
+        await asyncio.sleep(1 - asyncio.get_running_loop().time())
+        await accounts.put("ada", (await accounts.get("ada") or 0) + node.number)
+        await asyncio.sleep(0.1)
+        assert await accounts.get("ada") == 3, "a deposit is lost"
+
+
+class Bank(Counting):
+    nodes = 2
+
+    async def main(self, node) -> None:
+        await bank(node)
+
+
+def run_a_block() -> None:
+    with Bank() as state:
+        state.wait(1)
+
+
+FAILING = {
+    "search": lambda: search(bank, nodes=2),
+    "schedule": lambda: search(bank, nodes=2, schedule=[], daemons=True),
+    "machine": lambda: Bank.search(hypothesis.settings(derandomize=True, stateful_step_count=1)),
+    "block": run_a_block,
+}
+
+
+@pytest.mark.parametrize("fail", FAILING.values(), ids=FAILING)
+def test_a_failure_has_only_own_frames_and_one_command_that_shows_the_calls(fail, saved: Path, capsys) -> None:
+    with pytest.raises(AssertionError, match="a deposit is lost") as caught:
+        fail()
+    frames = traceback.extract_tb(caught.value.__traceback__)
+    assert ({frame.filename for frame in frames}, frames[-1].name) == ({__file__}, "bank")
+    (typed,) = re.findall(r"vsync (\w+ .*)", "\n".join(caught.value.__notes__))
+    capsys.readouterr()
+    command(shlex.split(typed))
+    shown = capsys.readouterr().out
+    assert 'accounts.put("ada", 1)' in shown
+    assert 'accounts.put("ada", 2)' in shown
+    assert not [path for path in saved.iterdir() if 'put("ada"' in path.read_text()]
+
+
+def test_a_failure_that_does_not_come_again_is_reported_as_not_shrunk() -> None:
+    starts = []
+
+    async def fails_once(node) -> None:
+        starts.append(node)
+        assert len(starts) > 1, "the first start"
+
+    with pytest.raises(AssertionError, match=r"(?s)the first start.*not shrunk, because it did not fail when"):
+        search(fails_once, seconds=0)
+
+
+def test_a_fault_that_is_never_awaited_fails_the_run() -> None:
+    async def faults(cluster) -> None:
+        cluster.crash(1)
+        cluster.lose_files(1)
+
+    with pytest.raises(InputError, match=r"cluster.lose_files\(\) at test_failed_runs.py:\d+ had no effect"):
+        simulate(shop, nodes=1, faults=faults, directories=True)
+
+
+def test_an_async_check_at_the_end_is_refused() -> None:
+    async def at_end(run) -> None:
+        raise AssertionError
+
+    with pytest.raises(InputError, match="at_end is async"):
+        search(shop, nodes=1, seconds=0, at_end=at_end)
+
+
 def test_the_time_limit_ends_a_search_and_says_how_much_was_tried(capsys) -> None:
     search(shop, runs=50, faults=0, time_limit=AT_ONCE)
     assert "ended the search after 1 of 50 runs" in capsys.readouterr().err
@@ -259,7 +334,7 @@ def test_the_test_case_of_a_machine_searches_alike() -> None:
 
 @pytest.mark.parametrize("later_run", [1, 2, 3])
 def test_ctrl_c_gives_the_program_of_a_machine_from_the_first_failure_on(later_run: int, capsys, saved) -> None:
-    """The runs after that failure are Hypothesis's repetition, the confirmation of its steps, and the shrinking."""
+    """The runs after that failure are its repetition, and the shrinking."""
     runs = []
 
     class Interrupted(Counting):

@@ -1,11 +1,15 @@
 """A subclass of `NodesMachine` finds the mistake of an application, and prints a short program that repeats it."""
 
+import datetime
+import decimal
+import http
+import random
 import textwrap
 
 import pytest
-from hypothesis import Phase, settings
+from hypothesis import Phase, assume, note, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import Bundle, invariant, precondition, rule
+from hypothesis.stateful import Bundle, consumes, initialize, invariant, multiple, precondition, rule
 
 from vsync import InputError, tools
 from vsync.testing.nodes_machine import NodesMachine
@@ -129,6 +133,130 @@ def test_a_search_without_the_phase_shrink_keeps_the_steps_that_do_not_matter() 
     with pytest.raises(AssertionError) as caught:
         Late.search(settings(RUNS, phases=[Phase.generate]))
     assert any("reseed" in line for line in program_of(caught.value))
+    assert "The run was not shrunk, because the settings lack the phase shrink." in caught.value.__notes__
+
+
+def shrunk(machine: type[NodesMachine], message: str = "planted") -> list[str]:
+    """Return the program of a search, which must fail when it is pasted where only the machine is known."""
+    with pytest.raises(AssertionError, match=message) as caught:
+        machine.search(settings(RUNS, stateful_step_count=12))
+    assert "not shrunk" not in str(caught.value.__notes__)
+    program = program_of(caught.value)
+    with pytest.raises(AssertionError, match=message):
+        exec("\n".join(program), {machine.__name__: machine})
+    return [line.strip() for line in program]
+
+
+@pytest.mark.parametrize(
+    ("value", "imports"),
+    [
+        (decimal.Decimal("1.5"), ["from decimal import Decimal"]),
+        ({"on": [datetime.date(2020, 1, 2)]}, ["import datetime"]),
+        ((http.HTTPStatus.OK, float("nan")), ["from http import HTTPStatus", "from math import nan"]),
+    ],
+)
+def test_a_program_has_the_imports_of_its_arguments(value: object, imports: list[str]) -> None:
+    class Selling(Idle):
+        @rule(price=st.just(value))
+        def sell(self, price: object) -> None:
+            raise AssertionError("planted")
+
+    assert shrunk(Selling)[:-2] == imports
+
+
+def test_arguments_and_draws_are_recorded_as_they_were_before_the_rule_changed_them() -> None:
+    class Emptying(Idle):
+        @rule(items=st.builds(lambda: [1]), data=st.data())
+        def empty(self, items: list[int], data: st.DataObject) -> None:
+            assert items.pop() + data.draw(st.builds(lambda: [2])).pop() != 3, "planted"
+
+    *_, call = shrunk(Emptying)
+    assert ("items=[1]" in call, "data=Draws([2])" in call) == (True, True)
+
+
+def test_a_result_in_a_bundle_is_that_of_the_run_at_hand() -> None:
+    class Tickets(Idle):
+        tickets = Bundle("tickets")
+
+        @initialize(target=tickets)
+        def issue(self):
+            self.issued = object(), object()
+            return multiple(*self.issued)
+
+        @rule(used=st.lists(consumes(tickets), min_size=1, max_size=1))
+        def use(self, used: list[object]) -> None:
+            assert used[0] is not self.issued[1], "planted"
+
+    assert shrunk(Tickets)[1:] == ["[tickets_0, tickets_1] = state.issue()", "state.use(used=[tickets_1])"]
+
+
+def test_shrinking_makes_only_runs_that_hypothesis_could_have_made() -> None:
+    """Without `prepare`, or without the `add` of the key that it draws, `pick` would fail too."""
+
+    class Picking(Idle):
+        is_prepared, keys = False, ("a",)
+
+        @initialize()
+        def prepare(self) -> None:
+            self.is_prepared = True
+
+        @rule()
+        def add(self) -> None:
+            self.keys = ("a", "b")
+
+        @rule(data=st.data())
+        def pick(self, data: st.DataObject) -> None:
+            assert (data.draw(st.sampled_from(self.keys)), self.is_prepared) == ("a", True), "planted"
+
+    assert shrunk(Picking)[2:] == ["state.prepare()", "state.add()", "state.pick(data=Draws('b'))"]
+
+
+def test_rules_that_use_hypothesis_or_random_numbers_shrink() -> None:
+    class Noting(Idle):
+        @rule(number=st.integers(0, 1))
+        def sell(self, number: int) -> None:
+            assume(number)
+            note("selling")
+            assert random.random() != random.Random(0).random(), "planted"
+
+    with pytest.raises(AssertionError, match="planted") as caught:
+        Noting.search(RUNS)
+    assert program_of(caught.value)[1:] == ["    state.sell(number=1)"]
+
+
+def test_an_error_while_shrinking_is_named_beside_the_failure() -> None:
+    sales = []
+
+    class Once(Idle):
+        def __init__(self) -> None:
+            super().__init__()
+            if sales:
+                raise OSError("no second till")
+
+        @rule()
+        def sell(self) -> None:
+            sales.append(1)
+            raise AssertionError("planted")
+
+    with pytest.raises(AssertionError, match=r"(?s)planted.*not shrunk any further.*no second till"):
+        Once.search(RUNS)
+
+
+def test_a_rule_or_an_invariant_that_checks_nothing_does_not_pass() -> None:
+    class Awaiting(Idle):
+        @rule()
+        async def sell(self) -> None:
+            pass
+
+    class Returning(Idle):
+        @invariant()
+        def is_sound(self) -> bool:
+            return False
+
+    with pytest.raises(InputError, match="sell is async"):
+        Awaiting.search(RUNS)
+    with pytest.raises(AssertionError, match=r"is_sound\(\) returned False"):
+        Returning.search(RUNS)
 
 
 class Opaque:
@@ -142,12 +270,13 @@ class Unprintable(Idle):
         raise ValueError("a mistake")
 
 
-def test_a_run_that_does_not_print_as_python_is_reported_as_it_was_found() -> None:
+def test_a_run_that_does_not_print_as_python_is_shrunk_but_not_offered_for_pasting() -> None:
     with pytest.raises(ValueError, match="a mistake") as caught:
         Unprintable.search(RUNS)
     notes = "\n".join(caught.value.__notes__)
     assert "state.use(thing=unknown_name)" in notes
     assert "to paste" not in notes
+    assert "reseed" not in notes
 
 
 def test_mistakes_in_the_subclass_are_explained() -> None:

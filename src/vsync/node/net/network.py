@@ -151,9 +151,10 @@ class Connection(asyncio.BufferedProtocol):
                 frame, end = frame_at(data, end, self.decode, self.bytes_max)
                 if frame is None:
                     break
-                if self.clock and type(frame) is Ping:
+                if type(frame) is not Ping or not frame.clock:
+                    self.on_frame(self, frame)
+                elif self.clock:  # it is no keepalive, so a node acts alike whether or not its peers record
                     self.clock.tick(frame.clock)
-                self.on_frame(self, frame)
         except FrameTooLong as error:
             self.close(f"{error}: {self.advice_on_length}")
         except RemoteProtocolError as error:
@@ -179,6 +180,10 @@ class Network:
         self.keys = Keys(keys)
         self.connections_max = connections_max
         self._resolver = Resolver()
+
+    def connection(self, on_frame: Callable[[Connection, Frame], None]) -> Connection:
+        """Return the protocol for a connection to another node."""
+        return Connection(on_frame, self.clock)
 
     async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
         """Accept connections until the returned function is called. Raise ``InputError`` if that is impossible."""

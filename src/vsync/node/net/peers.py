@@ -258,7 +258,7 @@ class Peers:
             if self.hello.unreached:
                 self.listener.reconsider()
 
-        connection = Connection(received, self.network.clock)
+        connection = self.network.connection(received)
         try:
             await self.network.dial(self.others[number], connection)
             self._dialled[number] = connection
@@ -301,7 +301,7 @@ class Peers:
 
     def accept(self) -> Connection:
         """Return the protocol for an incoming connection."""
-        connection = Connection(self._received, self.network.clock)
+        connection = self.network.connection(self._received)
         connection.on_progress = self._progressed
         self._accepted[connection] = None
         connection.closed.add_done_callback(lambda _: self._ended(connection))

@@ -47,7 +47,7 @@ async def _send_once(
             silence.reschedule(asyncio.get_running_loop().time() + SILENT_SECONDS_MAX)
 
     async with asyncio.timeout(SILENT_SECONDS_MAX) as silence:
-        with contextlib.closing(Connection(received, network.clock)) as connection:
+        with contextlib.closing(network.connection(received)) as connection:
             await network.dial(address, connection)
             connection.send(head)
             for block in blocks:

@@ -174,7 +174,7 @@ class SiteServices:
         if site == self._site.who:
             return Pipe.between(on_frame, self.fetched)
         network, address = self._owner.peers.network, self._owner.peers.address_of(site.site)
-        await network.dial(address, connection := Connection(on_frame, network.clock))
+        await network.dial(address, connection := network.connection(on_frame))
         return connection
 
     def fetched(self, connection: Connection, frame: Frame) -> None:
