@@ -47,7 +47,8 @@ def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
             search(wrong)
         *_, listed, _, where, _ = caught.value.__notes__
         assert len(listed.splitlines()[1:]) == steps
-        assert main(["show", where.split()[-3], "-o", "page.html"]) == 1
+        trace = where.splitlines()[0].split()[-1].replace(".txt.", ".jsonl")
+        assert main(["show", trace, "-o", "page.html"]) == 1
 
 
 def test_members_that_return_are_compared() -> None:
