@@ -63,7 +63,7 @@ def cards_at(playback, step=-1):
 def all_words(playback):
     """Return the captions, and what the history and each stage say."""
     steps = steps_in(playback)
-    stages = (words(parsed("".join(step["changes"]["wide"].values()))) for step in steps)
+    stages = (words(stage_at(playback, index)) for index in range(len(steps)))
     return " ".join([*(step["caption"] for step in steps), words(history_in(playback)), *stages])
 
 

@@ -22,7 +22,7 @@ WITH_EVERY_CONTROL = (1, 4, 9)
 """These lessons have each kind of control. Tabbing is slow, so the others are taken with the mouse."""
 UNREADABLE = """() => [...document.querySelectorAll(".viewer svg text")]
   .filter(text => text.getScreenCTM().a * parseFloat(getComputedStyle(text).fontSize) < 9.5)
-  .filter(text => text.checkVisibility() && !text.closest(".side:not(:only-child), .large *"))
+  .filter(text => text.checkVisibility() && !text.closest(".side:not(:only-child)"))
   .map(text => text.textContent)"""
 """The labels that a stage has been scaled down too far for. Two runs side by side have to be smaller."""
 CUT_OFF = """() => [...document.querySelectorAll("html, #reading, #stage, .viewer .stage")]

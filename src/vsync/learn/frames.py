@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 import attrs
 
 from vsync.check.narration import sentence_of
+from vsync.check.show.cards import FLUSH_HEIGHT
 from vsync.check.show.playback import playback_of
 from vsync.learn.facts import trace_of
 from vsync.learn.pictures import clocks_of, model_of
@@ -21,12 +22,15 @@ from vsync.sim.environment.network import Channel
 _ADDRESS: Final = re.compile(r"(?<![\w.])\d\.\d+(?:\.\d+)?")
 
 
-def frame_of(run: LessonRun) -> dict[str, Any]:
-    """The picture and its words, the packets in flight, the possible moves, and the verdict."""
-    model, found = model_of(run)
+def frame_of(run: LessonRun, coming: Sequence[str] = ()) -> dict[str, Any]:
+    """The picture and its words, the packets in flight, the possible moves, and the verdict.
+
+    `coming` are the moves that a question asks about.
+    """
+    model, found = model_of(run, coming)
     assert run.narrator is not None, "only a run that records can be drawn"
     return {
-        "playback": playback_of(model),
+        "playback": playback_of(model, card_height=FLUSH_HEIGHT if "flushes" in run.setting.shows else 0),
         # With these two, the page finds the first step that a longer run has added to this one, beyond acks.
         "entries": len(run.narrator.mechanism.entries),
         "step_ends": [0 if step.is_only_acknowledgements else step.end for step in model.steps],

@@ -1,6 +1,7 @@
 """The group on the front page, which runs by itself until the reader disturbs it.
 
-It is a run like any other. The page makes the moves that let packets arrive, and lets the members multicast in turn.
+It is a run like any other. The page first makes the moves of a handover. Then it starts again, makes the moves that
+let packets arrive, and lets the members multicast in turn.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ _SETTING: Final = Setting(
     shows=("flushes",),
 )
 _START: Final = ("A multicasts m1",)
-_RECORDED: Final = (*_START, "settle", "B multicasts m2", "arrive B>A", "crash B", "lose B>C", "settle")
+_HANDOVER: Final = (*_START, "arrive A>B", "crash A", "lose A>C", "B suspects A", "settle")
 
 
 def live_group() -> dict[str, Any]:
     """The group as a step of a lesson. Pages that are opened from disk have no Python, and play `recorded` instead."""
-    start, recorded = (frame_of(played(_SETTING, right, moves, recording=True)) for moves in (_START, _RECORDED))
+    start, recorded = (frame_of(played(_SETTING, right, moves, recording=True)) for moves in (_START, _HANDOVER))
     setting = attrs.asdict(_SETTING)
     return {"protocol": RIGHT, "setting": setting, "frame": start, "recorded": recorded, "controls": ["hold"]}

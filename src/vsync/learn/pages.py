@@ -76,7 +76,7 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
     for section, setting, name, before, after in _walk(lesson):
         step: dict[str, Any] = {"title": section.title, "prose": _html(_CODE.sub("", section.prose)), "protocol": name}
         step["code"] = [{"title": title.strip(), "text": text} for title, text in _CODE.findall(section.prose)]
-        shown, step["frame"] = written_run(setting, name, before)
+        shown, step["frame"] = written_run(setting, name, before, section.items("then"))
         step["mistake"] = mistake_in(name)
         step["setting"] = attrs.asdict(setting)
         step["any_moves"] = attrs.asdict(setting_of_any_moves(lesson, section))
@@ -127,14 +127,16 @@ def slides_of(lesson: Lesson) -> Iterator[tuple[str, str]]:
                 yield f"{lesson.folder.name}-{number:02}{part}.svg", picture
 
 
-def written_run(setting: Setting, name: str, moves: Located) -> tuple[LessonRun, dict[str, Any]]:
+def written_run(
+    setting: Setting, name: str, moves: Located, coming: Sequence[str] = ()
+) -> tuple[LessonRun, dict[str, Any]]:
     """The run of moves that a teacher has written, and its frame. One that cannot be made is refused with its line."""
     run = LessonRun(setting, recording=True)
     with planted(protocol(name)):
         for place, move in moves:
             with errors_at(place):
                 run.make(move)
-        return run, frame_of(run)
+        return run, frame_of(run, coming)
 
 
 def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Located, Located]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import operator
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from string import digits
 from typing import Final, NamedTuple
 
@@ -41,8 +41,11 @@ class Clocks(NamedTuple):
     after: dict[int, Clock]
 
 
-def model_of(run: LessonRun) -> tuple[Model, tuple[Explanation, ...]]:
-    """The run as the viewer takes it, and why it is wrong, if it is. The run must have been recording."""
+def model_of(run: LessonRun, coming: Sequence[str] = ()) -> tuple[Model, tuple[Explanation, ...]]:
+    """The run as the viewer takes it, and why it is wrong, if it is. The run must have been recording.
+
+    The writes among the `coming` moves are drawn on their way to the disk, since a question is about to ask of them.
+    """
     record = record_of(run)
     found = explanations(record, run.checker.result()) if run.violations else ()
     marked = [event.line for event in found[0].events] if found else []
@@ -52,7 +55,10 @@ def model_of(run: LessonRun) -> tuple[Model, tuple[Explanation, ...]]:
             attrs.evolve(e, primitive="abcast") if isinstance(e, Multicasted) and e.primitive == "uniform" else e
             for e in events
         ]
-    return Model(record, events, marked=marked, mechanism=mechanism_of(run)), found
+    mechanism = mechanism_of(run)
+    if writes := [move.split() for move in coming if " writes " in move]:
+        mechanism = run.disk.awaiting([(who, text, run.token_of(who)) for who, _, text in writes], mechanism)
+    return Model(record, events, marked=marked, mechanism=mechanism), found
 
 
 def clocks_of(run: LessonRun) -> Clocks:
@@ -77,8 +83,12 @@ def mechanism_of(run: LessonRun) -> Mechanism:
     senders = {event["message"]: event["process"] for event in run.events if event["event"] == "multicast"}
     stamps = {name: _reading(clocks.stamps[name], who, clocks, shows) for name, who in senders.items()}
 
-    def stamped(packet: Packet) -> Packet:
-        return attrs.evolve(packet, label=f"{packet.label} {stamps.get(packet.label, '')}".strip())
+    def drawn(packet: Packet) -> Packet:
+        # One mark stands for the voting on a view, unless the lesson shows all packets or has made the result wait.
+        is_late = packet.topic == "decision" and packet in run.delayed
+        is_unfolded = is_late or (packet.topic in ("voting", "decision") and "packets" in shows)
+        label = f"{packet.label} {stamps.get(packet.label, '')}".strip()
+        return attrs.evolve(packet, label=label, topic="agreement" if is_unfolded else packet.topic)
 
     entries = [
         each if each in run.delayed or _is_shown(each, shows) else None for each in _links_together(whole.entries)
@@ -95,11 +105,12 @@ def mechanism_of(run: LessonRun) -> Mechanism:
             reading = _reading(clocks.after[line], event["process"], clocks, shows)
             facts[line]["clock"] = f"{reading} for {', '.join(clocks.last)}" if "vectors" in shows else reading
     return Mechanism(
-        entries=[stamped(each) if isinstance(each, Packet) else each for each in entries],
+        entries=[drawn(each) if isinstance(each, Packet) else each for each in entries],
         moves=moves,
         details=dict(_reasons(run)),
         facts=facts,
         stamps=stamps,
+        hosts={name: name.rstrip(digits) for name in run.names() if name[-1] in digits},
     )
 
 
@@ -118,7 +129,7 @@ def _is_shown(entry: Entry, shows: tuple[str, ...]) -> bool:
             return "flushes" in shows
         case Note(topic="agreement"):
             return "packets" in shows
-        case Packet(topic="flush") if "flushes" in shows:
+        case Packet(topic="flush" | "decision") if "flushes" in shows:
             return True
         case Packet():
             return "packets" in shows or (entry.has_message and not entry.is_redundant)

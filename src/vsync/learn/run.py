@@ -97,6 +97,14 @@ class LessonRun:
         """The processes that are in a view, by name."""
         return {name_of(process): process for process, _ in self.world.memberships()}
 
+    def names(self) -> list[str]:
+        """The names of all processes that have been started."""
+        return [*map(name_of, self._started)]
+
+    def token_of(self, who: str) -> int:
+        """The token with which a process writes to the disk: the number of its last view."""
+        return max((e["view"]["id"] for e in self.events if e["event"] == "install" and e["process"] == who), default=0)
+
     def offers(self, kinds: tuple[str, ...] = ()) -> Iterator[str]:
         """The moves that can be made now, with the kinds that the setting allows, or with these."""
         world, allows, members = self.world, kinds or self.setting.allows, self._staying()
@@ -153,8 +161,7 @@ class LessonRun:
                         who, f"{text} must wait", "no sending in a flush", predicate=f"must wait with {text}"
                     )
             case [who, "writes", text]:
-                token = max(e["view"]["id"] for e in self.events if e["event"] == "install" and e["process"] == who)
-                self.disk.write(who, text, token, self.narrator)
+                self.disk.write(who, text, self.token_of(who), self.narrator)
             case [who, "suspects" | "trusts" as verb, other]:
                 kind = moves.Suspect if verb == "suspects" else moves.Trust
                 self.world.make(kind(site=self.named[who], suspected=self.named[other]))

@@ -1,5 +1,6 @@
 """The lessons that `vsync learn` serves, and the page of `vsync show`, in Chromium."""
 
+import contextlib
 import json
 import re
 
@@ -50,18 +51,15 @@ def test_a_second_click_on_grade_is_not_lost_and_a_listing_can_be_copied():
         assert page.evaluate("navigator.clipboard.readText()").endswith("    vsync.run(main)\n")
 
 
-@pytest.mark.parametrize("by_keys", [False, True])
-def test_the_group_on_the_front_page_runs_and_can_be_disturbed(by_keys):
-    """A crashes when its message has reached one survivor. The network then runs on by itself, to the next view.
-
-    It does so although the pointer or the keyboard's focus stays on the stage.
-    """
+@contextlib.contextmanager
+def at_the_front_page(*, by_keys=False):
+    """Yields a student, and a function that lets time pass until a card shows a text."""
 
     def runs_until(text, card):
         for _ in range(60):
             if text in page.locator(f'[data-process="{card}"]').text_content():
                 return
-            page.clock.run_for(1400)
+            page.clock.run_for(700)
             student.waits()
         raise AssertionError(f"{card} never shows {text}")
 
@@ -70,10 +68,30 @@ def test_the_group_on_the_front_page_runs_and_can_be_disturbed(by_keys):
         page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 60)
         page.reload()
         student.sees("m1", ".packet >> nth=0")
-        runs_until("m1", "B")
-        student.makes("crash A", "lose A>C")
+        yield student, runs_until
+
+
+def test_the_group_on_the_front_page_shows_a_handover_by_itself_and_starts_again():
+    with at_the_front_page() as (student, runs_until):
+        runs_until("crashed", "A")
         runs_until("view 2: B, C", "C")
-        assert "m1" in page.locator('[data-process="C"]').text_content()
+        student.sees("Flush: m1", ".history")
+        student.sees("m1", '[data-process="C"]')
+        runs_until("view 1: A, B, C", "A")
+
+
+@pytest.mark.parametrize("by_keys", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_the_group_on_the_front_page_runs_and_can_be_disturbed(by_keys):
+    """A crashes when its message has reached one survivor. The other packet is lost, and the group goes on by itself.
+
+    It does so although the pointer or the keyboard's focus stays on the stage.
+    """
+    with at_the_front_page(by_keys=by_keys) as (student, runs_until):
+        runs_until("m1", "B")
+        student.makes("crash A")
+        runs_until("view 2: B, C", "C")
+        student.sees("lost (to C)", ".history")
+        student.sees("m1", '[data-process="C"]')
         runs_until("m2", "C")
 
 

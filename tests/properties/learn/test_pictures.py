@@ -11,6 +11,7 @@ from vsync.check.show.legend import protocol_rules
 from vsync.check.show.playback import playback_of
 from vsync.errors import InputError
 from vsync.learn.answers import answer
+from vsync.learn.live_group import live_group
 from vsync.learn.mistakes import right
 from vsync.learn.pages import steps_of
 from vsync.learn.pictures import model_of, step_with
@@ -33,7 +34,8 @@ def words_in(frame):
              "add (number 2; tie: A before B)", "account 220"], []),
     (5, -1, ["max(1,2,3)=3", "final 3 waits behind double", "double (number 2)"], ["tie"]),
     (5, 5, ["abcast add"], ["uniform"]),
-    (8, -1, ["update (lost)", "Vote", "flushes for view 2 (stops sending)", "Flush for view 2: update",
+    (8, 1, ["Take-over", "Promise", "Vote", "Commit"], ["view agreed"]),
+    (8, -1, ["update (lost)", "view agreed", "flushes for view 2 (stops sending)", "Flush for view 2: update",
              "has every Flush", "view 2 (B, C): has every Ready", "stock 4"], []),
     (9, 2, ["slow link to C"], ["Vote", "has every Ready"]),
     (10, 3, ["starts again"], ["Flush"]),
@@ -54,7 +56,7 @@ def test_a_picture_shows_the_mechanism_and_nothing_that_distracts(lesson, step, 
     (5, 4, "A", "add proposed 1 proposals: A 1, B ? double proposed 2 waits for B's final number"),
     (5, 5, "B", "waiting add proposed 2 waits for A's final number double final 2 waits behind add"),
     (6, 3, "A", "suspects C Vote from A B ? C ?"),
-    (8, 4, "B", "keeps copy of update flushing for view 2 Flush from B C ? Ready from B ? C ?"),
+    (8, 4, "B", "for view 2 stock 4 delivered update keeps copy of update Flush from B C ? Ready from B ? C ?"),
     (8, 4, "C", "Flush from B C Ready from B ? C"),
     (8, 5, "C", "view 2: B, C stock 4 delivered update"),
     (12, 3, "C", "interest waits until all have settled Close from A B ? C Settled A ? B ? C ?"),
@@ -89,17 +91,50 @@ TWO_ABCASTS = "A abcasts x, B abcasts y, arrive A>B, arrive A>C, arrive B>C, arr
 A_LOSS = "A multicasts x, arrive A>B, crash A, lose A>C, B suspects A, settle"
 
 
-def test_the_label_of_a_packet_names_its_ends_and_stands_clear_of_the_arrival_before():
-    history = history_in(playback_of(model_after(TWO_ABCASTS)))
-    backings = {words(group): group.find("rect") for group in history.iter("g")}
-    first, second = backings["A→B propose 2 for y"], backings["C→B propose 3 for y"]
-    assert int(first.get("x")) + int(first.get("width")) < int(second.get("x"))
+def test_a_packet_is_named_once_where_it_is_sent():
+    """The arrows say who sends it to whom."""
+    history = history_in(playback_of(model_after("A multicasts x, B gbcasts y, settle")))
+    assert sorted(words(each) for each in having(history, "sending") if "Settled" in words(each)) == ["Settled"] * 3
+    assert sum("Settled" in arrow[0].text for arrow in having(history, "arrow")) == 6
+    assert "→" not in words(history)
 
 
-def test_a_loss_names_its_destination_and_touches_no_label():
-    history = history_in(playback_of(model_after(A_LOSS)))
-    assert "A→C lost" in words(history)
+def test_the_voting_on_a_view_is_one_mark_unless_it_is_the_subject():
+    def history_after(moves, shows):
+        run = played(Setting(shows=shows), right, moves.split(", "), recording=True)
+        history = history_in(playback_of(model_of(run)[0]))
+        return len(having(history, "agreement")), {"Take-over", "Commit"}.intersection(words(history).split())
+
+    assert history_after(A_LOSS, ("flushes",)) == (1, set())
+    assert history_after(A_LOSS, ("packets",)) == (0, {"Take-over", "Commit"})
+    assert history_after("A multicasts x, crash A, B suspects A", ("flushes",)) == (0, {"Take-over"}), "no result yet"
+
+
+@pytest.mark.parametrize(("moves", "label"), [
+    (A_LOSS, "lost (to C)"), ("A multicasts x, crash A, lose A>B, lose A>C", "lost (to B, C)"),
+])  # fmt: skip
+def test_a_loss_names_its_destination_and_touches_no_label(moves, label):
+    history = history_in(playback_of(model_after(moves)))
+    assert (label in words(history), words(history).count("lost")) == (True, 1)
     assert overlapping(history) == []
+
+
+def test_a_process_is_drawn_on_the_computer_that_it_shares():
+    playback = steps(10)[2]["frame"]["playback"]
+    assert "runs on B's computer" in cards_at(playback)["B2"]
+    assert len(having(stage_at(playback), "host")) == 1
+
+
+def test_a_question_about_writes_shows_them_and_the_disk_but_not_the_answer():
+    playback = steps(13)[2]["frame"]["playback"]
+    writes = [words(each) for each in having(stage_at(playback), "packet") if each.get("data-link").endswith(">disk")]
+    assert writes == ["x, token 1", "z, token 1", "y, token 2"]
+    assert cards_at(playback)["disk"].endswith("accepted nothing")
+
+
+def test_the_stage_of_the_opening_group_keeps_its_size_through_the_handover():
+    live = live_group()
+    assert live["frame"]["playback"]["stages"] == live["recorded"]["playback"]["stages"]
 
 
 def test_each_message_that_waits_has_one_stripe_of_its_own():

@@ -1,5 +1,7 @@
 """A student sees what a step is about while reading it, answering its question, or making a move."""
 
+import contextlib
+
 import pytest
 
 from support.lessons import ALL
@@ -8,57 +10,110 @@ from vsync.learn.server import Server
 
 pytestmark = [pytest.mark.browser, pytest.mark.sockets]
 
-LAPTOPS = ({"width": 1366, "height": 768}, {"width": 1366, "height": 650})
-"""A screen of 1366 x 768, and what the bars of a browser leave of it."""
-OUT_OF_SIGHT = """async place => {
-  const all = selector => [...document.querySelectorAll(selector)], missed = new Set();
+PICTURED = [
+    f"{n}.{k}"
+    for n, lesson in enumerate(ALL, start=1)
+    for k, step in enumerate(lesson.steps, start=1)
+    if not {"exercise", "rule", "action"} & {*step.keys} and "```" not in step.prose
+]
+EVERY_STEP = [f"{n}.{k}" for n, lesson in enumerate(ALL, start=1) for k in range(1, len(lesson.steps) + 1)]
+CROWDED = ["6.4", "8.5", "9.4", "10.3", "12.4", "13.3", "13.4", "13.6"]
+"""The steps with the longest histories, the highest cards, and the most that their text speaks of."""
+NOT_DRAWN = {}
+"""What a text names although its run does not have it."""
+_VISIT = """
+  const all = selector => [...document.querySelectorAll(selector)].filter(each => each.checkVisibility());
+  const pixels = text => (text.getScreenCTM ? text : text.closest("foreignObject")).getScreenCTM().a
+    * parseFloat(getComputedStyle(text).fontSize);
   const isInSight = each => {
     const { left, right, top, bottom } = each.getBoundingClientRect(), holder = each.closest("svg") ?? each;
     const corners = [[left + 4, top + 4], [right - 4, bottom - 4]];
     return corners.every(at => holder.contains(document.elementFromPoint(...at)));
   };
-  const look = (when, wanted) => {
-    const stage = all(".process .card, .packet, .handles button, .caption, .viewer .controls, .names text");
-    for (const each of [...wanted, ...stage].filter(each => each.checkVisibility()))
-      if (!isInSight(each)) missed.add(`${place} ${when}: ${each.parentElement.textContent.slice(0, 30)}`);
+  // Calls `look` for the step as it opens, and again after the answer to its question.
+  const visit = async look => {
+    history.replaceState(null, "", `#${place}`);
+    await showPlace();
+    await null;  // the viewer shows its run once it has been placed
+    look("at first", all("h1, #question > .box, .goal, #controls button[value]"));
+    for (const check of all("button[name=Check]")) {
+      check.click();
+      await null;
+      look("after the answer", all("#question [role=status] > .box"));
+    }
   };
-  history.replaceState(null, "", `#${place}`);
-  await showPlace();
-  await null;  // the viewer shows its run once it has been placed
-  const [lesson, number] = place.split("."), step = DATA[`lesson-${lesson}`][number - 1];
-  const hasRun = !(step.exercise || step.code.length || step.rule || step.action);
-  if (hasRun && !all(".process").length) missed.add(`${place} has no stage`);
-  const looked = all(".event:has(.multicast)").filter(each => step.look <= Number(each.dataset.step));
-  look("at first", [...all("h1, #question > .box, .goal, #controls button[value]"), ...looked]);
-  for (const { textContent: name } of all("#question code")) {
-    const labels = all(".viewer svg text").filter(each => each.textContent.split(/\\W+/).includes(name));
-    if (labels.length && !labels.some(isInSight)) missed.add(`${place} asks about ${name}`);
-  }
-  for (const check of all("button[name=Check]")) {
-    check.click();
-    await null;
-    look("after the answer", all("#question [role=status] > .box"));
-  }
-  return [...missed];
+  const PICTURE = ".process .card, .packet, .handles button, .caption, .viewer .controls, .history text", missed = [];
+  const miss = (when, wanted) => missed.push(...[...wanted, ...all(PICTURE)].filter(each => !isInSight(each))
+    .map(each => `${place} ${when}: ${each.parentElement.textContent.slice(0, 30)}`));
+"""
+OUT_OF_SIGHT = (
+    "async place => {"
+    + _VISIT
+    + """
+  const seen = new Set();
+  await visit((when, wanted) => {
+    miss(when, wanted);
+    for (const label of all(".viewer svg text, .handles button").filter(isInSight))
+      for (const word of label.textContent.split(/[^\\w'-]+/)) seen.add(word);
+  });
+  if (all(".goal").length) return [missed, []];  // what a lab names is for the student to bring about
+  const text = all("#text, #question").map(each => each.innerText).join(" ").replaceAll("′", "'");
+  const processes = text.match(/\\b([B-E](\\d|'(?!s))?(?!\\w)|the disk)/g) ?? [];
+  const named = [...all("#text code, #question code").map(each => each.textContent), ...processes];
+  return [missed, named.map(each => each.replace("the ", "")).filter(name => !seen.has(name))];
 }"""
+)
+SMALLEST_LABELS = (
+    "async place => {"
+    + _VISIT
+    + """
+  let smallest = Infinity;
+  await visit((when, wanted) => {
+    miss(when, wanted);
+    smallest = Math.min(smallest, ...all(".stage svg text, .handles button").map(pixels));
+  });
+  return [missed, smallest, all("#text .prose p").length];
+}"""
+)
 
 
-def test_each_step_shows_its_task_and_the_whole_stage_without_scrolling():
-    """With the key `look`, the multicasts from there on are in sight, too.
+@contextlib.contextmanager
+def window(width, height):
+    with serving(Server(ALL)) as server, student_at(f"{server.address}#1.1") as student:
+        student.page.set_viewport_size({"width": width, "height": height})
+        yield student.page
 
-    On a phone, nothing is wider than the screen.
-    """
-    places = [f"{n}.{k}" for n, lesson in enumerate(ALL, start=1) for k in range(1, len(lesson.steps) + 1)]
-    missed = []
-    with serving(Server(ALL)) as server, student_at(server.address) as student:
-        for window in LAPTOPS:
-            student.page.set_viewport_size(window)
-            for place in places:
-                missed += [f"{window['height']} {each}" for each in student.page.evaluate(OUT_OF_SIGHT, place)]
-        student.page.set_viewport_size({"width": 375, "height": 660})
+
+@pytest.mark.parametrize(("height", "places"), [
+    pytest.param(768, CROWDED, id="crowded"),
+    pytest.param(768, PICTURED, id="all", marks=pytest.mark.long),
+    pytest.param(650, PICTURED, id="below the bars of a browser", marks=pytest.mark.long),
+])  # fmt: skip
+def test_all_that_a_step_speaks_of_is_in_sight_on_a_laptop(height, places):
+    """That is its task, the whole stage, the whole history, and each message, packet and process that its text names."""
+    with window(1366, height) as page:
+        found = {place: page.evaluate(OUT_OF_SIGHT, place) for place in places}
+    assert [each for missed, _ in found.values() for each in missed] == []
+    absent = {place: {*names} for place, (_, names) in found.items() if names}
+    assert absent == {place: names for place, names in NOT_DRAWN.items() if place in places}, str(absent)
+
+
+@pytest.mark.parametrize(
+    "places", [CROWDED[1:5], pytest.param(PICTURED, marks=pytest.mark.long)], ids=["crowded", "all"]
+)
+def test_large_folds_the_prose_and_gives_each_label_of_the_stage_24_pixels(places):
+    with window(1920, 1080) as page:
+        page.click("#large")
+        found = {place: page.evaluate(SMALLEST_LABELS, place) for place in places}
+    assert [each for missed, _, _ in found.values() for each in missed] == []
+    assert {place: pixels for place, (_, pixels, prose) in found.items() if prose or not 24 <= pixels < 40} == {}
+
+
+@pytest.mark.parametrize(
+    "places", [CROWDED[1:3], pytest.param(EVERY_STEP, marks=pytest.mark.long)], ids=["crowded", "all"]
+)
+def test_nothing_is_wider_than_the_screen_of_a_phone(places):
+    with window(375, 660) as page:
         for place in places:
-            student.page.evaluate(
-                "place => { history.replaceState(null, '', `#${place}`); return showPlace(); }", place
-            )
-            missed += [f"phone {place}: {each}" for each in student.page.evaluate(CUT_OFF)]
-    assert not missed, "\n".join(missed)
+            page.evaluate("place => { history.replaceState(null, '', `#${place}`); return showPlace(); }", place)
+            assert page.evaluate(CUT_OFF) == [], place

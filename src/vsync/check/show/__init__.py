@@ -5,9 +5,10 @@
 
 1. `selection` chooses one group, a part of a long trace, and the step to show first. `naming` gives names to
    the processes of a scenario.
-2. `steps` divides the run into the steps of the slider, and `model` has the state of each process after each of them.
+2. `steps` divides the run into the steps of the slider, and `model` has what each of them changes.
    `flushes` finds in a trace when each process was flushing.
-3. `stage` draws such a state, with `cards` for the processes where `seating` puts them. `history` draws the diagram.
+3. `stage` draws such a state, with `cards` for the processes where `seating` puts them, and the `network` between
+   them. `history` draws the diagram, with the `spans` along its lines.
    They share `style` for the colours, `labels` to measure text, `markup` to escape it, and `captions` for the words.
 4. `svg` puts both into a file, and `notebook` has `vsync.Trace`, which displays that file. `playback` collects the
    pictures of all steps, and `page` embeds them in one HTML file, with the `legend` and the viewer in `assets/`.

@@ -117,7 +117,7 @@ def _end_of(packet: Packet) -> str:
 
 def row_of(state: ProcessState, model: Model) -> list[str]:
     """Returns what a card shows as a row of a table: the process, its view, deliveries, waiting messages, and more."""
-    inside, earlier = state.inside, state.count - len(state.delivered)
+    inside, earlier = state.inside, state.deliveries - len(state.delivered)
     if state.has_ended:  # as on its card: it waits for nothing any more
         inside = Inside(facts=inside.facts)
     waiting = (" ".join(filter(None, (each.message, each.number, each.reason))) for each in inside.waiting)

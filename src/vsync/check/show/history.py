@@ -4,77 +4,66 @@ A packet is a straight arrow from its sending to its arrival, and a view is a cu
 thing stands as far to the left as it can: after the step before, after the sending of its packet, and where its label
 meets no other. Since the result is a list of shapes with their extents, any window of a long run can be cut out of it.
 
-Arrows cross and pass behind labels, so the label of a packet names both ends, as in `C→B Vote`, and points at the
-arrival.
+A packet is named where it is sent, once for all its receivers. The voting on a view is one mark at its result, unless
+it comes to none, or the run has no multicast that could be its subject.
 """
 
-from bisect import bisect_left, bisect_right
+import re
 from collections import defaultdict
-from collections.abc import Collection, Hashable
+from collections.abc import Collection, Hashable, Sequence
 from itertools import pairwise
-from typing import Final, NamedTuple
+from typing import Final
 
 from vsync.check.show.captions import label_of, sentence_of
-from vsync.check.show.labels import cross, cut, text_at, tick, tooltip, width_of
+from vsync.check.show.labels import LARGE, SMALL, arrowhead, cross, cut, text_at, tick, tooltip, width_of
 from vsync.check.show.mechanism import Note, Packet
-from vsync.check.show.model import Model, Present, ProcessState
-from vsync.check.show.stage import arrowhead
-from vsync.check.show.steps import Exclusion, Item, Sending, process_of
+from vsync.check.show.model import Model
+from vsync.check.show.seating import WIDE
+from vsync.check.show.spans import ARROWS, LINES, MARKS, Shape, Spans
+from vsync.check.show.steps import Exclusion, Item, Sending, Step, process_of
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent
 
-TOP: Final = 46
+TOP: Final = 50
 """The height of the first line. Above it are its labels, and those of the views."""
-LEFT: Final = 16
+BOTTOM: Final = 28
+LEFT: Final = 10
 STEP: Final = 22
-"""The least distance from one step to the next."""
+"""The least distance from one step to the next, if the history is not stretched."""
 NEXT: Final = 17
-"""The distance between two things that happen at one process in one step."""
+"""The distance between two things that happen at one process."""
 SLANT: Final = 44
-"""The least horizontal length of an arrow between neighbours."""
-PITCHES: Final = {2: 76, 3: 62, 4: 52}
-"""The distance between two lines, by their number."""
-FILLED: Final = 800
-"""A shorter history is stretched to about this width."""
-LABEL_WIDTH: Final = 180
-PACKET_LABEL_WIDTH: Final = 250
-NAME_WIDTH: Final = 60
-"""The room for the name of a process in the label of a packet."""
-FONT_SIZE: Final = 14
-STRIPES: Final = {"stripe 1": -5, "stripe 2": 1, "stripe 3": -9, "stripe 4": 5}
-"""Where the stripes of held-back messages lie, relative to the line. Only the card tells of further messages."""
-OVERHANG: Final = 70
-"""How far the lines run on after the last step. The packets that are still in flight end there."""
-FLUSHES, HOLDS, LINES, ARROWS, MARKS = range(5)
-"""The layers, from the bottom up."""
+"""The least horizontal length of an arrow between neighbours, if the history is not stretched."""
+PITCH_MIN, PITCH_MAX = 52, 130
+"""The distance between two lines."""
+STRETCH_MIN, STRETCH_MAX = 0.2, 3.0
+FITTED_STEPS_MAX: Final = 80
+FITTED_WIDTH_MAX: Final = 1100
+"""A history that can be made as narrow as this is shown whole, scaled down if it is wider than the stage."""
+LABEL_WIDTH: Final = 200
+OVERHANG: Final = 50
+"""How far the lines run on after the last step. The messages that are still in flight end there."""
+AGREED: Final = "view agreed"
+_OF_A_FLUSH: Final = re.compile(r" for (site )?view \d+|: empty$")
+"""What the history shows without words: the view to which a flush leads, and that a packet brings no message."""
 _BUCKET: Final = 2048
+_BUSY_NOWHERE: Final = frozenset[int]()
 
 
-class Shape(NamedTuple):
-    """A piece of SVG, with its layer and its horizontal extent."""
+def history_of(model: Model, shown: Collection[int] | None = None, height: int = 240) -> "History":
+    """Returns the history of a run, about this high. A short one is stretched or compressed to the width of the stage.
 
-    layer: int
-    left: int
-    right: int
-    svg: str
-
-
-class _Span(NamedTuple):
-    """Something that lasts along a line, and has not ended yet: a life, a flush, or the stripe of a waiting message."""
-
-    left: int
-    message: str  # empty, except for a stripe
-
-
-def history_of(model: Model, shown: Collection[int] | None = None) -> "History":
-    """Returns the history of a run. With `shown`, it has only these steps, and a gap in place of the others."""
-    history = History(model, shown)
-    if history.width >= FILLED:
-        return history
-    for stretch in (3, 2.4, 1.9, 1.5, 1.2):
-        wider = History(model, shown, stretch)
-        if wider.width <= FILLED:
-            return wider
-    return history
+    With `shown`, it has only these steps, and a gap in place of the others.
+    """
+    if len(model.steps if shown is None else shown) <= FITTED_STEPS_MAX:
+        best = History(model, shown, height, STRETCH_MIN)
+        if best.margin + best.end <= FITTED_WIDTH_MAX:
+            # The width grows ever faster with the stretch, so interpolation never overshoots by much.
+            room, widest = WIDE - best.margin, History(model, shown, height, STRETCH_MAX)
+            for _ in range(2 if best.end < room < widest.end else 0):
+                stretch = best.stretch + (STRETCH_MAX - best.stretch) * (room - best.end) / (widest.end - best.end)
+                best = History(model, shown, height, stretch)
+            return widest if widest.end <= room else best
+    return History(model, shown, height, 1)
 
 
 class History:
@@ -83,40 +72,51 @@ class History:
     Attributes:
         times: The x position of the end of each step.
         begins: The x position at which each process first appears.
+        end: The x position at which the last label or arrow ends.
         margin: The width that the names of the processes need, to the left of the history.
     """
 
-    def __init__(self, model: Model, shown: Collection[int] | None, stretch: float = 1) -> None:
-        self._model, self._stretch = model, stretch
-        self.pitch = PITCHES.get(model.seat_count, 50)
-        self.height = self.y_of(model.seat_count - 1) + 28
+    def __init__(self, model: Model, shown: Collection[int] | None, height: int, stretch: float) -> None:
+        self._model, self._seats, self.stretch = model, model.seats, stretch
+        self.pitch = max(PITCH_MIN, min(PITCH_MAX, (height - TOP - BOTTOM) // max(1, model.seat_count - 1)))
+        self.height = self.y_of(model.seat_count - 1) + BOTTOM
         self.shapes: list[Shape] = []
         self.times: list[int] = []
         self.begins: dict[str, int] = {}
-        self.margin = 12 + min(110, max((width_of(name, 17, bold=True) for name in model.seats), default=0))
+        self.margin = 10 + min(110, max((width_of(name, LARGE, bold=True) for name in model.seats), default=0))
         self._now = LEFT
         self._last: dict[int, tuple[int, Item]] = {}  # by seat: the x of the last item of this step, and that item
         self._free: defaultdict[tuple[int, int], int] = defaultdict(int)  # by seat and side: where the labels end
         self._sent: dict[Packet, int] = {}  # by packet in flight: the x of its sending
-        self._spans: dict[tuple[int, str], _Span] = {}  # by seat and kind
+        self._origins: dict[tuple[int, str], int] = {}  # by seat and label: where this step has sent such packets
+        self._spans = Spans(self.shapes, model.colour_of)
         self._cuts: defaultdict[Hashable, list[tuple[int, int]]] = defaultdict(list)  # by view: each seat, and its x
-        self._taken: dict[int, int] = {}  # by seat: the x of its last mark, or of that mark's number
+        self._taken: defaultdict[int, int] = defaultdict(lambda: -NEXT)  # by seat: the x of its last mark or number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
-        self._named: Delivered | None = None  # the last delivery that the label of its packet names
+        self._last_loss = 0, "", 0, list[str]()  # how many shapes it left; its sender; the line above; its receivers
+        self._folded, self._results = _votings(model.steps) if model.knows_packets else (set(), {})
         left_out = 0
-        for index, present in enumerate(model.presents()):
-            self._index, self._last = index, {}
-            if shown is None or index in shown:
+        for self._index, (step, processes, _) in enumerate(model.changes):
+            self._last, self._origins = {}, {}
+            if shown is None or self._index in shown:
                 self._gap(left_out)
                 left_out = 0
-                self._step(present)
+                self._step(step)
             else:
-                left_out += len(present.step.events)
-                self._skip(present)
-            self._update_spans(present)
+                left_out += len(step.events)
+                self._skip(step)
+            for seat, state in processes.items():
+                x = self._last[seat][0] if seat in self._last else self._now
+                self.begins.setdefault(state.name, x)
+                self._spans.update(self._ends.get(state.name, x), self.y_of(seat), state)
             self.times.append(self._now)
         self._gap(left_out)
         self._finish()
+
+    @property
+    def is_fitted(self) -> bool:
+        """Whether all of it is to be in sight at once."""
+        return self.margin + self.width <= FITTED_WIDTH_MAX
 
     def y_of(self, seat: int) -> int:
         """Returns the height of a seat's line."""
@@ -124,160 +124,193 @@ class History:
 
     def name_of(self, seat: int, name: str) -> str:
         """Returns the name of a process for the margin to the left of the history."""
-        size, classes = (17, "large bold end") if len(name) < 6 else (13, "small bold end")
-        text = text_at(self.margin - 6, self.y_of(seat) + 5, cut(name, self.margin - 8, size, bold=True), classes)
+        size, classes = (LARGE, "large bold end") if len(name) < 6 else (SMALL, "small bold end")
+        text = text_at(self.margin - 6, self.y_of(seat) + 6, cut(name, self.margin - 8, size, bold=True), classes)
         return f'<g class="name">{tooltip(name)}{text}</g>'
 
     def window(self, left: int, right: int) -> tuple[str, str]:
         """Returns what lies between two x positions: the lines and arrows, and the marks and labels on top of them."""
         numbers = {n for bucket in range(left // _BUCKET, right // _BUCKET + 1) for n in self._buckets.get(bucket, ())}
-        shapes = [self.shapes[number] for number in sorted(numbers)]
-        shapes = sorted((s for s in shapes if s.left <= right and s.right >= left), key=lambda shape: shape.layer)
+        layers: list[list[str]] = [[] for _ in range(MARKS + 1)]
         rules = "".join(f"M{left} {self.y_of(seat)}H{right}" for seat in range(self._model.seat_count))
-        first_line = bisect_left(shapes, LINES, key=lambda shape: shape.layer)
-        first_mark = bisect_right(shapes, ARROWS, key=lambda shape: shape.layer)
-        svgs = [shape.svg for shape in shapes]
-        below = [*svgs[:first_line], f'<path class="rule" d="{rules}"/>', *svgs[first_line:first_mark]]
-        return "".join(below), "".join(svgs[first_mark:])
+        layers[LINES].append(f'<path class="rule" d="{rules}"/>')
+        for number in sorted(numbers):
+            layer, begins, ends, svg = self.shapes[number]
+            if begins <= right and ends >= left:
+                layers[layer].append(svg)
+        return "".join(map("".join, layers[:MARKS])), "".join(layers[MARKS])
 
     # -- Steps ----------------------------------------------------------------------------------
 
-    def _step(self, present: Present) -> None:
-        step = present.step
-        start = self._now + (NEXT // 2 if step.is_only_acknowledgements else round(STEP * self._stretch))
-        installs = [item for item in step.items if isinstance(item, Installed) and self._is_cut(item)]
+    def _step(self, step: Step) -> None:
+        self._items = items = [item for item in step.items if not self._is_folded(item)] if self._folded else step.items
+        is_minor = step.is_only_acknowledgements or all(isinstance(item, Note) for item in items)
+        start = self._now + round((STEP // 4 if is_minor else STEP) * self.stretch)
+        installs = [item for item in items if isinstance(item, Installed) and self._is_cut(item)]
         if installs and _view_of(installs[0]) not in self._cuts:  # leave room for the label above the cut
-            start = max(start, self._free[-1, 0] + width_of(self._view_label(installs[0]), 13, bold=True) // 2 + 12)
-        elif len(installs) == len(step.items):  # keep the cut as straight as the order of the steps allows
-            start = self._now + NEXT
-        if len(installs) > 1:  # they are simultaneous, so none may be pushed on alone by a label on its line
-            seats = [self._model.seats[install.process] for install in installs]
-            start = max(start, *(self._free[seat, side] + 4 for seat in seats for side in (-1, 1)))
+            start = max(start, self._free[-1, 0] + 16)
+        elif installs and len(installs) == len(items):  # keep the cut as straight as the order of the steps allows
+            start = min(start, self._now + NEXT)
+        if len(installs) > 1:  # they are simultaneous, so none may be pushed on alone by what is on its line
+            for seat in (self._seats[install.process] for install in installs):
+                start = max(start, self._free[seat, -1] + 4, self._free[seat, 1] + 4, self._taken[seat] + NEXT)
         if self._index == 0:
             start = LEFT
-        for item, following in pairwise([*step.items, None]):
+        if voters := self._results.get(self._index):
+            start = self._agreement(voters, start + NEXT // 2) + NEXT
+        for item, following in pairwise([*items, None]):
             assert item is not None
             self._item(item, following, start)
-        self._now = max([self._now, *(max(x, self._taken.get(seat, 0)) for seat, (x, _) in self._last.items())])
+        self._now = max([start, *(max(x, self._taken[seat]) for seat, (x, _) in self._last.items())])
 
-    def _skip(self, present: Present) -> None:
-        for item in present.step.items:
+    def _skip(self, step: Step) -> None:
+        for item in step.items:
             if isinstance(item, Packet):
                 self._sent.pop(item, None)
-            elif isinstance(item, Sending) and self._model.knows_packets:
+            elif isinstance(item, Sending) and self._model.knows_packets and not self._is_folded(item):
                 self._sent[item.packet] = self._now
 
+    def _is_folded(self, item: Item) -> bool:
+        return (item.packet if isinstance(item, Sending) else item) in self._folded
+
+    def _is_silent(self, item: Item | None) -> bool:
+        """Says whether only the caption tells of a note. A stripe is enough where packets need the room."""
+        if not isinstance(item, Note):
+            return False
+        return item.label == "" or bool(item.held_back and self._directions(item.process))
+
     def _item(self, item: Item, following: Item | None, start: int) -> None:
-        seat = self._model.seats[process_of(item)]
-        x, before = self._last.get(seat, (start, None))
-        after = max(x, self._taken.get(seat, 0)) + NEXT
+        seat = self._seats[process_of(item)]
+        x, before = self._last.get(seat) or (start, None)
         if isinstance(item, Sending):
-            self._sent[item.packet] = x
+            x = self._sending(item.packet, seat, x, before)
         elif isinstance(item, Packet):
-            x = self._end_of_packet(item, following, after if before else x)
+            x = self._end_of_packet(item, following, max(x + NEXT if before else x, self._taken[seat] + NEXT))
+        elif self._is_silent(item):
+            return
         else:
             # What an arrival causes at once stands at the tip of its arrow.
-            is_at_tip = isinstance(before, Packet) and before.fate == "arrived" and not isinstance(item, Installed)
-            is_silent = isinstance(item, Note) and item.label == ""
-            if not (is_silent and before):  # the caption tells of it, and a mark without a label would be a riddle
-                x = self._mark(item, seat, x if before is None or is_at_tip else after, before)
-        if not (isinstance(item, Sending) and before):
-            self._last[seat] = x, item
+            if not (isinstance(before, Packet) and before.fate == "arrived" and not isinstance(item, Installed)):
+                x = max(x + NEXT if before else x, self._taken[seat] + NEXT)
+            x = self._mark(item, seat, x, before)
+        self._last[seat] = x, before if before and isinstance(item, Sending) and x == self._last[seat][0] else item
 
     def _gap(self, events: int) -> None:
         if events:
             text = "1 event left out" if events == 1 else f"{events:,} events left out"
             left = max(self._now + STEP, *self._free.values(), 0)
-            self._now = right = left + width_of(text, 13) + 16
+            self._now = right = left + width_of(text, SMALL) + 16
             svg = f'<rect class="floor" x="{left}" width="{right - left}" height="{self.height}"/>'
             svg += text_at((left + right) // 2, self.height // 2, text, "small middle muted")
-            self.shapes.append(Shape(MARKS, left, right, svg))
+            self.shapes.append((MARKS, left, right, svg))
             self._free = defaultdict(lambda: right)
 
     def _finish(self) -> None:
-        self.width = max(self._now + OVERHANG, *self._free.values(), 0) + 8
+        self.end = max(self._now + (OVERHANG if self._sent else NEXT), *self._free.values(), 0) + 4
+        self.width = max(self.end, WIDE - self.margin)
         for packet, x in self._sent.items():
             if packet.fate == "in flight":
-                lines = max(1, abs(self._model.seats[packet.to] - self._model.seats[packet.source]))
-                self._arrow(packet, x, self._now + OVERHANG - 8, 1 - 0.35 / lines)
-        for seat, kind in [*self._spans]:
-            self._end_span(seat, kind, self.width)
+                # A message can be overtaken, which its arrow has to show. For other packets, a short one is clearer.
+                end = self._now + OVERHANG if packet.has_message else x + OVERHANG
+                self._arrow(packet, x, end, 1 - 0.35 / max(1, abs(self._seats[packet.to] - self._seats[packet.source])))
+        self._spans.end_all(self.width)
         for points in self._cuts.values():
             self._cut(points)
         # The shapes that touch each strip of the width `_BUCKET`, so that a window need not look at all of them.
         self._buckets: defaultdict[int, list[int]] = defaultdict(list)
-        for number, shape in enumerate(self.shapes):
-            for bucket in range(shape.left // _BUCKET, shape.right // _BUCKET + 1):
+        for number, (_, left, right, _) in enumerate(self.shapes):
+            for bucket in range(left // _BUCKET, right // _BUCKET + 1):
                 self._buckets[bucket].append(number)
 
     # -- Packets --------------------------------------------------------------------------------
+
+    def _sending(self, packet: Packet, seat: int, x: int, before: Item | None) -> int:
+        """Names a packet where it leaves, no further left than x, unless it has a name there. Returns the next x."""
+        is_named = isinstance(before, Multicasted) and packet.has_message and packet.label.startswith(before.message)
+        if is_named or packet.is_acknowledgement or not self._model.knows_packets:
+            self._sent[packet] = x
+            return x
+        text = _OF_A_FLUSH.sub("", packet.label)
+        if (seat, text) not in self._origins:
+            colour = f"f{self._model.colour_of(packet.messages[0])}" if packet.messages else "muted"
+            x = max(x, self._taken[seat] + NEXT)
+            x, label, left, right = self._label(seat, before, x, text, colour, self._directions(packet.source))
+            self._taken[seat] = self._origins[seat, text] = x
+            svg = f'<circle class="{colour}" cx="{x}" cy="{self.y_of(seat)}" r="3.5"/>{label}'
+            self.shapes.append((MARKS, left, right, f'<g class="sending" data-step="{self._index}">{svg}</g>'))
+        self._sent[packet] = self._origins[seat, text]
+        return x
+
+    def _directions(self, process: str) -> Collection[int]:
+        """Returns the sides of a process's line on which arrows leave in this step."""
+        packets = [item.packet for item in self._items if isinstance(item, Sending) and item.packet.source == process]
+        return {1 if self._seats[p.to] > self._seats[process] else -1 for p in packets if not p.is_acknowledgement}
 
     def _end_of_packet(self, packet: Packet, following: Item | None, x: int) -> int:
         """Draws the arrow of a packet that arrives or is lost, no further left than x. Returns where it ends."""
         if (sent := self._sent.pop(packet, None)) is None:
             return x
-        source, to = self._model.seats[packet.source], self._model.seats[packet.to]
-        slant = round((SLANT + 10 * (abs(to - source) - 1)) * self._stretch)
+        to = self._seats[packet.to]
+        slant = round((SLANT + 10 * (abs(to - self._seats[packet.source]) - 1)) * max(0.5, self.stretch))
         x = max(x, sent + (NEXT if packet.is_acknowledgement else slant))
         if packet.fate == "lost":
             return self._loss(packet, sent, x)
-        side = self._side(to, packet)
-        text = ""  # the label of the mark that will stand at the tip of the arrow
-        if isinstance(following, ServiceEvent | Note) and not isinstance(following, Installed):
-            text = label_of(following, self._model) if following.process == packet.to else ""
-        # One label at the tip is enough for a message and its delivery, also if a `Flush` has brought it.
-        if text and packet.has_message and packet.label.startswith(_message_of(following) or "\0"):
-            x, _ = self._room(to, side, x, text)
-        elif not packet.is_acknowledgement:
-            if isinstance(following, Delivered) and following.message in packet.messages:
-                self._named, text = following, ""
-            if text:
-                x, _ = self._room(to, -side, x, text)
-            x = self._arrival_label(packet, side, x)
+        # The mark that will stand at the tip of the arrow needs room for its label.
+        has_label = not (isinstance(following, Installed) or self._is_silent(following))
+        if has_label and isinstance(following, ServiceEvent | Note) and following.process == packet.to:
+            x, _, _ = self._room(to, packet, x, label_of(following, self._model), _BUSY_NOWHERE)
         self._arrow(packet, sent, x, 1)
-        return x
-
-    def _arrival_label(self, packet: Packet, side: int, x: int) -> int:
-        """Places the label of a packet no further left than x, and returns where the packet arrives.
-
-        Unlike other labels, it never changes sides: there it would hide its own arrow.
-        """
-        seat = self._model.seats[packet.to]
-        colour = f"f{self._model.colour_of(packet.messages[0])}" if packet.messages else "muted"
-        ends = _ends_of(packet)
-        room = PACKET_LABEL_WIDTH - width_of(ends, FONT_SIZE)
-        text = f"{ends} {cut(packet.label.removesuffix(': empty'), room, FONT_SIZE)}"
-        half = width_of(text, FONT_SIZE) // 2 + 2
-        # Opposite an earlier label, it would stand at the tip of that label's arrow.
-        x = max(x, *(self._free[seat, each] + half + 8 for each in (-1, 1)))
-        pointer = f'<path class="{colour}" d="M{x} {self.y_of(seat) + 2 * side}l4 {7 * side}h-8z"/>'
-        svg = pointer + self._written(seat, side, x, half, text, colour)
-        self.shapes.append(Shape(MARKS, x - half, x + half, f'<g data-step="{self._index}">{svg}</g>'))
         return x
 
     def _loss(self, packet: Packet, sent: int, x: int) -> int:
         """Draws a lost packet, which ends between two lines and no further left than x. Returns where."""
-        source, to = self._model.seats[packet.source], self._model.seats[packet.to]
+        source, to = self._seats[packet.source], self._seats[packet.to]
         # It may never have left a sender that has crashed. To a crashed receiver, it goes nearly all the way.
         part = 0.5 / max(1, abs(to - source))
         if packet.to in self._ends:
             part = 1 - part
         if not packet.is_acknowledgement:
-            # The labels of both lines keep their distance, or the eye would read two labels as one phrase.
-            above = int(source + part * (to - source))
-            x = max(x, self._free[above, 1] + 8, self._free[above + 1, -1] + 8)
-            text = f"{_ends_of(packet)} lost"
-            half = width_of(text, FONT_SIZE) // 2 + 2
-            self._free[above, 1] = self._free[above + 1, -1] = right = x + 2 * half + 16
-            svg = _backed(x + half + 8, self.y_of(above) + self.pitch // 2 - 8, half, text, "bad")
-            self.shapes.append(Shape(MARKS, x, right, f'<g data-step="{self._index}">{svg}</g>'))
+            above, receivers = int(source + part * (to - source)), [packet.to]
+            if self._last_loss[:3] == (len(self.shapes), packet.source, above):  # one cross does for losses in a row
+                x, receivers = self.shapes.pop(-2)[1], [*dict.fromkeys((*self._last_loss[3], packet.to))]
+            else:  # the labels of both lines keep their distance, or the eye would read two labels as one phrase
+                x = max(x, self._free[above, 1] + 8, self._free[above + 1, -1] + 8)
+            text = "lost" if packet.to in self._ends else f"lost (to {cut(', '.join(receivers), 120, SMALL)})"
+            width = width_of(text, SMALL) + 4
+            right = max(x + width + 10, self._free[above, 1], self._free[above + 1, -1])
+            self._free[above, 1] = self._free[above + 1, -1] = right
+            svg = _backed(x + 8, self.y_of(above) + self.pitch // 2 - 8, width, text, "bad")
+            self.shapes.append((MARKS, x, right, f'<g data-step="{self._index}">{svg}</g>'))
+            self._last_loss = len(self.shapes) + 1, packet.source, above, receivers
         self._arrow(packet, sent, x, part)
+        return x
+
+    def _agreement(self, voters: Collection[str], x: int) -> int:
+        """Draws the mark that stands for the voting on a view, no further left than x. Returns where."""
+        seats, width = sorted(self._seats[name] for name in voters), width_of(AGREED, SMALL) + 12
+        for seat in range(seats[0], seats[-1] + 1):
+            x = max(x, self._taken[seat] + NEXT, self._free[seat, -1] + 8, self._free[seat, 1] + 8)
+        left = max(x - width // 2, self._free[-1, 0] + 4)
+        x = max(x, left + 10)
+        self._free[-1, 0] = left + width
+        for seat in range(seats[0], seats[-1] + 1):
+            self._free[seat, -1] = self._free[seat, 1] = x + 8
+        top, bottom = self.y_of(seats[0]) - 10, self.y_of(seats[-1]) + 10
+        svg = (
+            tooltip(f"{', '.join(sorted(voters))} agree on the next view")
+            + f'<rect class="plain" x="{x - 6}" y="{top}" width="12" height="{bottom - top}" rx="6"/>'
+            + "".join(f'<circle class="muted" cx="{x}" cy="{self.y_of(seat)}" r="3.5"/>' for seat in seats)
+            + f'<rect class="plain" x="{left}" y="2" width="{width}" height="20" rx="10"/>'
+            + text_at(left + width // 2, 17, AGREED, "label small middle muted")
+        )
+        self.shapes.append((LINES, x, x, f'<path class="rule" d="M{x} 22V{top}"/>'))
+        self.shapes.append((MARKS, left, left + width, f'<g class="agreement" data-step="{self._index}">{svg}</g>'))
         return x
 
     def _arrow(self, packet: Packet, x1: int, x2: int, part: float) -> None:
         """Draws this part of the way from the sender's line to the receiver's."""
-        y1 = self.y_of(self._model.seats[packet.source])
-        y2 = round(y1 + part * (self.y_of(self._model.seats[packet.to]) - y1))
+        y1 = self.y_of(self._seats[packet.source])
+        y2 = round(y1 + part * (self.y_of(self._seats[packet.to]) - y1))
         line, head = "wire", "head"
         if packet.messages:
             colour = self._model.colour_of(packet.messages[0])
@@ -287,14 +320,17 @@ class History:
         if packet.fate == "in flight":
             line += " dashed"
         gap = 6 / max(1.0, ((x2 - x1) ** 2 + (y2 - y1) ** 2) ** 0.5) if packet.fate == "arrived" else 0
-        tip = round(x2 - gap * (x2 - x1)), round(y2 - gap * (y2 - y1))
+        x, y = round(x2 - gap * (x2 - x1)), round(y2 - gap * (y2 - y1))
         svg = tooltip(f"{packet.content or packet.label} from {packet.source} to {packet.to}: {packet.fate}")
-        svg += f'<path class="{line}" d="M{x1} {y1}L{tip[0]} {tip[1]}"/>'
-        svg += cross(x2, y2, 5) if packet.fate == "lost" else arrowhead((x1, y1), tip, head, 13)
+        svg += f'<path class="{line}" d="M{x1} {y1}L{x} {y}"/>'
+        if packet.fate == "lost":
+            svg += cross(x2, y2, 5)
+        else:
+            svg += f'<path class="{head}" d="M{x} {y}{arrowhead(x - x1, y - y1, 11)}"/>'
         classes = f"arrow {packet.fate.replace(' ', '-')}"
         if packet.is_acknowledgement:
             classes += " ack"
-        self.shapes.append(Shape(ARROWS, x1, x2 + 8, f'<g class="{classes}">{svg}</g>'))
+        self.shapes.append((ARROWS, x1, x2 + 8, f'<g class="{classes}">{svg}</g>'))
 
     # -- Marks and labels -----------------------------------------------------------------------
 
@@ -305,14 +341,15 @@ class History:
         colour = model.colour_of(message) if message else None
         is_cut = isinstance(item, Installed) and self._is_cut(item)
         is_own = isinstance(item, Delivered) and isinstance(before, Multicasted) and before.message == message
-        if is_cut or is_own or item is self._named:
+        if is_cut or is_own:
             text = ""
         label, left, right = "", x - 12, x + 12
         if text:
             classes = "muted" if colour is None else f"bold f{colour}"
             if isinstance(item, Crashed | Exclusion):
                 classes = "bold bad"
-            x, label, left, right = self._label(seat, self._side(seat, before), x, text, classes)
+            busy = self._directions(item.process) if isinstance(item, Multicasted) else _BUSY_NOWHERE
+            x, label, left, right = self._label(seat, before, x, text, classes, busy)
         if isinstance(item, Installed) and is_cut:
             x = max(x, self._free[seat, -1] + 4, self._free[seat, 1] + 4)
             self._install(item, seat, x)
@@ -329,34 +366,37 @@ class History:
             svg += f'<circle class="bad" cx="{x + 18}" cy="{y}" r="9"/>'
             svg += text_at(x + 18, y + 5, str(number), "small middle bold paper")
         kind = f'class="{event_classes}" data-line="{line}"' if line else 'class="note"'
-        self.shapes.append(Shape(MARKS, left, right + 16, f'<g {kind} data-step="{self._index}">{svg}</g>'))
+        self.shapes.append((MARKS, left, right + 16, f'<g {kind} data-step="{self._index}">{svg}</g>'))
         return x
 
-    def _side(self, seat: int, arrival: Item | None) -> int:
-        """Returns the side of a line on which fewer arrows pass: -1 for above, 1 for below."""
-        if isinstance(arrival, Packet):
-            return 1 if self._model.seats[arrival.source] < seat else -1
-        return 1 if seat > 0 and seat == self._model.seat_count - 1 else -1
+    def _room(self, seat: int, before: Item | None, x: int, text: str, busy: Collection[int]) -> tuple[int, int, int]:
+        """Returns the first x from this one on at which a label fits, its side of the line, and its reach to the left.
 
-    def _room(self, seat: int, side: int, x: int, text: str) -> tuple[int, int]:
-        """Returns the first position from x on at which a label fits, and on which side of the line."""
-        half = min(LABEL_WIDTH, width_of(text, FONT_SIZE, bold=True)) // 2 + 5
-        wanted, other = (max(x, self._free[seat, each] + half) for each in (side, -side))
-        # Outside the first and the last line there are no arrows, so that side is worth a longer wait.
-        patience = 110 if (seat, side) in ((0, -1), (self._model.seat_count - 1, 1)) else 36
-        return (other, -side) if other + patience < wanted else (wanted, side)
+        The side is -1 for above and 1 for below. Arrows leave on the `busy` sides, so there the label ends at x.
+        """
+        width, last = min(LABEL_WIDTH, width_of(text, SMALL, bold=True)), self._model.seat_count - 1
+        if seat in (0, last):  # outside these lines there are no arrows, so that side is worth a longer wait
+            side, patience = 1 if seat else -1, 110
+        elif isinstance(before, Packet):
+            side, patience = 1 if self._seats[before.source] < seat else -1, 36
+        else:
+            side, patience = 1 if -1 in busy and 1 not in busy else -1, 36
+        reach, other_reach = width - 2 if side in busy else width // 2, width - 2 if -side in busy else width // 2
+        wanted, other = max(x, self._free[seat, side] + reach + 6), max(x, self._free[seat, -side] + other_reach + 6)
+        if other + patience * min(1, self.stretch) < wanted:
+            return other, -side, other_reach
+        return wanted, side, reach
 
-    def _label(self, seat: int, side: int, x: int, text: str, classes: str) -> tuple[int, str, int, int]:
-        """Places a label no further left than x. Returns its middle, its SVG, and its two ends."""
-        x, side = self._room(seat, side, x, text)
-        text = cut(text, LABEL_WIDTH, FONT_SIZE, "bold" in classes)
-        half = width_of(text, FONT_SIZE, "bold" in classes) // 2 + 2
-        return x, self._written(seat, side, x, half, text, classes), x - half, x + half
-
-    def _written(self, seat: int, side: int, x: int, half: int, text: str, classes: str) -> str:
-        """Takes the room from `x - half` to `x + half` on one side of a line, and returns a label that fills it."""
-        self._free[seat, side] = x + half
-        return _backed(x, self.y_of(seat) + (9 if side > 0 else -25), half, text, classes)
+    def _label(
+        self, seat: int, before: Item | None, x: int, text: str, classes: str, busy: Collection[int]
+    ) -> tuple[int, str, int, int]:
+        """Places the label of a mark no further left than x. Returns the x of the mark, the SVG, and its two ends."""
+        x, side, reach = self._room(seat, before, x, text, busy)
+        text = cut(text, LABEL_WIDTH, SMALL, "bold" in classes)
+        width = width_of(text, SMALL, "bold" in classes) // 2 * 2 + 2
+        left = x - (min(reach, width - 2) if side in busy else width // 2)
+        self._free[seat, side] = right = left + width
+        return x, _backed(left, self.y_of(seat) + (9 if side > 0 else -26), width, text, classes), left, right
 
     # -- Views ----------------------------------------------------------------------------------
 
@@ -365,9 +405,9 @@ class History:
 
     def _view_label(self, install: Installed) -> str:
         group = install.group if self._model.group is None else ""
-        title = cut(f"{group} view {install.view.id or ''}".strip(), LABEL_WIDTH, 13, bold=True)
+        title = cut(f"{group} view {install.view.id or ''}".strip(), LABEL_WIDTH, SMALL, bold=True)
         whole = f"{title}: {', '.join(install.view.members)}"
-        return whole if width_of(whole, 13, bold=True) <= LABEL_WIDTH else title
+        return whole if width_of(whole, SMALL, bold=True) <= LABEL_WIDTH else title
 
     def _install(self, install: Installed, seat: int, x: int) -> None:
         points = self._cuts[_view_of(install)]
@@ -376,73 +416,53 @@ class History:
             self._free[seat, side] = max(self._free[seat, side], x + 2)
         if len(points) == 1:
             text = self._view_label(install)
-            width = width_of(text, 13, bold=True) + 14
+            width = width_of(text, SMALL, bold=True) + 8
             left = max(x - width // 2, self._free[-1, 0] + 4)
             self._free[-1, 0] = left + width
-            svg = f'<rect class="ink" x="{left}" y="2" width="{width}" height="18" rx="5"/>'
-            svg += text_at(left + width // 2, 15, text, "label small bold middle paper")
-            self.shapes.append(Shape(MARKS, left, left + width, f'<g class="view" data-step="{self._index}">{svg}</g>'))
-            self.shapes.append(Shape(LINES, x, x, f'<path class="wire" d="M{x} 20V{self.y_of(seat)}"/>'))
+            svg = f'<rect class="ink" x="{left}" y="2" width="{width}" height="20" rx="5"/>'
+            svg += text_at(left + width // 2, 17, text, "label small bold middle paper")
+            self.shapes.append((MARKS, left, left + width, f'<g class="view" data-step="{self._index}">{svg}</g>'))
+            self.shapes.append((LINES, x, x, f'<path class="rule" d="M{x} 22V{self.y_of(seat)}"/>'))
 
     def _cut(self, points: list[tuple[int, int]]) -> None:
         """Draws one line through the installs of a view."""
-        ordered, half = sorted((self.y_of(seat), x) for seat, x in points), self.pitch // 2 - 8
+        ordered, half = sorted((self.y_of(seat), x) for seat, x in points), 18
         top_y, top_x = ordered[0]
         path = f"M{top_x} {top_y - half}V{top_y + 6}"
         for (y1, x1), (y2, x2) in pairwise(ordered):
             path += f"C{x1} {(y1 + y2) // 2 + 6} {x2} {(y1 + y2) // 2 - 6} {x2} {y2 - 6}v12"
         xs = [x for _, x in ordered]
-        self.shapes.append(Shape(ARROWS, min(xs), max(xs), f'<path class="cut" d="{path}v{half - 6}"/>'))
-
-    # -- What lasts: lives, flushes, and waiting messages ---------------------------------------
-
-    def _update_spans(self, present: Present) -> None:
-        for seat in sorted(present.changed):
-            x, _ = self._last.get(seat, (self._now, None))
-            self.begins.setdefault(present.processes[seat].name, x)
-            x = self._ends.get(present.processes[seat].name, x)  # packets to it may be lost further to the right
-            wanted = self._spans_of(seat, present.processes[seat])
-            for kind in ("life", "flush", *STRIPES):
-                if (seat, kind) in self._spans and self._spans[seat, kind].message != wanted.get(kind):
-                    self._end_span(seat, kind, x)
-                if kind in wanted:
-                    self._spans.setdefault((seat, kind), _Span(x, wanted[kind]))
-
-    def _spans_of(self, seat: int, state: ProcessState) -> dict[str, str]:
-        """Returns the kinds of spans that a process has now; a stripe with its message."""
-        if state.has_ended or state.status == "has left":
-            return {}
-        spans = {"life": "", "flush": ""} if state.is_flushing else {"life": ""}
-        waiting = dict.fromkeys(each.message for each in state.inside.waiting)
-        for stripe in STRIPES:  # a message keeps its stripe, also if the queue is sorted again
-            if (span := self._spans.get((seat, stripe))) and span.message in waiting:
-                spans[stripe] = span.message
-                del waiting[span.message]
-        free = [stripe for stripe in STRIPES if stripe not in spans]
-        return spans | dict(zip(free, waiting, strict=False))
-
-    def _end_span(self, seat: int, kind: str, right: int) -> None:
-        (left, message), y = self._spans.pop((seat, kind)), self.y_of(seat)
-        if kind == "life":
-            self.shapes.append(Shape(LINES, left, right, f'<path class="life" d="M{left} {y}H{right}"/>'))
-        elif right > left and kind == "flush":
-            box = f'x="{left}" y="{y - 8}" width="{right - left}" height="16" rx="4"'
-            self.shapes.append(Shape(FLUSHES, left, right, f'<rect class="flush" {box}>{tooltip("flushing")}</rect>'))
-        elif right > left:
-            box = f'x="{left}" y="{y + STRIPES[kind]}" width="{right - left}" height="4"'
-            title = tooltip(f"{message} is held back")
-            svg = f'<rect class="hold f{self._model.colour_of(message)}" {box}>{title}</rect>'
-            self.shapes.append(Shape(HOLDS, left, right, svg))
+        self.shapes.append((ARROWS, min(xs), max(xs), f'<path class="cut" d="{path}v{half - 6}"/>'))
 
 
-def _backed(x: int, top: int, half: int, text: str, classes: str) -> str:
+def _votings(steps: Sequence[Step]) -> tuple[set[Packet], dict[int, set[str]]]:
+    """Returns the packets for which marks of agreement stand, and for the step of each mark those who took part."""
+    folded, results = set[Packet](), dict[int, set[str]]()
+    if not any(isinstance(item, Multicasted) for step in steps for item in step.items):
+        return folded, results
+    votes: list[Packet] = []
+    voters: set[str] | None = None  # those of the last mark, while others still pass on its result
+    for index, step in enumerate(steps):
+        for item in step.items:
+            if isinstance(item, Installed):
+                folded.update(votes)
+                votes, voters = [], None
+            elif isinstance(item, Crashed):
+                voters = None
+            elif isinstance(item, Sending) and item.packet.topic == "voting" and item.packet.fate != "lost":
+                votes.append(item.packet)
+            elif isinstance(item, Sending) and item.packet.topic == "decision" and item.packet.fate == "arrived":
+                voters = results.setdefault(index, set()) if voters is None else voters
+                voters |= {item.packet.source, item.packet.to}
+                folded.update(votes, [item.packet])
+                votes = []
+    return folded, results
+
+
+def _backed(left: int, top: int, width: int, text: str, classes: str) -> str:
     """Returns a label on a patch of paper, which keeps it legible where arrows pass."""
-    backing = f'<rect class="paper" opacity=".85" x="{x - half}" y="{top}" width="{2 * half}" height="16" rx="4"/>'
-    return backing + text_at(x, top + 13, text, f"label middle {classes}")
-
-
-def _ends_of(packet: Packet) -> str:
-    return "→".join(cut(name, NAME_WIDTH, FONT_SIZE) for name in (packet.source, packet.to))
+    backing = f'<rect class="patch" x="{left}" y="{top}" width="{width}" height="17"/>'
+    return backing + text_at(left + width // 2, top + 13, text, f"label small middle {classes}")
 
 
 def _view_of(install: Installed) -> Hashable:

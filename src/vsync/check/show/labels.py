@@ -8,6 +8,8 @@ from typing import Final
 
 from vsync.check.show.markup import escape
 
+SMALL, NORMAL, LARGE, HUGE = 15, 16, 18, 24
+"""The font sizes, as `style` gives them to the classes of these names."""
 LETTERS_MAX: Final = 400
 """No label is that long. Measuring stops here, so that a huge name costs no time."""
 _WIDTHS: Final = {
@@ -77,6 +79,14 @@ def cross(x: int, y: int, radius: int) -> str:
     """Returns the mark of a crash or a loss."""
     side = 2 * radius
     return f'<path class="cross" d="M{x - radius} {y - radius}l{side} {side}m0 -{side}l-{side} {side}"/>'
+
+
+@lru_cache(maxsize=1024)
+def arrowhead(dx: int, dy: int, length: int) -> str:
+    """Returns the path of the head of an arrow in this direction, from its tip. Not every program draws markers."""
+    scale = length / (math.hypot(dx, dy) or 1)
+    x, y = dx * scale, dy * scale
+    return f"l{-x + 0.4 * y:.1f} {-y - 0.4 * x:.1f}l{-0.8 * y:.1f} {0.8 * x:.1f}z"
 
 
 def _letter_width(letter: str) -> float:

@@ -6,8 +6,9 @@ from typing import Literal
 import attrs
 
 Fate = Literal["arrived", "lost", "in flight"]
-Topic = Literal["", "agreement", "flush"]
-"""The part of the protocol that a packet or a note belongs to: agreeing on views or on numbers, or the flush."""
+Topic = Literal["", "voting", "decision", "flush", "agreement"]
+"""The part of the protocol that a packet or a note belongs to: the voting on a view, its result, the flush, or another
+agreement, such as that on the number of an ABCAST."""
 Link = tuple[str, str]
 """The way from one process to another."""
 
@@ -112,6 +113,7 @@ class Mechanism:
         details: Further words about an event, by its line.
         facts: What the process of an event shows from that line on, such as its vector clock.
         stamps: What is written on a message, by its name.
+        hosts: For a process that shares a computer, the process on whose card the packets of that computer arrive.
     """
 
     entries: list[Entry] = attrs.field(factory=list)
@@ -119,3 +121,4 @@ class Mechanism:
     details: dict[int, tuple[str, ...]] = attrs.field(factory=dict)
     facts: dict[int, dict[str, str]] = attrs.field(factory=dict)
     stamps: dict[str, str] = attrs.field(factory=dict)
+    hosts: dict[str, str] = attrs.field(factory=dict)

@@ -2,9 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from typing import Final, Literal
-
-import attrs
+from functools import cached_property
+from itertools import islice
+from typing import Final, Literal, NamedTuple
 
 from vsync.check.show.flushes import Flush
 from vsync.check.show.mechanism import Inside, Link, Mechanism, Packet
@@ -13,7 +13,6 @@ from vsync.check.show.steps import (
     Item,
     Sending,
     Step,
-    process_of,
     steps_in_real_time,
     steps_of_events,
 )
@@ -34,27 +33,28 @@ from vsync.traces.record import Record
 COLOURS: Final = 6
 DELIVERED_KEPT: Final = 6
 """How many of its last deliveries the state of a process names."""
+QUEUED_KEPT: Final = 20
+"""How many of the packets on a link its `Queue` has."""
 SEATS_UNSHARED: Final = 6
 """In a run with more processes than this, a new one takes the seat of one that has ended."""
 
 Status = Literal["", "joining", "member", "has left", "crashed", "excluded"]
 
 
-@attrs.frozen(kw_only=True)
-class ProcessState:
+class ProcessState(NamedTuple):
     """What is known of a process at one step.
 
-    `install` is its last one, `count` the number of its deliveries, and `given` the state with which it began.
+    `install` is its last one, `deliveries` the number of its deliveries, and `given` the state with which it began.
     """
 
     name: str
     status: Status = ""
     install: Installed | None = None
     delivered: tuple[str, ...] = ()
-    count: int = 0
+    deliveries: int = 0
     given: str = ""
     is_flushing: bool = False
-    inside: Inside = attrs.field(factory=Inside)
+    inside: Inside = Inside()
     facts: tuple[tuple[str, str], ...] = ()
 
     @property
@@ -63,17 +63,19 @@ class ProcessState:
         return self.status in ("crashed", "excluded")
 
 
-@attrs.frozen(kw_only=True)
-class Present:
-    """The state after a step. It is valid until the next one is asked for.
+class Queue(NamedTuple):
+    """The first packets that are in flight on a link, and how many there are in all."""
 
-    `processes` has the occupant of each seat, and `changed` the seats that differ from the step before.
-    """
+    packets: tuple[Packet, ...]
+    length: int
+
+
+class Change(NamedTuple):
+    """A step, with the new state of each seat and the new queue of each link that it changes."""
 
     step: Step
     processes: dict[int, ProcessState]
-    changed: set[int]
-    in_flight: dict[Link, dict[Packet, None]]
+    queues: dict[Link, Queue]
 
 
 class Model:
@@ -129,61 +131,76 @@ class Model:
         """Says whether an event is about a group whose views are drawn."""
         return self.group in (None, event.group)
 
-    def presents(self) -> Iterator[Present]:
-        """Yields the state after each step."""
+    @cached_property
+    def changes(self) -> list[Change]:
+        """What each step changes."""
+        return [*self._changes()]
+
+    def changes_in(self, steps: range) -> list[Change]:
+        """Returns what each of these steps changes. The first has the whole state, as if nothing had been before."""
+        first = Change(self.steps[steps.start], {}, {})
+        for change in self.changes[: steps.start + 1]:
+            first.processes.update(change.processes)
+            first.queues.update(change.queues)
+        return [first, *self.changes[steps.start + 1 : steps.stop]]
+
+    def _changes(self) -> Iterator[Change]:
         processes: dict[int, ProcessState] = {}
         in_flight: defaultdict[Link, dict[Packet, None]] = defaultdict(dict)
         for step in self.steps:
-            changed: set[int] = set()
+            changed: dict[int, ProcessState] = {}
+            links: dict[Link, dict[Packet, None]] = {}
             for item in step.items:
-                name = process_of(item)
                 if isinstance(item, Sending):
-                    in_flight[name, item.packet.to][item.packet] = None
+                    link = item.packet.source, item.packet.to
+                    links.setdefault(link, in_flight[link])[item.packet] = None
+                    self._seat(item.packet.source, processes, changed)
                     self._seat(item.packet.to, processes, changed)
                 elif isinstance(item, Packet):
-                    in_flight[item.source, name].pop(item, None)
-                before = self._seat(name, processes, changed)
-                if (after := self._after(item, before)) is not before:
-                    processes[self.seats[name]] = after
-                    changed.add(self.seats[name])
+                    link = item.source, item.to
+                    links.setdefault(link, in_flight[link]).pop(item, None)
+                    self._seat(item.to, processes, changed)
+                else:
+                    seat = self._seat(item.process, processes, changed)
+                    if (after := self._after(item, processes[seat])) is not processes[seat]:
+                        processes[seat] = changed[seat] = after
             for name in (*step.insides, *step.flushing):
                 seat = self.seats.get(name, -1)
                 if (state := processes.get(seat)) and state.name == name:
                     inside = step.insides.get(name, state.inside)
                     is_flushing = step.flushing.get(name, inside.flushes_for > 0) and not state.has_ended
-                    processes[seat] = attrs.evolve(state, inside=inside, is_flushing=is_flushing)
-                    changed.add(seat)
-            yield Present(step=step, processes=processes, changed=changed, in_flight=in_flight)
+                    processes[seat] = changed[seat] = state._replace(inside=inside, is_flushing=is_flushing)
+            queues = {link: Queue((*islice(packets, QUEUED_KEPT),), len(packets)) for link, packets in links.items()}
+            yield Change(step, changed, queues)
 
-    def _seat(self, name: str, processes: dict[int, ProcessState], changed: set[int]) -> ProcessState:
-        """Returns the state of a process, and seats it if it is new."""
+    def _seat(self, name: str, processes: dict[int, ProcessState], changed: dict[int, ProcessState]) -> int:
+        """Returns the seat of a process, and puts it there if it is new."""
         seat = self.seats[name]
         if seat not in processes or processes[seat].name != name:
-            processes[seat] = ProcessState(name=name)
-            changed.add(seat)
-        return processes[seat]
+            processes[seat] = changed[seat] = ProcessState(name)
+        return seat
 
     def _after(self, item: Item, state: ProcessState) -> ProcessState:
         match item:
             case Delivered():
                 delivered = (*state.delivered[1 - DELIVERED_KEPT :], item.message)
-                state = attrs.evolve(state, delivered=delivered, count=state.count + 1)
+                state = state._replace(delivered=delivered, deliveries=state.deliveries + 1)
             case Installed() if self.is_drawn_group(item):
-                state = attrs.evolve(state, status="member", install=item, is_flushing=state.inside.flushes_for > 0)
+                state = state._replace(status="member", install=item, is_flushing=state.inside.flushes_for > 0)
             case JoinAsked() if self.is_drawn_group(item) and state.status != "member":
-                state = attrs.evolve(state, status="joining")
+                state = state._replace(status="joining")
             case Left() if item.group == (state.install.group if state.install else self.group):
-                state = attrs.evolve(state, status="has left", install=None)
-            case Stated() if self.is_drawn_group(item) and not (state.count or state.given):
-                state = attrs.evolve(state, given=item.state)
+                state = state._replace(status="has left", install=None)
+            case Stated() if self.is_drawn_group(item) and not (state.deliveries or state.given):
+                state = state._replace(given=item.state)
             case Marked(label=[_, *lines]):
                 # This is how the variables of a model come: a heading, and a line `name = value` for each change.
                 parts = (str(line).partition(" = ") for line in lines)
                 state = _with_facts(state, {name: value for name, equals, value in parts if equals})
             case Crashed():
-                state = attrs.evolve(state, status="crashed", is_flushing=False)
+                state = state._replace(status="crashed", is_flushing=False)
             case Exclusion():
-                state = attrs.evolve(state, status="excluded", is_flushing=False)
+                state = state._replace(status="excluded", is_flushing=False)
         line = getattr(item, "line", 0)
         if line in self.mechanism.facts:
             state = _with_facts(state, self.mechanism.facts[line])
@@ -220,4 +237,4 @@ class Model:
 
 
 def _with_facts(state: ProcessState, facts: dict[str, str]) -> ProcessState:
-    return attrs.evolve(state, facts=tuple((dict(state.facts) | facts).items()))
+    return state._replace(facts=tuple((dict(state.facts) | facts).items()))

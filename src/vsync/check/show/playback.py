@@ -13,15 +13,17 @@ from itertools import islice
 from typing import Any, Final
 
 from vsync.check.show.captions import caption_of, row_of
-from vsync.check.show.history import FILLED, History, history_of
-from vsync.check.show.model import Model, Present
+from vsync.check.show.history import History, history_of
+from vsync.check.show.model import Model
 from vsync.check.show.seating import NARROW, WIDE
 from vsync.check.show.selection import SHORT_STEPS, opening_step
 from vsync.check.show.stage import Stage
-from vsync.check.show.steps import Exclusion, Sending
+from vsync.check.show.steps import Exclusion, Sending, Step
 from vsync.traces.format import Crashed, Installed
 from vsync.traces.writer import event_fields
 
+HEIGHT: Final = 580
+"""The height that the stage and the history share on a laptop's screen, at the width `WIDE`."""
 CHUNK_STEPS: Final = 100
 WINDOW_MARGIN: Final = 1600
 """How far the history of a chunk reaches beyond its steps, so that it fills a wide screen."""
@@ -31,15 +33,18 @@ LANDMARKS_MAX: Final = 200
 SOURCE_LETTERS_MAX: Final = 2000
 
 
-def playback_of(model: Model, steps: range | None = None, *, is_for_file: bool = False) -> dict[str, Any]:
+def playback_of(
+    model: Model, steps: range | None = None, *, is_for_file: bool = False, card_height: int = 0
+) -> dict[str, Any]:
     """Returns the playback of these steps of a run, or of all.
 
-    One that `is_for_file` has the line of each event, and is compressed unless it is very short.
+    One that `is_for_file` has the line of each event, and is compressed unless it is very short. With a
+    `card_height`, the cards have room for what a run that continues may bring.
     """
     steps = steps or range(len(model.steps))
-    history = history_of(model, steps)
     widths = {"wide": WIDE, "narrow": NARROW} if len(steps) <= NARROW_STEPS_MAX else {"wide": WIDE}
-    stages = {name: Stage(model, width, steps[0], steps[-1]) for name, width in widths.items()}
+    stages = {name: Stage(model, width, steps, card_height) for name, width in widths.items()}
+    history = history_of(model, steps, HEIGHT - stages["wide"].seating.height)
     chunks = _chunks(_steps(model, steps, history, stages, with_sources=is_for_file), history)
     is_plain = len(steps) <= SHORT_STEPS or not is_for_file
     packets = (item.packet for step in model.steps for item in step.items if isinstance(item, Sending))
@@ -48,7 +53,12 @@ def playback_of(model: Model, steps: range | None = None, *, is_for_file: bool =
         "first": steps[0],
         "opens_at": opening_step(model, steps) - steps[0],
         "stages": {name: [stage.seating.width, stage.seating.height] for name, stage in stages.items()},
-        "history": {"height": history.height, "margin": history.margin},
+        "history": {
+            "height": history.height,
+            "width": history.margin + history.width,
+            "margin": history.margin,
+            "is_fitted": history.is_fitted,
+        },
         "has_acknowledgements": any(packet.is_acknowledgement for packet in packets),
         "landmarks": _landmarks(model, steps),
         "marked": {
@@ -63,28 +73,25 @@ def _steps(
     model: Model, steps: range, history: History, stages: dict[str, Stage], *, with_sources: bool
 ) -> Iterator[dict[str, Any]]:
     """Yields each step with its time, its words, and what it changes: in the stages, the names, and the table."""
-    presents = islice(model.presents(), steps.start, steps.stop)
     names: dict[int, str] = {}
     all_layers = zip(*(stage.changes() for stage in stages.values()), strict=True)
-    for index, present, layers in zip(steps, presents, all_layers, strict=True):
+    for index, (step, processes, _), layers in zip(steps, model.changes_in(steps), all_layers, strict=True):
         changes: dict[str, Any] = dict(zip(stages, layers, strict=True)) | {"names": {}, "rows": {}}
-        seats = present.processes if index == steps.start else present.changed
-        for seat in seats:
-            state = present.processes[seat]
+        for seat, state in processes.items():
             changes["rows"][seat] = row_of(state, model)
             if names.get(seat) != state.name:
                 names[seat], changes["names"][seat] = state.name, history.name_of(seat, state.name)
         yield {
             "time": history.times[index],
-            "caption": caption_of(present.step, model),
-            "is_minor": present.step.is_only_acknowledgements,
-            "sources": _sources(model, present) if with_sources else [],
+            "caption": caption_of(step, model),
+            "is_minor": step.is_only_acknowledgements,
+            "sources": _sources(model, step) if with_sources else [],
             "changes": changes,
         }
 
 
-def _sources(model: Model, present: Present) -> list[tuple[int, str]]:
-    lines = ((e.line, model.record.fields.get(e.line) or event_fields(e)) for e in present.step.events)
+def _sources(model: Model, step: Step) -> list[tuple[int, str]]:
+    lines = ((e.line, model.record.fields.get(e.line) or event_fields(e)) for e in step.events)
     return [(line, json.dumps(fields, ensure_ascii=False)[:SOURCE_LETTERS_MAX]) for line, fields in lines]
 
 
@@ -97,7 +104,7 @@ def _chunks(steps: Iterator[dict[str, Any]], history: History) -> Iterator[dict[
             if step is chunk[0]:
                 step["changes"] = {part: {**layers} for part, layers in whole.items()}
         left = max(0, chunk[0]["time"] - WINDOW_MARGIN)
-        right = min(max(history.width, FILLED), chunk[-1]["time"] + WINDOW_MARGIN)
+        right = min(history.width, chunk[-1]["time"] + WINDOW_MARGIN)
         below, above = history.window(left, right)
         yield {"left": left, "right": right, "below": below, "above": above, "steps": chunk}
 

@@ -7,12 +7,12 @@ two runs side by side, they form one column, with the links as arcs to its right
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-WIDE: Final = 860
+WIDE: Final = 880
 NARROW: Final = 390
-MARGIN: Final = 14
+MARGIN: Final = 12
 CROWD: Final = 5
 """From this number of seats on, the cards are smaller."""
-CARD_HEIGHTS_MIN: Final = {WIDE: 112, NARROW: 84}
+CARD_HEIGHTS_MIN: Final = {WIDE: 100, NARROW: 84}
 
 Point = tuple[int, int]
 
@@ -52,7 +52,7 @@ class Route(NamedTuple):
 
 def card_width(count: int, width: int) -> int:
     """Returns the width of each of so many cards on a stage that is `WIDE` or `NARROW`."""
-    return 244 if width == NARROW or count >= CROWD else 268
+    return 244 if width == NARROW or count >= CROWD else 276
 
 
 class Seating:
@@ -70,9 +70,9 @@ class Seating:
         self._has_rows = width == WIDE and (count >= CROWD or (count == 4 and self.card_height > 230))
         left, right = MARGIN, width - MARGIN - self.card_width
         if width == NARROW:
-            corners = [(4, MARGIN // 2 + sum(heights[:seat]) + 22 * seat) for seat in range(count)]
+            corners = [(4, MARGIN // 2 + sum(heights[:seat]) + 24 * seat) for seat in range(count)]
         elif count == 3:
-            drop = max(150, min(200, 340 - self.card_height))  # the room for packets below the upper cards
+            drop = max(134, min(170, 290 - self.card_height))  # the room for packets below the upper cards
             corners = [(left, MARGIN), (right, MARGIN), ((left + right) // 2, MARGIN + drop)]
         elif self._has_rows:
             columns = count if count < CROWD else (count + 1) // 2
@@ -81,12 +81,12 @@ class Seating:
             rows = (MARGIN, MARGIN + self.card_height + 130)
             corners = [(left + seat % columns * pitch, rows[seat // columns]) for seat in range(count)]
         else:
-            pitch = self.card_height + max(72, min(130, 370 - 2 * self.card_height))
+            pitch = self.card_height + max(60, min(110, 330 - 2 * self.card_height))
             corners = [((left, right)[seat % 2], MARGIN + seat // 2 * pitch) for seat in range(count)]
         self.boxes = [
             Box(x, y, x + self.card_width, y + height) for (x, y), height in zip(corners, heights, strict=True)
         ]
-        self.height = max(box.bottom for box in self.boxes) + MARGIN + 2
+        self.height = max(box.bottom for box in self.boxes) + MARGIN + 8  # a lesson has buttons below each card
         if self._has_rows and count < CROWD:
             self.height += 110
 

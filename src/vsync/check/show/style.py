@@ -22,14 +22,16 @@ DARK: Final = {
 }  # fmt: skip
 _RULES: Final = Template("""
 & { font-family: Helvetica, Arial, "Liberation Sans", "DejaVu Sans Condensed", sans-serif; }
-& text { fill: $ink; font-size: 14px; }
-& .small { font-size: 13px; } & .large { font-size: 17px; } & .huge { font-size: 20px; }
+& text { fill: $ink; font-size: 16px; }
+& .small { font-size: 15px; } & .large { font-size: 18px; } & .huge { font-size: 24px; }
 & .bold { font-weight: 700; } & .middle { text-anchor: middle; } & .end { text-anchor: end; }
 & .muted { fill: $muted; } & .paper { fill: $paper; } & .floor { fill: $floor; } & .ink { fill: $ink; }
 & .bad { fill: $bad; } & .busy { fill: $busy; }
 & .card { fill: $paper; stroke: $line; stroke-width: 1.2; }
 & .card.flushing { stroke: $busy_edge; stroke-width: 2.5; }
 & .card.ended { fill: $floor; stroke-dasharray: 5 4; }
+& .host { fill: $band; stroke: $line; stroke-width: 1.2; }
+& .patch { fill: $paper; opacity: .8; }
 & .rule { stroke: $edge; stroke-width: 1; fill: none; }
 & .life { stroke: $ink; stroke-width: 2; fill: none; }
 & .wire { stroke: $line; stroke-width: 1.4; fill: none; } & .head { fill: $line; }

@@ -9,7 +9,7 @@ from typing import Final
 from vsync.check.explanations.explain import Explanation
 from vsync.check.show.captions import caption_of, sentence_of
 from vsync.check.show.history import History, history_of
-from vsync.check.show.labels import text_at, wrapped
+from vsync.check.show.labels import LARGE, NORMAL, text_at, wrapped
 from vsync.check.show.markup import quoteattr
 from vsync.check.show.model import Model
 from vsync.check.show.seating import WIDE
@@ -20,7 +20,7 @@ from vsync.traces.format import Marked
 
 MARGIN: Final = 16
 WIDTH_MAX: Final = 1400
-LINE_HEIGHT: Final = 20
+LINE_HEIGHT: Final = 22
 
 
 def as_file(
@@ -46,22 +46,22 @@ def as_file(
     """
     steps = range(len(model.steps)) if shown is None else shown
     step = opening_step(model, steps) if step is None else step
-    history, stage = history_of(model, shown), Stage(model, WIDE, step, step)
+    history, stage = history_of(model, shown), Stage(model, WIDE, range(step, step + 1))
     sheet = _Sheet(max(stage.seating.width, min(WIDTH_MAX, history.margin + history.width)) + 2 * MARGIN)
-    sheet.write(title, "large bold", 17)
+    sheet.write(title, "large bold", LARGE)
     caption, now = caption_of(model.steps[step], model), history.times[step] if step < max(steps) else None
     if not with_stage:
         sheet.add_history(history, model, None)
     elif history_first:
         sheet.add_history(history, model, now)
-        sheet.write(f"Now: {caption}", "", 14)
+        sheet.write(f"Now: {caption}", "", NORMAL)
         sheet.add_stage(stage)
     else:
         sheet.add_stage(stage)
-        sheet.write(caption, "", 14)
+        sheet.write(caption, "", NORMAL)
         sheet.add_history(history, model, now)
     for text, classes in (*_changes(model, steps), *_argument(explanation)):
-        sheet.write(text, classes, 14)
+        sheet.write(text, classes, NORMAL)
     width, height = sheet.width, sheet.y + MARGIN
     return (
         f'<svg class="vsync" xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
@@ -99,7 +99,6 @@ class _Sheet:
             below, above = history.window(left, left + room)
             if now is not None and left <= now < left + room:
                 below += f'<path class="now" d="M{now + 11} 22V{history.height}"/>'
-                below += text_at(now + 11, 15, "now", "small middle muted")
             # Of the processes that share a seat, the margin names the last one that has begun by the end of this line.
             names = {seat: name for name, seat in model.seats.items() if history.begins.get(name, 0) < left + room}
             self.parts += (

@@ -1,7 +1,7 @@
 // Lets the student make moves on the stage itself: with the buttons on a process, and by choosing a packet.
 "use strict";
 
-const PULL_PIXELS = 25, HANDLE_LETTERS = 30;
+const PULL_PIXELS = 25, HANDLE_LETTERS = 27;
 
 // The words for a move in the menu of a process, and the process. Null for a move of the whole network.
 function choiceOf(move) {
@@ -40,7 +40,7 @@ class Acting {
     const opener = rest.length && button(direct.length ? "more" : "act", () => this.openMenu(opener, `Process ${name}`, rest),
       { name: `process ${name}`, ariaLabel: `More moves of ${name}`, ariaHasPopup: "true" });
     if (opener) opener.dataset.moves = JSON.stringify(rest.map(each => each.move));
-    const holder = shape("foreignObject", { y: height - 14, width, height: 30 });
+    const holder = shape("foreignObject", { y: height - 7, width, height: 26 });
     holder.append(element("div.handles", {}, direct.map(each => this.button(each, { ariaLabel: `${name}: ${each.text}` })), opener));
     if (choices.length) card.append(holder);
   }
@@ -48,6 +48,7 @@ class Acting {
   // A click on a packet offers its moves, or makes the only one. A pull towards the receiver lets it arrive, and one back holds its link.
   makeMovable(drawn) {
     const queue = this.frame.packets.filter(each => `${each.from}>${each.to}` === drawn.dataset.link), packet = queue[drawn.dataset.place];
+    if (!packet) return;  // a write on its way to the disk is only drawn
     const { link } = packet, onLink = this.frame.packets.filter(each => each.link === link), [first, last] = [onLink[0], onLink.at(-1)];
     const arrival = this.offers.includes(packet.move) ? packet : first;
     const holding = `${packet.is_held ? "release" : "hold"} ${link}`;

@@ -34,6 +34,9 @@ function folded(title, ...children) {
   return element("details", { open: unfolded.has(title), ontoggle }, element("summary", {}, title), children);
 }
 
+const foldedIfLarge = (...children) =>
+  element("details.prose", { open: !document.documentElement.matches(".large") }, element("summary", {}, "Text"), children);
+
 const scripts = new Map();
 function script(src) {
   if (!scripts.has(src)) scripts.set(src, new Promise((onload, fail) => {

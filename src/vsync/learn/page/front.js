@@ -1,7 +1,8 @@
 // The front page: a live group to disturb (live_group.py), and the list of lessons.
 "use strict";
 
-const TICK_MS = 1400, LIVE_MULTICASTS = 12;
+const TICK_MS = 1400, LIVE_MULTICASTS = 12, RESTING_TICKS = 4;
+const HANDOVER = "A crashes, and B hands its message to C.";
 const heading = text => element("h1", { tabIndex: -1 }, text);
 
 // Whether the reader has moved the pointer or the focus since their last move. A move leaves both on the stage, and the
@@ -9,17 +10,19 @@ const heading = text => element("h1", { tabIndex: -1 }, text);
 let isAiming = false;
 for (const kind of ["pointermove", "keydown"]) addEventListener(kind, () => { isAiming = true; }, { capture: true });
 
-// A run whose network works by itself. It waits while the reader aims at a packet, chooses a move, or looks at the past.
+// A run whose network works by itself. It opens with the moves of a handover, unless the reader steps in, and then starts again for them.
+// It waits while the reader aims at a packet, chooses a move, or looks at the past.
 class LiveRun extends Run {
   isRunning = !prefersStills();
+  opening = [...this.step.recorded.moves.slice(this.frame.moves.length), ...Array(RESTING_TICKS)];
 
   go(wanted, options = {}) {
-    if (!options.isQuiet) isAiming = false;  // the network's own moves are quiet
+    if (!options.isQuiet) [isAiming, this.opening] = [false, []];  // the network's own moves are quiet
     super.go(wanted, options);
   }
 
   get title() {
-    return "The real protocols, live.";
+    return this.opening.length ? `Live: ${HANDOVER}` : "The real protocols, live.";
   }
 
   start() {
@@ -35,13 +38,22 @@ class LiveRun extends Run {
     if (!this.isRunning || jobsLeft || waits || document.hidden) return;
     if (byId("notice").textContent) return this.setRunning(false);  // the last move has failed, and so would the next
     const next = this.nextMoves();
-    if (next.length) this.go(() => ({ moves: [...this.frame.moves, ...next] }), { isQuiet: true });
+    if (next) this.go(() => ({ moves: next }), { isQuiet: true });
   }
 
-  // Packets arrive one by one. When none is left, a crash is noticed. Else the members acknowledge what they have, and the next one multicasts.
+  // The moves of the run after this tick, if it changes.
   nextMoves() {
+    const isOpening = this.opening.length > 0, added = isOpening ? [this.opening.shift()] : this.movesOfTheNetwork();
+    if (isOpening && !this.opening.length) return this.step.frame.moves;
+    return added[0] && [...this.frame.moves, ...added];
+  }
+
+  // What a crashed sender had in flight is lost. Other packets arrive one by one. When none is left, a crash is noticed.
+  // Else the members acknowledge what they have, and the next one multicasts.
+  movesOfTheNetwork() {
     const { moves, offers } = this.frame, sent = moves.filter(move => move.includes("casts ")).length;
-    if (offers.includes("step")) return ["step"];
+    const next = offers.find(move => move.startsWith("lose ")) ?? offers.find(move => move === "step");
+    if (next) return [next];
     if (moves.slice(moves.lastIndexOf("settle") + 1).some(move => move.startsWith("crash"))) return ["settle"];
     const sends = offers.filter(move => move.includes(" multicasts "));
     const isHeldUp = this.frame.events.filter(event => event.includes(" multicasts ")).length < sent;  // by a flush that cannot end
@@ -74,8 +86,8 @@ function showCourse(live) {
   const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
   byId("where").textContent = "";
   fill(byId("text"), heading("Virtual synchrony"),
-    paragraph("Three computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?"),
-    !isOnDisk && paragraph(element("b", {}, "Disturb this group."), " Crash a process while its message is in flight, or click a packet to hold it."));
+    foldedIfLarge(paragraph("Three computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?")),
+    !isOnDisk && paragraph(element("b", {}, "Disturb this group."), " Crash a process when its message has reached only one other, or click a packet to hold it."));
   fill(byId("more"), row(button("Start the first lesson", () => { location.hash = "1.1"; }, { className: "main start" })),
     list("ol.course", DATA.course.lessons.map(lesson)),
     paragraph("You need to know a little Python, and nothing about distributed systems. ",
@@ -83,6 +95,6 @@ function showCourse(live) {
     folded("Open a saved run", element("label", {}, "Its file: ", chooser)),
     paragraph("Keys: ← and → turn the pages, or in the viewer go one step. Tab reaches every button and packet."));
   if (!isOnDisk) return new LiveRun(live, "").start();
-  fill(byId("stage"), runShown(live.recorded, "A recorded run of the real protocols.", { before: { moves: [], entries: 0 } }));
+  fill(byId("stage"), runShown(live.recorded, `A recorded run: ${HANDOVER}`, { before: { moves: [], entries: 0 } }));
   fill(byId("controls"), box("plain", ON_DISK));
 }

@@ -76,7 +76,7 @@ function showStep(step, place, recorded, turning, previous) {
     showFrame(frame, protocolText(step.protocol, step), { before, look });
     fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
   };
-  fill(byId("text"), heading(step.title), prose(step.prose), step.goal && box("goal", "Goal", prose(step.goal)),
+  fill(byId("text"), heading(step.title), foldedIfLarge(prose(step.prose)), step.goal && box("goal", "Goal", prose(step.goal)),
     step.predictions?.map(([experiment, result]) => element("details", {}, element("summary", {}, experiment), prose(result))));
   const hints = step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint)));
   fill(byId("question"), step.ask && question(step, () => watch(step.then, step.frame)));
@@ -120,7 +120,12 @@ async function showPlace() {
 }
 
 for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)").matches], ["large", false]]) {
-  const set = isOn => (byId(look).ariaPressed = document.documentElement.classList.toggle(look, isOn));
+  const set = wanted => {
+    const isOn = document.documentElement.classList.toggle(look, wanted);
+    byId(look).ariaPressed = isOn;
+    if (look === "large") for (const text of document.querySelectorAll(".prose")) text.open = !isOn;
+    return isOn;
+  };
   set(remembered(look) ?? usual);
   byId(look).onclick = () => remembered(look, set());
 }

@@ -25,7 +25,12 @@ _LABELS: Final[dict[type, str]] = {
     packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",
 }  # fmt: skip
 _ACKNOWLEDGEMENTS: Final = (packets.Delivered, packets.Stability, packets.Acknowledgement, packets.BlockReceived)
-_OF_THE_FLUSH: Final = (packets.Commitment, packets.Flush, packets.Ready, packets.Delivered)
+_TOPICS: Final[dict[type, Topic]] = {
+    packets.Report: "voting", packets.Interrogation: "voting", packets.Response: "voting",
+    packets.ViewProposal: "voting", packets.Accepted: "voting", packets.Refusal: "voting",
+    packets.Commitment: "decision", packets.Dismissal: "decision",
+    packets.Flush: "flush", packets.Ready: "flush", packets.Delivered: "flush",
+}  # fmt: skip
 
 
 class Narrator:
@@ -134,7 +139,7 @@ class Narrator:
         carried = self._texts_in(messages_in(payload)) if is_packet(payload) else []
         source, to = map(self._name_of, channel)
         label, step = self._label(payload, carried), len(self.mechanism.entries) - 1
-        topic: Topic = "flush" if isinstance(payload, _OF_THE_FLUSH) else "agreement"
+        topic = _TOPICS.get(type(payload), "agreement")
         packet = Packet(source=source, to=to, label=label, sent=step, has_message=bool(carried), topic=topic)
         packet.content, packet.is_acknowledgement = self._content(payload), isinstance(payload, _ACKNOWLEDGEMENTS)
         packet.messages = tuple(carried)

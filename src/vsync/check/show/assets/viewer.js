@@ -3,7 +3,8 @@
 "use strict";
 
 const SVG = "http://www.w3.org/2000/svg";
-const STEP_MS = 1100, MOTION_MS = 420, NARROW_PIXELS = 600, AHEAD_PIXELS = 100, STAGE_SCALE_MIN = 0.6;
+const STEP_MS = 1100, MOTION_MS = 420, NARROW_PIXELS = 600, AHEAD_PIXELS = 100, SCROLLBAR_PIXELS = 10;
+const STAGE_SCALE_MIN = 0.6, HISTORY_SCALE_MIN = 0.7;
 const prefersStills = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
 // An element with classes, as in "div.stage", and with properties and children.
@@ -39,7 +40,7 @@ class Viewer {
     this.table = part("table.state");
     this.floor = part("div.stage", {}, this.stage, this.table);
     this.element = part("div.viewer", {}, this.floor, this.caption, this.controls(), part("div.history", {}, this.names, this.pane));
-    this.element.style.setProperty("--history-height", `${height}px`);
+    this.element.style.setProperty("--history-height", height);
     this.element.onkeydown = event => this.pressed(event);
     this.history.onclick = event => this.clicked(event);
     // A guess, so that the viewer has its height when it is placed. A page on a phone would jump otherwise.
@@ -242,9 +243,19 @@ class Viewer {
     if (!this.element.isConnected) return;
     const before = this.layout;
     this.setLayout(this.element.clientWidth);
+    this.scaleHistory();
     if (!this.chunk) return;
     if (this.layout === before) this.follow();
     else this.show(this.at);
+  }
+
+  // A short history is scaled to be in sight as a whole, if it stays legible. A long one is as large as the stage, and scrolls.
+  scaleHistory() {
+    const { height, width, is_fitted } = this.playback.history, frame = this.pane.parentElement, style = this.element.style;
+    const across = frame.offsetWidth / (is_fitted ? width : this.playback.stages.wide[0]) - 0.001;
+    const down = getComputedStyle(frame).flexGrow === "0" ? 1 : (frame.offsetHeight - (is_fitted ? 1 : SCROLLBAR_PIXELS)) / height;
+    style.setProperty("--history-scale", Math.max(HISTORY_SCALE_MIN, Math.min(across, down)));
+    this.element.classList.toggle("fitted", is_fitted && across >= HISTORY_SCALE_MIN);
   }
 
   setLayout(room) {
@@ -252,6 +263,7 @@ class Viewer {
     const [width, height] = this.playback.stages[this.layout];
     this.element.classList.toggle("narrow", this.layout === "narrow");
     this.stage.setAttribute("viewBox", `0 0 ${width} ${height}`);
+    this.floor.style.setProperty("--stage-height", height);
     this.floor.style.setProperty("--ratio", width / height);
     this.floor.style.setProperty("--least-height", `${height * STAGE_SCALE_MIN}px`);
     this.floor.style.setProperty("--least-width", `${width * STAGE_SCALE_MIN}px`);
