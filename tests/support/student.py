@@ -66,7 +66,7 @@ class Student:
         expect(self.page.locator(where)).to_contain_text(text)
 
     def looks(self, name):
-        assert self.page.evaluate(CUT_OFF) == [], name
+        assert (cut_off := self.page.evaluate(CUT_OFF)) == [], (name, cut_off)
         assert self.page.evaluate(UNREADABLE) == [], name
         if SCREENSHOTS:
             self.page.screenshot(

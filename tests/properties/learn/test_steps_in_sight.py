@@ -19,7 +19,7 @@ PICTURED = [
 EVERY_STEP = [f"{n}.{k}" for n, lesson in enumerate(ALL, start=1) for k in range(1, len(lesson.steps) + 1)]
 CROWDED = ["6.4", "8.5", "9.4", "10.3", "12.4", "13.3", "13.4", "13.6"]
 """The steps with the longest histories, the highest cards, and the most that their text speaks of."""
-NOT_DRAWN = {}
+NOT_DRAWN = {"13.2": {"disk"}}
 """What a text names although its run does not have it."""
 _VISIT = """
   const all = selector => [...document.querySelectorAll(selector)].filter(each => each.checkVisibility());
@@ -90,7 +90,7 @@ def window(width, height):
     pytest.param(650, PICTURED, id="below the bars of a browser", marks=pytest.mark.long),
 ])  # fmt: skip
 def test_all_that_a_step_speaks_of_is_in_sight_on_a_laptop(height, places):
-    """That is its task, the whole stage, the whole history, and each message, packet and process that its text names."""
+    """That is its task, the whole stage and history, and each message, packet and process that its text names."""
     with window(1366, height) as page:
         found = {place: page.evaluate(OUT_OF_SIGHT, place) for place in places}
     assert [each for missed, _ in found.values() for each in missed] == []

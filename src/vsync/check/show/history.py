@@ -26,7 +26,7 @@ from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted
 TOP: Final = 50
 """The height of the first line. Above it are its labels, and those of the views."""
 BOTTOM: Final = 28
-LEFT: Final = 10
+LEFT: Final = 13
 STEP: Final = 22
 """The least distance from one step to the next, if the history is not stretched."""
 NEXT: Final = 17

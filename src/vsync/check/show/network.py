@@ -18,7 +18,6 @@ IDLE_LINKS_SEATS_MAX: Final = 4
 """Among more processes, only the links that have packets are drawn."""
 LABEL_WIDTH: Final = 190
 TIGHT_LABEL_WIDTH: Final = 126
-NARROW_LABEL_WIDTH: Final = 114
 TWO_LABELS_WIDTH: Final = 224
 """If the first two packets of a link have wider labels than this, they fit on it only with two lines each."""
 PILL_HEIGHT: Final = 26
@@ -84,7 +83,7 @@ class Network:
                 layers[_name(use.ends)] = "".join(self._packets(self._traffic[use.ends], points))
         lines = self._links(uses, self._running(processes))
         if lines != self._lines:
-            layers["links"] = self._lines = lines
+            layers["(links)"] = self._lines = lines
         return layers
 
     def _update(self, change: Change) -> list[Ends]:
@@ -130,7 +129,7 @@ class Network:
         # On a narrow stage, the arcs lie too close together to tell on which of them a packet is.
         ends = f"{packet.source} → {packet.to}" if is_narrow else ""
         lines_max = 3 if packet.topic == "flush" else 2  # a Flush names its view before its messages
-        room = NARROW_LABEL_WIDTH if is_narrow else TIGHT_LABEL_WIDTH if is_tight else LABEL_WIDTH
+        room = TIGHT_LABEL_WIDTH if is_tight or is_narrow else LABEL_WIDTH
         return _Pill(packet, place, *_lines(label, ends, room, lines_max))
 
     def _find_places(self, uses: tuple[_Use, ...]) -> list[list[Point]]:
@@ -181,18 +180,18 @@ class Network:
         (x, y), wire = route.end, "wire dashed" if use.is_held else "wire"
         head = arrowhead(x - route.control[0], y - route.control[1], 12)
         parts = f'<path class="{wire}" d="{route.path}"/><path class="head" d="M{x} {y}{head}"/>'
-        if use.is_held:
-            x, y = route.at(PAUSE_SIGN_AT)
-            parts += (
-                f'<g>{tooltip("This link is held: its packets wait.")}<circle class="plain" cx="{x}" cy="{y}" r="9"/>'
-                f'<path class="life" d="M{x - 2.5} {y - 4}v8m5 0v-8"/></g>'
-            )
         link = "link ack" if use.has_only_acknowledgements else "link"
         return f'<g class="{link}">{parts}</g>'
 
     def _packets(self, traffic: _Traffic, points: Sequence[Point]) -> Iterator[str]:
-        """Yields the pills that have a place. The last of those in flight counts the packets that have none."""
-        (x1, y1), _, (x2, y2) = self._route(*traffic.use.ends)
+        """Yields the pause sign, and the pills that have a place. The last in flight tells of those that have none."""
+        (x1, y1), _, (x2, y2) = route = self._route(*traffic.use.ends)
+        if traffic.use.is_held:
+            x, y = route.at(PAUSE_SIGN_AT)
+            yield (
+                f'<g>{tooltip("This link is held: its packets wait.")}<circle class="plain" cx="{x}" cy="{y}" r="9"/>'
+                f'<path class="life" d="M{x - 2.5} {y - 4}v8m5 0v-8"/></g>'
+            )
         shown = min(len(points), traffic.in_flight, PACKETS_PER_LINK)
         for number, ((packet, place, lines, size), (x, y)) in enumerate(zip(traffic.pills, points, strict=False), 1):
             classes = "packet ack" if packet.is_acknowledgement else "packet"

@@ -52,7 +52,9 @@ class Route(NamedTuple):
 
 def card_width(count: int, width: int) -> int:
     """Returns the width of each of so many cards on a stage that is `WIDE` or `NARROW`."""
-    return 244 if width == NARROW or count >= CROWD else 276
+    if width == NARROW:
+        return 234
+    return 250 if count >= CROWD else 276
 
 
 class Seating:
@@ -70,7 +72,7 @@ class Seating:
         self._has_rows = width == WIDE and (count >= CROWD or (count == 4 and self.card_height > 230))
         left, right = MARGIN, width - MARGIN - self.card_width
         if width == NARROW:
-            corners = [(4, MARGIN // 2 + sum(heights[:seat]) + 24 * seat) for seat in range(count)]
+            corners = [(4, MARGIN // 2 + sum(heights[:seat]) + 36 * seat) for seat in range(count)]
         elif count == 3:
             drop = max(134, min(170, 290 - self.card_height))  # the room for packets below the upper cards
             corners = [(left, MARGIN), (right, MARGIN), ((left + right) // 2, MARGIN + drop)]

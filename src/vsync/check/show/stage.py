@@ -1,7 +1,7 @@
 """The stage: the present state of a run, with a card for each process and the packets that travel between them.
 
-The picture of a step consists of *layers*, pieces of SVG that are joined in the order of their names: the frame and
-the rows of each card, the links, and the packets on each link. For each step, only the layers that it changes are
+The picture of a step consists of *layers*, pieces of SVG that are joined in the order of their names: the links, the
+frame and the rows of each card, and the packets on each link. For each step, only the layers that it changes are
 drawn. So a page needs no drawing code of its own, and that of a long run is small and soon written.
 """
 
@@ -73,5 +73,5 @@ class Stage:
 
 
 def stacked(layers: Layers) -> str:
-    """Returns the picture of a step from all its layers. The network lies on top of the cards."""
+    """Returns the picture of a step from all its layers. The links lie below the cards, and the packets on top."""
     return "".join(layers[name] for name in sorted(layers))

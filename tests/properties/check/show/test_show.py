@@ -153,7 +153,7 @@ def test_a_long_run_opens_at_its_violation_or_else_its_first_failure(vsync, tmp_
     steps = steps_in(playback)
     assert caption in steps[playback["opens_at"]]["caption"]
     assert "m199" in steps[-1]["caption"]
-    assert all({"0", "1", "2", "2 rows", "links"} <= step["changes"]["wide"].keys() for step in steps[::CHUNK_STEPS])
+    assert all({"0", "1", "2", "2 rows", "(links)"} <= step["changes"]["wide"].keys() for step in steps[::CHUNK_STEPS])
     assert ("failure" in {kind for _, kind, _ in playback["landmarks"]}) == bool(faults)
 
 
@@ -281,7 +281,7 @@ def test_a_recorded_flush_is_drawn_until_the_next_view() -> None:
 
 
 def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
-    """Each arrival in the trace is an arrow, or part of a mark of agreement; the page says what a trace without moves lacks."""
+    """Each arrival is an arrow, or part of a mark of agreement; the page says what a trace without moves lacks."""
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
     _, record = record_of(path := tmp_path / "run.jsonl")
     mechanism = mechanism_of(path, [*record.of_process])
