@@ -1,12 +1,13 @@
-"""Small programs that pass the level `fifo` and fail the level `causal`, for `vsync conform --init`.
+"""Small programs to begin with, for `vsync conform --init`. They are templates, which nothing here imports or runs.
 
-A starter saves its user the plumbing: it speaks the harness's protocol on standard input and output, and has reliable
-FIFO links over a network that loses, duplicates and reorders packets. It stops short of causal order on purpose, so
-that the user sees both a passing test and a counterexample before changing a line.
+A starter saves its user the plumbing: it speaks the harness's protocol on standard input and output.
 
-The programs are `python.txt`, `go.txt` and `javascript.txt`; read the first. They are templates, which nothing here
-imports or runs. `STARTERS` gives the file name of each and the commands that build and run it, and `write_starter`
-copies one into a folder.
+`python.txt`, `go.txt` and `javascript.txt` are for group communication; read the first. Each has reliable FIFO links
+over a network that loses, duplicates and reorders packets. It stops short of causal order on purpose, so that the user
+sees both a passing test and a counterexample before changing a line.
+
+Each folder in `log` is an adapter for the level `log`, around a very small Raft that the user replaces by a library.
+The one in Go runs goroutines and timers in virtual time. All pass.
 
 The assignments have other starters, in `learn/course/starters`. A complete program for all levels is
 `vsync.conform.reference`.
@@ -22,7 +23,7 @@ from vsync.traces.writer import write_whole
 
 
 class Starter(NamedTuple):
-    """A starter's file, and the commands that build and run it in its folder."""
+    """The file of a starter that its user edits, and the commands that build and run it in its folder."""
 
     file: str
     build: tuple[str, ...]
@@ -34,13 +35,34 @@ STARTERS: Final = {
     "go": Starter("node.go", ("go", "build", "-o", "node", "node.go"), ("./node",)),
     "javascript": Starter("node.cjs", (), ("node", "node.cjs")),
 }
+LOG_STARTERS: Final = {
+    "python": Starter("adapter.py", (), ("python3", "adapter.py")),
+    "go": Starter("adapter.go", ("go", "build", "-o", "adapter", "."), ("./adapter",)),
+    "rust": Starter("src/main.rs", ("cargo", "build", "--release"), ("target/release/adapter",)),
+}
+_TEMPLATES: Final = Path(__file__).parent
 
 
 def write_starter(language: str, folder: Path) -> Path:
-    """Write the starter in a language into a folder, and return its path. Raises InputError if it exists."""
-    path = folder / STARTERS[language].file
-    if path.exists() or path.is_symlink():
-        raise InputError(f"{path} already exists: move it away, or name another folder with --output")
-    folder.mkdir(parents=True, exist_ok=True)
-    write_whole(path, Path(__file__).with_name(f"{language}.txt").read_text(encoding="utf-8"))
-    return path
+    """Write the starter for group communication into a folder, and return its path. Raises InputError if it exists."""
+    return _copy({folder / STARTERS[language].file: _TEMPLATES / f"{language}.txt"})[0]
+
+
+def write_log_starter(language: str, folder: Path) -> list[Path]:
+    """Write the files of the starter for a log into a folder, and return them. Raises InputError if one exists."""
+    source = _TEMPLATES / "log" / language
+    return _copy({folder / each.relative_to(source).with_suffix(""): each for each in sorted(source.rglob("*.txt"))})
+
+
+def _copy(templates: dict[Path, Path]) -> list[Path]:
+    for path in templates:
+        if path.exists() or path.is_symlink():
+            raise InputError(f"{path} already exists: move it away, or name another folder with --output")
+    for path in templates:
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise InputError(f"cannot create {path.parent} ({error.strerror}): name another with --output") from None
+    for path, template in templates.items():
+        write_whole(path, template.read_text(encoding="utf-8"))
+    return [*templates]
