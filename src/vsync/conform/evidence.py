@@ -37,12 +37,16 @@ _ONE_ORDER: Final = "All nodes deliver the ABCASTs in the same order."
 
 @attrs.frozen(kw_only=True)
 class Recorded:
-    """What the header of a trace says of its run. It never names a program. `failure` is a guarantee or a rule."""
+    """What the header of a trace says of its run. It never names a program.
+
+    `failure` is a guarantee or a rule. If the program `varies`, it may not recur each time.
+    """
 
     version: int
     settings: Settings
     scenario: Scenario
     failure: str | None = None
+    varies: bool = False
 
 
 def recorded_in(header: Header, name: str) -> Recorded:

@@ -161,8 +161,8 @@ class Until(_Move, frozen=True):
     """Time passes until a node writes a packet of this kind, or `deliver`, `install` or `store`; at most for `ms`.
 
     First, `skip` such steps go by. The faults that directly follow this move apply to the outputs of the step, but a
-    `Crash` or `Restart` with `when="now"` lets those take effect first. The kind of a packet consists of the words
-    that are values in its body, and some of them are enough.
+    `Crash` or `Restart` with `when="now"` lets those take effect first. The kind of a packet consists of its `type`
+    and the first words that are values in its body, and some of them are enough.
     """
 
     node: str

@@ -43,7 +43,7 @@ def signature_of(step: Step) -> Signature | None:
     outputs, dests = set(), set()
     for each in step.outputs:
         if type(each) is Packet:
-            outputs.add(_label(each.body[:HEAD_BYTES]))
+            outputs.add(_label(each.kind, each.body[:HEAD_BYTES]))
             dests.add(each.dest)
         elif type(each) in MOMENTS:
             outputs.add(MOMENTS[type(each)])
@@ -62,9 +62,9 @@ def is_request(signature: Signature) -> bool:
 
 
 @functools.lru_cache(maxsize=CACHED_LINES)
-def _label(head: bytes) -> str:
+def _label(kind: str, head: bytes) -> str:
     """Return the kind of a packet. An encoded one has no words, so its size must stand in for them."""
-    return f"{kind_of(head)} {min(len(head) // 24, 12)}" if _OPAQUE.search(head) else kind_of(head)
+    return f"{kind} {min(len(head) // 24, 12)}" if _OPAQUE.search(head) else kind
 
 
 @attrs.define

@@ -14,7 +14,7 @@ import msgspec
 from vsync.check.show.mechanism import Fate, Inside, Mechanism, Move, Note, Packet, Waiting
 from vsync.conform.log.events import listed
 from vsync.conform.network import LATENCY_MS
-from vsync.conform.protocol import HARNESS, View
+from vsync.conform.protocol import HARNESS, View, top_level_type
 from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Multicasted, Stated, ToldSafe
 from vsync.traces.record import Record
 
@@ -321,7 +321,10 @@ def _messages_in(body: bytes) -> list[str]:
 
 
 def _label(body: bytes) -> str:
-    """Return the beginning of a body without its quotes, and the first messages that the rest names."""
+    """Return a body's type, its beginning without quotes, and the first messages that the rest names."""
+    if top_level_type(body):  # many encoders sort the keys
+        fields = msgspec.json.decode(body, type=dict[str, msgspec.Raw])
+        body = msgspec.json.encode({"type": fields["type"]} | fields)
     text = re.sub(r'"type":|["\s]', "", body[1:-1][:CONTENT_BYTES].decode(errors="replace")).replace(",", " ").strip()
     if len(text) <= LABEL_LETTERS:
         return text or "{}"

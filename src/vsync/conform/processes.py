@@ -114,7 +114,7 @@ class NodeProcess:
             if outputs and type(outputs[-1]) is end:
                 return outputs
         if self.process.poll() is not None:  # a child keeps its output open
-            raise Misbehaviour(self._how_it_ended("exited"), is_costly=True)
+            raise self._ended("exited", is_costly=True)
         if self._unread:
             self.last_lines.append(self._unread)
         hint = "End each line with a newline" if self._unread else "Flush standard output after each step"
@@ -134,7 +134,7 @@ class NodeProcess:
         except BlockingIOError:
             pass
         except BrokenPipeError:
-            raise Misbehaviour(self._how_it_ended("closed its standard input")) from None
+            raise self._ended("closed its standard input") from None
         if self._unsent:
             self._poll.register(self._input, select.POLLOUT)
         elif was_waiting:
@@ -158,7 +158,7 @@ class NodeProcess:
                     self.last_lines.append(lines[0] if lines else self._unread)
                     raise Misbehaviour(f"wrote a line of more than {LINE_BYTES_MAX >> 20} MiB", is_costly=True)
             else:
-                raise Misbehaviour(self._how_it_ended("closed its standard output"))
+                raise self._ended("closed its standard output")
         return [*filter(bytes.strip, lines)]
 
     def read(self, line: bytes) -> Output:
@@ -201,7 +201,7 @@ class NodeProcess:
         del self.stderr[:-STDERR_BYTES_MAX]
         return bool(data)
 
-    def _how_it_ended(self, otherwise: str) -> str:
+    def _ended(self, otherwise: str, *, is_costly: bool = False) -> Misbehaviour:
         deadline = time.monotonic() + 2
         while self.process.poll() is None and time.monotonic() < deadline:
             if not self._read_errors():
@@ -212,8 +212,9 @@ class NodeProcess:
             self.last_lines.extend(filter(None, (self._unread + os.read(self._output, _CHUNK)).split(b"\n")))
         code = self.process.returncode
         if code is None:
-            return otherwise
-        return f"exited with code {code}" if code >= 0 else f"was ended by signal {-code} ({signal.strsignal(-code)})"
+            return Misbehaviour(otherwise, is_costly=is_costly)
+        how = f"exited with code {code}" if code >= 0 else f"was ended by signal {-code} ({signal.strsignal(-code)})"
+        return Misbehaviour(how, is_costly=is_costly, has_died=code != 0)
 
 
 class Processes:

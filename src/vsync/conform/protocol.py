@@ -30,7 +30,7 @@ RUN_BYTES_MAX: Final = 128 << 20
 RUN_EVENTS_MAX: Final = 10_000
 
 HEAD_BYTES: Final = 500
-"""How much of a packet decides its kind. No longer text is cached."""
+"""How much of a packet is searched for words. No longer text is cached."""
 SHOWN_MAX: Final = 200
 """How many characters of a line a report shows."""
 CACHED_LINES: Final = 8_192
@@ -38,6 +38,7 @@ CACHED_LINES: Final = 8_192
 
 _WORD: Final = re.compile(rb'"(?i:type|kind)"\s*:\s*"?([\w.-]{1,32})|:\s*"([A-Za-z][A-Za-z_-]{1,31})"')
 _KIND_WORDS: Final = 3
+_TYPE_LETTERS: Final = 64
 
 Name = Annotated[str, Meta(min_length=1, max_length=200)]
 
@@ -45,12 +46,13 @@ Name = Annotated[str, Meta(min_length=1, max_length=200)]
 class Misbehaviour(Exception):
     """A program has broken the protocol. The message continues a sentence whose subject is the node.
 
-    `is_costly` says that repeating it takes long, as for a hang or a flood.
+    `is_costly` says that repeating it takes long, as for a hang or a flood; `has_died`, that the process has ended with
+    an error code or by a signal.
     """
 
-    def __init__(self, what: str, *, is_costly: bool = False) -> None:
+    def __init__(self, what: str, *, is_costly: bool = False, has_died: bool = False) -> None:
         super().__init__(what)
-        self.is_costly = is_costly
+        self.is_costly, self.has_died = is_costly, has_died
 
 
 class Packet(Struct, frozen=True):
@@ -64,16 +66,42 @@ class Packet(Struct, frozen=True):
         """What sort of packet this is; see `kind_of`."""
         return kind_of(self.body)
 
+    @property
+    def name(self) -> str:
+        """What a report calls this packet: its top-level `type`, or its kind if it has none."""
+        return top_level_type(self.body) or self.kind
+
 
 def kind_of(text: bytes) -> str:
-    """Return the first words that are values in a JSON text, such as "data flush". A `type` may also be a number."""
-    return _kind_of_head(text[:HEAD_BYTES])
+    """Return the words by which the search aims at a JSON object, and by which an `Until` finds it.
+
+    These are its top-level `type`, and the first words that are values at any depth, such as "data flush".
+    """
+    return _kind_cached(text) if len(text) <= HEAD_BYTES else _kind(text)
 
 
-@functools.lru_cache(maxsize=CACHED_LINES)
-def _kind_of_head(head: bytes) -> str:
-    words = dict.fromkeys(tag or word for tag, word in _WORD.findall(head))
-    return b" ".join([*words][:_KIND_WORDS]).decode() or "packet"
+def _kind(text: bytes) -> str:
+    found = dict.fromkeys(tag or word for tag, word in _WORD.findall(text, 0, HEAD_BYTES))
+    words = [word.decode() for word in found][:_KIND_WORDS] or ["packet"]
+    return " ".join([*(word for word in top_level_type(text).split() if word not in words), *words])
+
+
+_kind_cached = functools.lru_cache(maxsize=CACHED_LINES)(_kind)
+
+
+class _Typed(Struct):
+    type: str | int = ""
+
+
+_read_typed = msgspec.json.Decoder(_Typed).decode
+
+
+def top_level_type(text: bytes) -> str:
+    """Return the `type` of a JSON object, if that is a string or an integer. Only its printable beginning counts."""
+    try:
+        return "".join(filter(str.isprintable, str(_read_typed(text).type)[:_TYPE_LETTERS])).strip()
+    except (msgspec.DecodeError, UnicodeError, RecursionError):
+        return ""
 
 
 class View(Struct, frozen=True):

@@ -37,7 +37,7 @@ def assert_conforms(
         runs: How many runs to make.
         seed: The first seed.
         output: The folder for the files of a failing run; by default a new temporary one.
-        time_limit: The seconds for the search and the shrinking together. The fixed runs are always made.
+        time_limit: The seconds for the search, the shrinking and the repeats. The fixed runs are always made.
         progress: Whether to show the progress on standard error, also while pytest captures it.
         **settings: Further fields of `Settings`, such as `faults` and `profile`.
 
@@ -75,6 +75,7 @@ def _message(report: Report, folder: Path, command: Sequence[str]) -> str:
     lines = [f"{failed.failure.rule}: {failed.failure.sentence}.", *failed.failure.details]
     lines += [f"The run, with {failed.scenario.nodes} nodes:", *told_moves(failed)]
     lines += [each.short for each in explained(failed)[:1]]
+    lines += [f"It fails again in {report.recurrences} of {report.repeats} repeats."] if report.repeats else []
     lines += [f"The program is not deterministic. {report.nondeterminism}"] if report.nondeterminism else []
     replay = shlex.join(["vsync", "replay", str(files["trace"]), "--", *command])
     return "\n".join([*lines, f"The picture: {files['picture']}", f"To repeat the run: {replay}"])

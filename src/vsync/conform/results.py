@@ -5,6 +5,8 @@ from __future__ import annotations
 import contextlib
 import functools
 import io
+import math
+import re
 import tempfile
 from collections.abc import Callable, Iterator
 from itertools import combinations
@@ -31,9 +33,17 @@ from vsync.traces.format import CONFORM, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 PROTOCOL_RULE: Final = "Protocol"
+ASSERTION_RULE: Final = "Assertion"
+"""What a node of a log breaks by exiting with an error. Libraries and their adapters check invariants in that way."""
+PROCESS_RULES: Final = {
+    PROTOCOL_RULE: "A node must not exit, hang, or write an invalid line.",
+    ASSERTION_RULE: "A node must not fail an assertion, panic or throw.",
+}
 LAST_INPUTS: Final = 4
 FIRST_EVENT_LINE: Final = 2
 """The header of a trace is its first line."""
+_PANIC: Final = re.compile(rb"panic: |fatal error: |thread .* panicked at|Exception in thread ")
+"""How Go, Rust and Java begin their last words. A long stack trace may follow."""
 
 
 @attrs.frozen(kw_only=True)
@@ -43,7 +53,8 @@ class Failure:
     Attributes:
         kind: `"safety"` for a guarantee of the trace or of a log, `"accuracy"` and `"progress"` for a rule of the
             harness, and `"protocol"` if the program crashed, hung or wrote something invalid.
-        rule: The name of the guarantee or rule; `"Protocol"` for the last kind.
+        rule: The name of the guarantee or rule. For the last kind it is `"Protocol"`, or `"Assertion"` if a node of a
+            log has exited with an error.
         sentence: What happened.
         details: For the last kind, the node's last input and its last lines. For a lack of progress, when the
             faults ended, what each node did afterwards, and the usual causes. For a safety rule of a log, the last
@@ -82,6 +93,7 @@ class RunResult:
         packets: How many packets had arrived by the last delivery or install.
         delays: The longest chain of packets before a delivery or an install.
         steps_left_out: How many more steps were played. A report has only those on which its failure depends.
+        varies: Whether the program is known not to repeat its runs exactly.
     """
 
     settings: Settings
@@ -99,11 +111,13 @@ class RunResult:
     steps_left_out: int = 0
     skipped: tuple[Move, ...] = ()
     extent: Extent = attrs.field(factory=Extent)
+    varies: bool = False
 
     def trace(self) -> bytes:
         """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
-        rule = {"failure": self.failure.rule} if self.failure else {}
-        return _trace(self.settings, self.scenario, self.features, self.events, rule)
+        more: dict[str, object] = {"failure": self.failure.rule} if self.failure else {}
+        more |= {"varies": True} if self.varies else {}
+        return _trace(self.settings, self.scenario, self.features, self.events, more)
 
 
 def play(
@@ -113,12 +127,14 @@ def play(
     continue_run: Callable[[Any], object] | None = None,
     *,
     has_overtime: bool = True,
+    wait_steps: float = math.inf,
     before_step: Callable[[], object] = lambda: None,
 ) -> RunResult:
     """Make one run, and check it. The copies of the program are kept if it can be reset.
 
     `continue_run` may make more moves after those of the scenario. The result then has a scenario with all of them.
-    Without `has_overtime`, a log that makes no progress after the last move fails as soon as the patience is over.
+    Without `has_overtime`, a log that makes no progress after the last move fails as soon as the patience is over,
+    or after `wait_steps` steps.
     `before_step` may raise an exception to abandon the run.
     """
     is_real = settings.real_time and isinstance(nodes, Processes)
@@ -126,7 +142,7 @@ def play(
     run: Run | LogRun = (in_real_time if is_real else in_virtual_time)(nodes, settings, scenario)  # type: ignore[arg-type]
     run.before_step = before_step
     if isinstance(run, LogRun):
-        run.has_overtime = has_overtime
+        run.has_overtime, run.wait_steps = has_overtime, wait_steps
     bad, broken = None, ""
     try:
         run.play(continue_run or (lambda run: None))
@@ -203,7 +219,7 @@ def trace_file(trace: bytes) -> Iterator[Path]:
 
 
 def _trace(
-    settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, str]
+    settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, object]
 ) -> bytes:
     is_newer = any(getattr(move, "after_packets", None) for move in scenario.moves)  # version 1 lacks this field
     version = LOG_VERSION if is_newer else settings.version
@@ -288,13 +304,19 @@ def _log_stuck(run: LogRun) -> Failure | None:
 def _protocol_failure(run: Engine, error: BadNode) -> Failure:
     node = run.nodes[error.node]
     details = [f"Its last input: {shown(error.line)}"] if error.line else []
-    errors = [line for line in bytes(node.stderr[-(1 << 14) :]).splitlines() if line.strip()]
-    for name, lines in (("output", [*node.last_lines]), ("error", errors[-3 * LAST_LINES :])):
+    errors = [line for line in bytes(node.stderr).splitlines() if line.strip()]
+    panic = max((number for number, line in enumerate(errors) if _PANIC.match(line)), default=None)
+    quoted = {"The last lines of its standard output:": [*node.last_lines]}
+    if panic is not None and error.has_died:
+        quoted["Its standard error, from the panic on:"] = errors[panic : panic + 3 * LAST_LINES]
+    else:
+        quoted["The last lines of its standard error:"] = errors[-3 * LAST_LINES :]
+    for heading, lines in quoted.items():
         if lines:
-            details += [f"The last lines of its standard {name}:", *(f"  {shown(line)}" for line in lines)]
+            details += [heading, *(f"  {shown(line)}" for line in lines)]
     return Failure(
         kind="protocol",
-        rule=PROTOCOL_RULE,
+        rule=ASSERTION_RULE if error.has_died and run.settings.level == LOG else PROTOCOL_RULE,
         sentence=str(error),
         details=tuple(details),
         is_costly=error.is_costly,

@@ -23,6 +23,7 @@ from vsync.conform.moves import (
     Crash,
     Delay,
     Drop,
+    Heal,
     Join,
     Lose,
     Move,
@@ -58,6 +59,12 @@ class Goal(NamedTuple):
 def applied(result: RunResult) -> Scenario:
     """Return the scenario of a run without the moves that were skipped."""
     return Scenario(result.scenario.nodes, tuple(made.move for made in result.made))
+
+
+def can_shrink(failed: RunResult) -> bool:
+    """Return whether a failing run is quick enough to make it hundreds of times."""
+    assert failed.failure is not None
+    return not (failed.settings.real_time or failed.failure.is_costly)
 
 
 def is_same_failure(found: RunResult, smaller: RunResult) -> bool:
@@ -170,6 +177,20 @@ def _without_beginning(result: RunResult) -> Iterator[Scenario]:
             yield Scenario(scenario.nodes, _renamed(rest, {one: other, other: one}))
 
 
+def _without_heals(result: RunResult) -> Iterator[Scenario]:
+    """Let each partition and loss end by itself when a `Heal` would end it."""
+    made = result.made
+    for place, heal in enumerate(made):
+        if isinstance(heal.move, Heal):
+            earlier = [
+                replace(each.move, ms=min(each.move.ms, max(heal.at_ms - each.at_ms, 1)))
+                if isinstance(each.move, Partition | Lose)
+                else each.move
+                for each in made[:place]
+            ]
+            yield _spliced(result, 0, place + 1, *earlier)
+
+
 def _is_everywhere(move: Move) -> bool:
     return isinstance(move, Commit) and not move.nodes
 
@@ -245,7 +266,7 @@ _SIMPLER: Final[tuple[Variants, ...]] = (
 FEW_MOVES: Final = Goal(_moves_first, _SIMPLER)
 FEW_STEPS: Final = Goal(_steps_first, (_rearranged, _with_one_link, *_SIMPLER, _with_shorter_times, _with_link_held))
 # A log's clients keep trying after the last move, so fewer moves can make a run longer, and harder to follow.
-_FEW_MOVES_OF_A_LOG: Final = Goal(_steps_first, (_without_beginning, *_SIMPLER))
+_FEW_MOVES_OF_A_LOG: Final = Goal(_steps_first, (_without_beginning, *_SIMPLER, _without_heals))
 _FEW_STEPS_OF_A_LOG: Final = Goal(_steps_first, (_with_shorter_times, *_SIMPLER))
 
 

@@ -82,9 +82,9 @@ class Activity:
                 del self.timers[timer]
                 self._last_timer = f'"{timer}" was cancelled at {at_ms} ms'
             case Packet(dest=dest, body=body):
-                self.last_packet = f'"{output.kind}" to {dest} at {at_ms} ms'
+                self.last_packet = f'"{output.name}" to {dest} at {at_ms} ms'
                 if at_ms >= self._run.waited_from_ms:
-                    traffic = self._traffic.setdefault(output.kind, _Traffic())
+                    traffic = self._traffic.setdefault(output.name, _Traffic())
                     traffic.receivers[dest] += 1
                     traffic.last_ms, traffic.last_body = at_ms, body
 

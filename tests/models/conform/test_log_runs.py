@@ -1,6 +1,7 @@
 """What the harness does for a replicated log, and what its search reaches."""
 
 import json
+import re
 from collections import defaultdict
 
 import pytest
@@ -13,9 +14,11 @@ from vsync.conform.cost import ReferenceNodes
 from vsync.conform.moves import (
     AddNode,
     Commit,
+    Compact,
     Crash,
     Delay,
     Drop,
+    Duplicate,
     Heal,
     Lose,
     Partition,
@@ -23,6 +26,7 @@ from vsync.conform.moves import (
     Read,
     RemoveNode,
     Restart,
+    Until,
     Wait,
 )
 from vsync.conform.reference import Speaker
@@ -141,8 +145,10 @@ def test_a_lack_of_progress_says_what_is_missing():
     assert (failure.rule, failure.sentence.partition(",")[0]) == ("Progress", "no node answers a read")
 
 
-@pytest.mark.parametrize(("answer", "running"), [("ok", ["n1", "n2", "n4"]), ("refused", ["n1", "n2", "n3"]), ("", [])])
-def test_progress_is_demanded_of_the_members_and_only_if_they_are_known(answer, running):
+@pytest.mark.parametrize(
+    ("answer", "running"), [("ok", ["n1", "n2", "n4"]), ("refused", ["n1", "n2", "n3"]), ("", ["n1", "n2"])]
+)
+def test_progress_is_demanded_of_those_that_are_sure_to_be_members(answer, running):
     def step(node, source, body):
         if answer and body["type"].endswith("_node"):
             node.tell(answer, id=body["id"])
@@ -151,6 +157,55 @@ def test_progress_is_demanded_of_the_members_and_only_if_they_are_known(answer, 
     assert [line for line in (result.failure.details if result.failure else ()) if line in result.stderr] == running
     init = inputs(result, "n4")[0]["body"]
     assert (init["joining"], init["node_ids"]) == (True, ["n1", "n2", "n3", "n4"])
+
+
+@pytest.mark.parametrize(
+    ("answer", "moves", "is_due"),
+    [
+        ("", (AddNode("n1"),), True),
+        ("", (AddNode("n1"), Restart("n1")), True),
+        ("", (AddNode("n1"), Crash("n2")), False),
+        ("ok", (Duplicate("n1", "n2", 1), AddNode("n1")), True),
+        ("ok", (Duplicate("n1", "n2", 1), RemoveNode("n1", "n3")), False),
+        ("refused", (Duplicate("n1", "n2", 1), RemoveNode("n1", "n3")), False),
+    ],
+)
+def test_an_uncertain_change_excuses_no_deadlock_while_all_nodes_run(answer, moves, is_due):
+    def step(node, source, body):
+        if body["type"].endswith("_node"):
+            node.send("n2", "forwarded")
+            if answer:
+                node.tell(answer, id=body["id"])
+
+    failure = play(speaking(step, "membership", "restart"), LOG, Scenario(3, moves)).failure
+    assert (failure and failure.rule) == ("Progress" if is_due else None)
+    if is_due and not answer:
+        assert "n1 was asked to add n4 at 0 ms, and has not answered" in " ".join(failure.details)
+
+
+def test_a_leader_whose_removal_is_unanswered_still_gets_the_proposals():
+    class Silent(LogNode):
+        def on_remove_node(self, source, body):
+            pass
+
+    nodes = ReferenceNodes(lambda init: Silent(("membership",), init))
+    leader = next(each["process"] for each in play(nodes, LOG, Scenario(3, ())).events if each["log"] == "ok")
+    result = play(nodes, LOG, Scenario(3, (Commit(), RemoveNode(leader, leader))))
+    assert (result.failure, "Progress" in result.exercised) == (None, True)
+
+
+@pytest.mark.parametrize("words", ["append", "0 ZTkw"])
+def test_a_packet_is_named_by_its_type_and_found_by_its_words_too(words):
+    def step(node, source, body):
+        if body["type"] == "compact":
+            node.tell("set_timer", timer="send", after_ms=5)
+        elif body["type"] in ("propose", "timer"):
+            node.send("n2", "append", message={"Entries": [{"Type": 0, "Data": "ZTkw"}], "Padding": "." * 600})
+            node._out[-1]["body"] = dict(sorted(node._out[-1]["body"].items()))
+
+    result = play(speaking(step, "compact"), LOG, Scenario(3, (Compact("n1"), Until("n1", words))))
+    assert not result.skipped
+    assert {*re.findall(r'"([^"]+)": \d+ to n2', " ".join(result.failure.details))} == {"append"}
 
 
 def test_only_a_minority_crashes_for_good_and_two_members_remain():

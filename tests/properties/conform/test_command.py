@@ -157,7 +157,8 @@ def test_a_program_that_is_not_deterministic_is_told_so(vsync, program):
     assert vsync("conform", "--level", "causal", "--json", "--", *command) == 1
     assert vsync.json["deterministic"] is False
     assert '"id"' in vsync.json["nondeterminism"]
-    assert vsync.json["failure"]["shrink_runs"] == 0
+    failure = vsync.json["failure"]
+    assert (len(failure["moves"]) <= 5, failure["repeats"], failure["recurrences"]) == (True, 10, 10)
     assert vsync("conform", "--level", "fifo", "--runs", "5", "--", *command) == 0
     assert "The program is not deterministic" in vsync.out
 

@@ -1,15 +1,21 @@
 """`vsync conform --level log` as its users run it."""
 
 import json
+import re
+import subprocess
+import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
+from support import effort
 from support.command_line import unwrapped
 from support.log_node import log_program
+from support.programs import require_program
 from vsync.conform import Scenario, Settings, assert_conforms, run_scenario
 from vsync.conform.moves import Commit, Duplicate, Multicast, Restart
+from vsync.conform.starters import LOG_STARTERS
 from vsync.errors import InputError
 
 TRACE = "conform-failure/run.jsonl"
@@ -46,6 +52,95 @@ def test_a_pass_says_what_was_not_tried(vsync):
     assert vsync("conform", "--level", "log", "--runs", "2", "--nodes", "3", "--", *log_program("files")) == 0
     assert "added node, removed node" in unwrapped(vsync.out)
     assert "not deterministic" not in vsync.out  # although the directories have other names in each test
+
+
+def adapter(*lines):
+    """Return the command of a log that does nothing but run these lines for each proposal."""
+    statements = "\n        ".join(lines)
+    Path("node.py").write_text(f"""
+import json, os, sys
+def tell(kind, **fields): print(json.dumps({{"src": line["dest"], "dest": "c1", "body": {{"type": kind, **fields}}}}))
+for line in map(json.loads, sys.stdin):
+    body = line["body"]
+    if body["type"] == "init": tell("features", features=["reset"])
+    if body["type"] == "propose":
+        {statements}
+    tell("init_ok" if body["type"] == "init" else "done"); sys.stdout.flush()
+""")
+    return [sys.executable, "-S", "node.py"]
+
+
+def test_an_assertion_blames_the_node_and_is_quoted_before_its_stack_trace(vsync):
+    command = adapter('print("noise", "panic: the index falls", *range(40), sep="\\n", file=sys.stderr)', "sys.exit(2)")
+    assert vsync("conform", "--level", "log", "--time-limit", "1", "--junit", "report.xml", "--", *command) == 1
+    assert "A node has failed an assertion, or panicked: n1 exited with code 2." in unwrapped(vsync.out)
+    assert "from the panic on: panic: the index falls 0 1" in unwrapped(vsync.out)
+    assert ElementTree.parse("report.xml").find(".//testcase[failure]").get("name") == "Assertion"
+    Path("of-0.4.0.jsonl").write_text(Path(TRACE).read_text().replace('"Assertion"', '"Protocol"'))
+    for trace in (TRACE, "of-0.4.0.jsonl"):
+        assert vsync("replay", trace, "--json", "--", *command) == 1
+        failure = vsync.json["failure"]
+        assert (vsync.json["as_recorded"], failure["kind"], failure["rule"]) == (True, "protocol", "Assertion")
+
+
+def test_a_replay_gives_a_failure_that_varies_several_chances(vsync):
+    """The program fails in every third run."""
+    command = adapter(
+        'if body["id"] == "e1": open("runs", "a").write(".")',
+        'tell("apply", index=1, entry="unknown") if os.path.getsize("runs") % 3 == 1 else None',
+    )
+    options = ("--level", "log", "--nodes", "2", "--without", "Progress")
+    assert vsync("conform", *options, "--", *command) == 1
+    assert re.search(r"It fails again in [34] of 10 repeats", vsync.out)
+    Path("runs").write_text(".")
+    assert vsync("replay", TRACE, "--", *command) == 1
+
+
+def test_a_rule_that_few_runs_have_exercised_says_so(vsync):
+    """The program acknowledges proposals only in its first run."""
+    command = adapter(
+        'if body["id"] == "e1": open("runs", "a").write(".")',
+        'if os.path.getsize("runs") == 1: tell("ok", id=body["id"])',
+    )
+    options = ("--level", "log", "--without", "Progress", "--faults", "none", "--nodes", "2")
+    assert vsync("conform", *options, "--runs", "11", "--", *command) == 0
+    assert "Seldom exercised: Durability." in unwrapped(vsync.out.partition("\n\n")[0])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("language", "library", "correct", "mistaken"),
+    [
+        ("python", "tinyraft.py", ' and message["rank"] >= self.rank()', ""),
+        pytest.param("go", "tinyraft/tinyraft.go", "order < 0 || ", "", marks=pytest.mark.go),
+        ("rust", "src/tinyraft.rs", "theirs >= rank(&self.state.log)", "true"),
+    ],
+)
+def test_a_starter_passes_until_its_library_votes_for_any_log(vsync, language, library, correct, mistaken):
+    starter = LOG_STARTERS[language]
+    require_program((starter.build or starter.run)[0])
+    assert vsync("conform", "--init", language, "--level", "log") == 0
+    subprocess.run(starter.build or ["true"], check=True)
+    assert vsync("conform", "--level", "log", "--runs", str(effort.runs(20, 200)), "--json", "--", *starter.run) == 0
+    assert all(vsync.json["exercised"].values())
+    Path(library).write_text(Path(library).read_text().replace(correct, mistaken))
+    subprocess.run(starter.build or ["true"], check=True)
+    assert vsync("conform", "--level", "log", "--json", "--", *starter.run) == 1
+    assert len(vsync.json["failure"]["moves"]) <= 10
+
+
+def test_a_starter_is_written_whole_or_not_at_all(vsync):
+    Path("harness.go").write_text("mine")
+    for words, message in (
+        (("go", "--level", "log"), "harness.go already exists"),
+        (("go", "--level", "log", "--output", "harness.go"), "cannot create harness.go"),
+        (("rust",), "add --level log"),
+        (("javascript", "--level", "log"), "choose from python, go, rust"),
+        (("go", "--level", "fifo"), "any level but log"),
+    ):
+        assert vsync("conform", "--init", *words) == 2
+        assert message in unwrapped(vsync.err)
+    assert [path.name for path in Path().iterdir()] == ["harness.go"]
 
 
 def test_assert_conforms_fails_with_the_run():

@@ -28,6 +28,8 @@ def with_markers(example: Example) -> object:
     markers = [pytest.mark.long] if example.name.startswith("docs/contributing/") else []
     if re.search(r"vsync models|--spec\b", code):
         markers.append(pytest.mark.java)
+    if "go build" in code:
+        markers.append(pytest.mark.go)
     if re.search(r"127\.0\.0\.1|vsync (demo|learn)", code):
         markers.append(pytest.mark.sockets)
     return pytest.param(example, id=example.name, marks=markers)

@@ -2,7 +2,7 @@
 
 JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `seconds`; `runs_planned`, and
 `stopped_by` (null, or what ended the search or the shrinking early: "the time limit", "Ctrl-C", "SIGTERM" or "SIGHUP");
-`exercised` (for each guarantee and rule, in how many runs);
+`exercised` (for each guarantee and rule, in how many runs) and `seldom_exercised` (by under a tenth of them);
 `longest_fault_ms`, `most_messages` and `most_nodes` (of any run) and
 `absent_faults` (those that never occurred); `situations` (of a log: which of "snapshot transfer", "added node" and
 "removed node" occurred); `costs` (objects with `operation`, `packets`, `delays`,
@@ -11,8 +11,8 @@ runs differ);
 `failure`, null or an object with `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`,
 `details`, `step` (the number of the step at which it breaks, from 1; null for progress), `nodes`, `moves`, `steps`
 (those that the failure depends on), `steps_left_out`, `explanations` (as in `vsync explain`), `moves_found`,
-`shrink_runs` and `files`.
-With `--init`, only `file`.
+`shrink_runs`, `repeats` (of the shrunk run), `recurrences` (how many of them broke the same rule) and `files`.
+With `--init`, only `file` (the one to edit) and `files`.
 """
 
 import argparse
@@ -34,10 +34,11 @@ from vsync.cli.options import add_profile_options, at_least, positive, refuse_be
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
-from vsync.conform.levels import ALL_LEVELS, FAULTS, Settings
-from vsync.conform.search import REAL_TIME_RUNS, RUNS, ProgramTest, Report, replayed
+from vsync.conform.levels import ALL_LEVELS, FAULTS, LOG, Settings
+from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE
+from vsync.conform.search import REAL_TIME_RUNS, REPLAYS_MAX, RUNS, ProgramTest, Report, replayed
 from vsync.conform.slicing import sliced
-from vsync.conform.starters import STARTERS, write_starter
+from vsync.conform.starters import LOG_STARTERS, STARTERS, write_log_starter, write_starter
 from vsync.errors import InputError, VsyncError
 from vsync.traces.format import PRIMITIVES, TraceReader
 from vsync.traces.writer import write_whole
@@ -52,6 +53,7 @@ DESCRIPTION = (
 )
 EXAMPLES = (
     "vsync conform --init python",
+    "vsync conform --init go --level log --output adapter",
     "vsync conform --level fifo --runs 20 -- python3 node.py",
     "vsync conform --level fifo --runs 20 --faults delay,loss -- python3 node.py",
 )
@@ -68,11 +70,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add = parser.add_argument
     add("program", nargs="*", metavar="PROGRAM", help="after --: the program and its arguments")
-    add("--level", choices=ALL_LEVELS, metavar="LEVEL", help=f"what to test, with a program: {', '.join(ALL_LEVELS)}")
-    add("--init", choices=STARTERS, metavar="LANGUAGE", help=f"write a starter instead: {', '.join(STARTERS)}")
+    add("--level", choices=ALL_LEVELS, metavar="LEVEL", help=f"what to test: {', '.join(ALL_LEVELS)}")
+    starters = f"write a starter instead: {', '.join(STARTERS)}; with --level log: {', '.join(LOG_STARTERS)}"
+    add("--init", choices=STARTERS | LOG_STARTERS, metavar="LANGUAGE", help=starters)
     runs = f"how many runs; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
     add("--runs", type=positive, metavar="N", help=runs)
-    limit = "end the search and the shrinking after this time, and report what was found (default: none)"
+    limit = "end the search, the shrinking and the repeats after this time, and report what was found (default: none)"
     add("--time-limit", type=positive, metavar="SECONDS", help=limit)
     add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
     add(
@@ -141,7 +144,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         but = ", except the outputs of a step that did not end properly" if is_broken else ""
         terminal.show(Text(f"The inputs and outputs of these steps are in {files['steps']}{but}."))
         replay = command("vsync", "replay", files["trace"], "--", *arguments.program)
-        effect = "makes the same moves again" if settings.real_time or report.nondeterminism else "repeats this run"
+        effect = "makes the same moves again" if settings.real_time else "repeats this run"
+        if report.nondeterminism:
+            effect = f"makes the same moves until they fail, at most {REPLAYS_MAX} times"
         if not report.failed.failure.needs_earlier_runs:
             terminal.show(suggested({replay: effect}, terminal.columns))
     if arguments.junit:
@@ -160,18 +165,24 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     events = [fields for _, fields in reader.objects()]
-    result = sliced(whole := replayed(program, recorded.settings, recorded.scenario, tests_reset=True))
+    tries = REPLAYS_MAX if recorded.varies else 1
+    result = sliced(whole := replayed(program, recorded.settings, recorded.scenario, tests_reset=True, tries=tries))
     for node, logged in whole.stderr.items():
         if lines := logged.decode(errors="replace").splitlines():
             terminal.say("\n".join(f"{node}: {line}" for line in lines))
-    is_same = events in (result.events, whole.events) and (result.failure and result.failure.rule) == recorded.failure
+    rule = result.failure and result.failure.rule
+    was_renamed = (recorded.failure, rule) == (PROTOCOL_RULE, ASSERTION_RULE)  # 0.4.0 had one name for both
+    is_same = events in (result.events, whole.events) and (rule == recorded.failure or was_renamed)
     if result.failure:
         how = "as recorded" if is_same else "but it differs from the recorded one"
+        if recorded.varies and not is_same and rule == recorded.failure:
+            how = f"and breaks {rule} as recorded, although some of its events differ"
         terminal.show(Text(f"{reader.name}: the run fails, {how}.", style="bold red"))
         show_failure(result, terminal)
     else:
         before = f" It failed {recorded.failure} when it was recorded." if recorded.failure else ""
-        terminal.show(Text(f"{reader.name}: the run passes.{before}", style="green"))
+        times = f" {tries} times in a row" if recorded.varies else ""
+        terminal.show(Text(f"{reader.name}: the run passes{times}.{before}", style="green"))
     fields = {"file": reader.name, "result": "failed" if result.failure else "passed", "as_recorded": is_same}
     failure = failure_as_json(result) if result.failure else None
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields={**fields, "failure": failure})
@@ -208,13 +219,25 @@ def _settings(arguments: argparse.Namespace) -> Settings:
 
 
 def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    if arguments.program or arguments.level:
-        raise InputError("--init only writes a starter: leave out the level and the program")
-    starter = STARTERS[arguments.init]
-    path = write_starter(arguments.init, Path(arguments.output or ""))
-    steps = {command("cd", path.parent): ""} if arguments.output else {}
+    language, folder, is_log = arguments.init, Path(arguments.output or ""), arguments.level == LOG
+    if arguments.program or (arguments.level and not is_log):
+        raise InputError("--init only writes a starter: leave out the program, and any level but log")
+    starter = (LOG_STARTERS if is_log else STARTERS).get(language)
+    if starter is None:
+        remedy = f"choose from {', '.join(LOG_STARTERS)}" if is_log else "add --level log"
+        raise InputError(
+            f"there is no starter in {language} for {'a log' if is_log else 'group communication'}: {remedy}"
+        )
+    steps = {command("cd", folder): ""} if arguments.output else {}
     steps |= {command(*starter.build): "builds it"} if starter.build else {}
-    for level, outcome in (("fifo", "passes"), ("causal", "fails, and shows why")):
-        steps[command("vsync", "conform", "--level", level, "--", *starter.run)] = outcome
-    terminal.show(Text(f"Wrote {path}."), Text(), suggested(steps, terminal.columns))
-    return Outcome(exit=Exit.HOLDS, fields={"file": str(path)})
+    if is_log:
+        paths = write_log_starter(language, folder)
+        test = command("vsync", "conform", "--level", LOG, "--runs", "20", "--", *starter.run)
+        steps[test] = f"passes; then put your library in place of tinyraft in {starter.file}"
+    else:
+        paths = [write_starter(language, folder)]
+        for level, outcome in (("fifo", "passes"), ("causal", "fails, and shows why")):
+            steps[command("vsync", "conform", "--level", level, "--", *starter.run)] = outcome
+    files = [*map(str, paths)]
+    terminal.show(Text(f"Wrote {', '.join(files)}."), Text(), suggested(steps, terminal.columns))
+    return Outcome(exit=Exit.HOLDS, fields={"file": str(folder / starter.file), "files": files})

@@ -22,7 +22,7 @@ from vsync.conform.evidence import explained, told_moves
 from vsync.conform.extent import SITUATIONS
 from vsync.conform.levels import ALL_LEVELS, LOG, LOG_RULES
 from vsync.conform.protocol import shown
-from vsync.conform.results import PROTOCOL_RULE, RunResult
+from vsync.conform.results import ASSERTION_RULE, PROTOCOL_RULE, RunResult
 from vsync.conform.search import Report
 from vsync.traces.format import PRIMITIVES
 
@@ -45,11 +45,15 @@ def show_report(report: Report, terminal: Terminal) -> None:
             terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
         if report.stopped_by:
             terminal.show(Text(f"The shrinking was ended by {report.stopped_by}, so a smaller run may fail too."))
+        if report.repeats:
+            terminal.show(Text(f"It fails again in {report.recurrences} of {counted(report.repeats, 'repeat')}."))
         show_failure(report.failed, terminal)
     else:
         size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
         idle = sum(not runs for runs in report.exercised.values())
         but = f" Not exercised: {idle} of {len(report.exercised)} guarantees." if idle else ""
+        if report.seldom_exercised:
+            but += f" Seldom exercised: {', '.join(report.seldom_exercised)}."
         terminal.show(Text.assemble((f"{level}: passed {size}.", "green"), (but, "yellow")))
         if report.stopped_by:
             tried = f"{report.runs:,} of {report.runs_planned:,} runs"
@@ -73,7 +77,7 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
         size += f"; {result.steps_left_out} more do not lead to the failure"
     terminal.show(Text(), Text(f"The run ({size}):" if result.made else f"The run ({size}) has no moves."))
     terminal.show(*(Hanging(line[:10], Text(line[10:])) for line in told_moves(result)), Text())
-    if failure.kind in ("safety", "accuracy") and failure.step >= 0:
+    if (failure.kind in ("safety", "accuracy") or failure.rule == ASSERTION_RULE) and failure.step >= 0:
         step = result.steps[failure.step]
         number = sum(bool(each.line) for each in result.steps[: failure.step + 1])  # in real time, some have no input
         terminal.show(Text(f"It breaks at step {number}, at {step.at_ms} ms, in {step.node}."))
@@ -81,7 +85,12 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
         terminal.show(render_explanation(found[0]))
         terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
     elif failure.kind == "protocol":
-        terminal.show(Text(f"The protocol is broken: {failure.sentence}.", style="bold red"))
+        blame = (
+            "A node has failed an assertion, or panicked"
+            if failure.rule == ASSERTION_RULE
+            else "The protocol is broken"
+        )
+        terminal.show(Text(f"{blame}: {failure.sentence}.", style="bold red"))
         terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
     else:
         rule = (RULES | LOG_RULES)[failure.rule]
@@ -113,6 +122,7 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
     settings, failure = report.settings, None
     if report.failed:
         search = {"moves_found": report.moves_found, "shrink_runs": report.shrink_runs}
+        search |= {"repeats": report.repeats, "recurrences": report.recurrences}
         failure = failure_as_json(report.failed) | search | {"files": {kind: str(p) for kind, p in files.items()}}
     return {
         "level": settings.level,
@@ -125,6 +135,7 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
         "steps": report.steps,
         "seconds": round(report.seconds, 3),
         "exercised": dict(report.exercised),
+        "seldom_exercised": () if report.failed else report.seldom_exercised,
         "longest_fault_ms": report.extent.fault_ms,
         "most_messages": report.extent.messages,
         "most_nodes": report.extent.nodes,
@@ -215,8 +226,8 @@ def _costs(report: Report) -> Table:
 
 def _nondeterminism(report: Report) -> str:
     return (
-        "The program is not deterministic, so failing runs are not shrunk, and may not repeat. Look for the order of a "
-        f"hash table, random numbers, clocks and threads.\n{report.nondeterminism}"
+        "The program is not deterministic, so the same moves may give another run. That is usual with threads. "
+        f"Otherwise, look for hash tables, random numbers, clocks, and state that init leaves.\n{report.nondeterminism}"
     )
 
 

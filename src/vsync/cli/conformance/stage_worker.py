@@ -110,7 +110,7 @@ def _search(task: Task, test: Search) -> StageResult:
     if not (report and report.failed):
         failed = first_failing(task.words, settings, test.fixed)
         return _failed_run(task, failed) if failed else PASSED
-    warning = "The program is not deterministic, so this run is not shrunk, and may not repeat.\n"
+    warning = "The program is not deterministic, so this run may not repeat.\n"
     return _failed_run(task, report.failed, f"{warning}{report.nondeterminism}\n" if report.nondeterminism else "")
 
 

@@ -279,9 +279,9 @@ def _broken_rule(header: Header) -> str:
         return ""
     from vsync.conform.application import RULES
     from vsync.conform.levels import LOG_RULES
-    from vsync.conform.results import PROTOCOL_RULE
+    from vsync.conform.results import PROCESS_RULES
 
-    rules = RULES | LOG_RULES | {PROTOCOL_RULE: "A node must not exit, hang, or write an invalid line."}
+    rules = RULES | LOG_RULES | PROCESS_RULES
     return f"{name} is broken. {rules[name]}" if (name := str(run.get("failure"))) in rules else ""
 
 

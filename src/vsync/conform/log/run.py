@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
@@ -68,6 +69,7 @@ class LogRun(Engine):
         requests: All requests, by their names.
         leader: The node that was first to report the latest entry. The harness takes it for the leader.
         has_overtime: Whether a lack of progress after the last move gets `OVERTIME`. An earlier one always does.
+        wait_steps: After how many steps the last wait for progress ends, even before the patience is over.
         stall: The wait for progress that is in its overtime, or has failed.
     """
 
@@ -78,6 +80,7 @@ class LogRun(Engine):
         self.requests: dict[str, Request] = {}
         self.leader = "n1"
         self.has_overtime = True
+        self.wait_steps = self._last_step = math.inf
         self.stall: Stall | None = None
         self._founders = node_names(scenario.nodes)
         self._running: set[str] = set()
@@ -238,7 +241,7 @@ class LogRun(Engine):
         period_ms = max(self.settings.patience_ms * (OVERTIME if self.stall else 1) // TRIES, 1)
         while True:
             first = next((each for each in asked if each.answer == "ok"), None)
-            if self.has_failed or self.now_ms >= end_ms or self._is_overtime_spent() or (first and is_done(first)):
+            if self.has_failed or self.now_ms >= end_ms or self._is_wait_too_costly() or (first and is_done(first)):
                 return first
             is_refused = bool(asked) and asked[-1].answer == "refused"
             # After a refusal the next node is asked at once, but each only once, or no time would pass.
@@ -251,7 +254,7 @@ class LogRun(Engine):
                     turn += 1
                 continue
             seen = len(self.events)
-            while len(self.events) == seen and not self._is_overtime_spent() and self._next(min(next_ms, end_ms)):
+            while len(self.events) == seen and not self._is_wait_too_costly() and self._next(min(next_ms, end_ms)):
                 pass
 
     def _settle(self) -> None:
@@ -277,7 +280,9 @@ class LogRun(Engine):
     def _demand_progress(self) -> None:
         """Fail the run unless the cluster recovers within the patience, or within the overtime."""
         first_event, self.waited_from_ms = len(self.events), self.now_ms
+        self._last_step = math.inf if self._moves_left else len(self.steps) + self.wait_steps
         debt = self._debt(self.settings.patience_ms)
+        self._last_step = math.inf
         if not debt or self.has_failed:
             return
         self.stall = Stall(
@@ -291,7 +296,9 @@ class LogRun(Engine):
             for name, node in self.nodes.items():  # the report ends before the overtime
                 node.stderr[:] = logged[name]
 
-    def _is_overtime_spent(self) -> bool:
+    def _is_wait_too_costly(self) -> bool:
+        if len(self.steps) > self._last_step:
+            return True
         return self.stall is not None and (
             len(self.steps) > OVERTIME_SHARE * protocol.RUN_STEPS_MAX
             or len(self.events) > OVERTIME_SHARE * protocol.RUN_EVENTS_MAX
@@ -304,14 +311,17 @@ class LogRun(Engine):
         def lagging(proposal: Request) -> list[str]:
             return [name for name in self.members() if proposal.name not in self.lists[name]]
 
+        # A node whose addition or removal is unanswered may be the leader, and the only one that takes requests.
+        doubtful = [each.member for each in self._changes if not each.answer and self.is_running(each.member)]
+        nodes = [*dict.fromkeys([*self.members(), *doubtful])] if doubtful else []
         before = self._names["e"]
-        proposal = self._retry("propose", (), self.now_ms + ms, lambda first: not lagging(first))
+        proposal = self._retry("propose", nodes, self.now_ms + ms, lambda first: not lagging(first))
         if proposal is None:
             return f"none of the proposals e{before + 1} to e{self._names['e']} is acknowledged"
         if behind := lagging(proposal):
             has = listed(self.lists[behind[0]])
             return f"{behind[0]} has only {has}, and never gets {proposal.name}, which {proposal.node} has acknowledged"
-        if "read" in self.features and not self._retry("read", (), self.now_ms + ms):
+        if "read" in self.features and not self._retry("read", nodes, self.now_ms + ms):
             return "no node answers a read"
         return ""
 
@@ -338,10 +348,15 @@ class LogRun(Engine):
 
     def _is_progress_due(self) -> bool:
         """Whether a majority runs, whichever configuration a node may be in, and no stranger can disturb it."""
-        if "Progress" in self.settings.without or any(not change.answer for change in self._changes):
+        if "Progress" in self.settings.without:
             return False
-        if self._changes and any(each["log"] == "duplicate" for each in self.events):
-            return False  # a late copy of a request may have added a node again that is shut down
+        is_copied = bool(self._changes) and any(each["log"] == "duplicate" for each in self.events)
+        if is_copied and self._removed("refused"):
+            return False  # a copy of the request may have removed the node after all
+        if len(self.running()) == len(self.nodes):
+            return True
+        if is_copied or any(not change.answer for change in self._changes):
+            return False  # the configuration is unknown, and may need the nodes that are down
         founders = [name for name in self._founders if name in self.members()]
         return not self._crashed or len(founders) > len(self._crashed | self._removed("ok"))
 

@@ -24,6 +24,12 @@ def stall_of_log(run: LogRun) -> Iterator[str]:
         f"Expected: {', '.join(members)} are running, and are enough for a majority. One of them had to acknowledge "
         f"a new proposal (ok), and each had to apply it (apply).{read}"
     )
+    for change in (each for each in run.requests.values() if each.member and not each.answer):
+        verb = change.kind.removesuffix("_node")
+        yield (
+            f"{change.node} was asked to {verb} {change.member} at {run.steps[change.step].at_ms} ms, and has not "
+            "answered. All nodes run, so there is a majority whether or not that has taken effect."
+        )
     yield ""
     yield f"What each of them did while the clients tried, from {run.waited_from_ms} ms to {run.stall.ended_ms} ms:"
     for node in members:

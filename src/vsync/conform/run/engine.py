@@ -21,7 +21,7 @@ from msgspec import Raw
 from vsync.conform import moves, protocol
 from vsync.conform.application import Breach
 from vsync.conform.extent import RESTART, Extent
-from vsync.conform.levels import Settings
+from vsync.conform.levels import LOG, Settings
 from vsync.conform.moves import FAULT_OF, MS_MAX, Move, Scenario, why_impossible
 from vsync.conform.network import Network
 from vsync.conform.processes import Node, Nodes
@@ -194,7 +194,10 @@ class Engine(ABC):
 
     def _until(self, step: Step) -> moves.Until:
         """Return the move that finds a step. Its limit is generous, so that it outlasts the removal of other moves."""
-        kinds = [each.kind for each in step.outputs if type(each) is Packet]
+        # The packets of a log carry entries, whose encoding would pass for words.
+        kinds = [
+            each.name if self.settings.level == LOG else each.kind for each in step.outputs if type(each) is Packet
+        ]
         kind = "install" if "install" in step.moments else max(kinds, key=len) if kinds else min(step.moments)
         skip = sum(each.node == step.node and each.has(kind) for each in self._watched[:-1])
         return moves.Until(step.node, kind, min(self.now_ms + 20, MS_MAX), skip)

@@ -61,7 +61,7 @@ class BadNode(Exception):
 
     def __init__(self, node: str, line: bytes, cause: Misbehaviour) -> None:
         super().__init__(f"{node} {cause}")
-        self.node, self.line, self.is_costly = node, line, cause.is_costly
+        self.node, self.line, self.is_costly, self.has_died = node, line, cause.is_costly, cause.has_died
 
 
 @attrs.frozen
